@@ -2,7 +2,6 @@
  * helpers: `bridge` for an SSH session, `task`, `stream`, `storage` and `peer` for its own
  * children.
  */
-#include "agent/api/login.h"
 #include "agent/backup/appliance.h"
 #include "agent/core/launch.h"
 #include "agent/firewall/child.h"
@@ -10,14 +9,15 @@
 #include "agent/guest/stop_all.h"
 #include "agent/ha/away.h"
 #include "agent/ha/gate.h"
-#include "agent/move/connection.h"
-#include "agent/move/tree.h"
+#include "agent/migration/connection.h"
+#include "agent/migration/tree.h"
 #include "agent/net/change.h"
 #include "agent/peer/peers.h"
-#include "agent/replica/child.h"
-#include "agent/replica/tasks.h"
+#include "agent/replication/child.h"
+#include "agent/replication/tasks.h"
 #include "agent/rpc/bridge.h"
 #include "agent/run.h"
+#include "agent/session/login.h"
 #include "agent/storage/ask.h"
 #include "agent/storage/hook.h"
 #include "agent/storage/locks.h"

@@ -1,9 +1,9 @@
 #include "agent/tables.h"
 
-#include "agent/guest/mappings.h"
+#include "agent/guest/change/mappings.h"
 #include "agent/guest/subject.h"
 #include "agent/guest/tasks.h"
-#include "agent/ha/manager.h"
+#include "agent/ha/manager/manager.h"
 #include "agent/storage/catalog.h"
 #include "agent/vnet/documents.h"
 #include "backend/wire/compat.h"

@@ -1,9 +1,10 @@
+# From the bottom up: a folder includes only those before it (tests/lib/shape.sh).
+subdir('base')
 subdir('wire')
 subdir('placement')
 if build_agent
   subdir('ha')
-  subdir('job')
-  subdir('proc')
+  subdir('client')
   subdir('pbs')
   subdir('storage')
   subdir('disk')
@@ -12,7 +13,7 @@ if build_agent
   subdir('net')
   subdir('firewall')
   subdir('vnet')
-  subdir('proxmox')
+  subdir('formats')
   subdir('import')
   subdir('node')
   subdir('doctor')

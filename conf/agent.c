@@ -1,6 +1,6 @@
 #include "conf/agent.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <string.h>
 

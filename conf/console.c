@@ -1,7 +1,7 @@
 #include "conf/console.h"
 
-#include "backend/wire/error.h"
-#include "backend/wire/text.h"
+#include "backend/base/error.h"
+#include "backend/base/text.h"
 
 #include <string.h>
 

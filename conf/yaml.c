@@ -1,7 +1,7 @@
 #include "conf/yaml.h"
 
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
 
 #include <errno.h>
 #include <fcntl.h>

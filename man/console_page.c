@@ -5,7 +5,7 @@
 #include "conf/console.h"
 #include "man/config_table.h"
 #include "man/page.h"
-#include "tui/app/action.h"
+#include "tui/app/action/action.h"
 #include "tui/command/arguments.h"
 #include "tui/command/help.h"
 #include "tui/command/table.h"

@@ -1,5 +1,5 @@
 /* The tables of gantry-protocol(7): methods, specs, objects and errors. */
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/object.h"
 #include "backend/wire/spec_rows.h"
 #include "man/page.h"

@@ -1,11 +1,11 @@
 /* gantry - the console, and the command line. See gantry(1). */
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "config.h"
+#include "tui/app/page/view.h"
 #include "tui/app/setup.h"
 #include "tui/command/command.h"
 #include "tui/command/help.h"
 #include "tui/connection/connection.h"
-#include "tui/view/view.h"
 
 #include <langinfo.h>
 #include <locale.h>

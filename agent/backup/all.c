@@ -9,7 +9,7 @@
 #include "agent/backup/place.h"
 #include "agent/backup/tasks.h"
 #include "agent/task/ask.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 #include "agent/backup/appliance.h"
 
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/wire/params/backup.h"
 
 #include <errno.h>

@@ -1,8 +1,8 @@
 /* The task backup.config. It is a task since an archive's start must be unpacked. */
 #include "agent/backup/place.h"
 #include "agent/backup/tasks.h"
-#include "backend/import/backup.h"
-#include "backend/import/proxmox.h"
+#include "backend/formats/backup.h"
+#include "backend/formats/vzdump/proxmox.h"
 #include "backend/wire/message.h"
 
 /* Viewers see the results of tasks, and of a guest only admins read args and lxc.* lines. */

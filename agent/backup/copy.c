@@ -8,8 +8,8 @@
 #include "agent/backup/tasks.h"
 #include "agent/task/ask.h"
 #include "agent/task/start.h"
+#include "backend/base/error.h"
 #include "backend/storage/driver.h"
-#include "backend/wire/error.h"
 
 enum { NAMED_MAX = 5 };
 

@@ -3,7 +3,7 @@
 #include "agent/rpc/handlers.h"
 #include "agent/schedule/schedules.h"
 #include "agent/storage/catalog.h"
-#include "backend/storage/files.h"
+#include "backend/storage/drivers/files.h"
 
 #define METHOD "backup.copy"
 

@@ -2,12 +2,12 @@
 
 #include "agent/backup/place.h"
 #include "agent/backup/tasks.h"
-#include "backend/backup/datastore.h"
+#include "backend/backup/datastore/datastore.h"
 #include "backend/backup/name.h"
-#include "backend/import/backup.h"
-#include "backend/import/vzdump.h"
-#include "backend/storage/tree.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
+#include "backend/formats/backup.h"
+#include "backend/formats/vzdump/vzdump.h"
+#include "backend/storage/tree/tree.h"
 
 #include <errno.h>
 #include <sys/stat.h>

@@ -7,10 +7,10 @@
 #include "agent/rpc/handlers.h"
 #include "agent/storage/catalog.h"
 #include "agent/stream/stream.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/formats/vzdump/vzdump.h"
 #include "backend/guest/driver.h"
-#include "backend/import/vzdump.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
 #include "backend/wire/params/backup.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* backup/files - the methods backup.files and backup.get (backend/import/files.h).
+/* backup/files - the methods backup.files and backup.get (backend/import/browse/files.h).
  *
  * Both are answered by a `gantryd stream` process, with root's rights and outside of the agent.
  * It writes an answer of one form to its descriptor, which for backup.get is the client's:
@@ -12,7 +12,7 @@
 #pragma once
 
 #include "backend/backup/store.h"
-#include "backend/import/files.h"
+#include "backend/import/browse/files.h"
 #include "backend/wire/struct.h"
 
 /* What the process is asked. get: else it lists. */

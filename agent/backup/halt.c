@@ -1,7 +1,7 @@
 #include "agent/backup/halt.h"
 
 #include "agent/task/ask.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/backup.h"
 #include "backend/wire/vocabulary.h"

@@ -2,8 +2,8 @@
 
 #include "agent/backup/place.h"
 #include "agent/backup/tasks.h"
-#include "backend/proc/program.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
+#include "backend/base/program.h"
 
 #include <errno.h>
 #include <string.h>

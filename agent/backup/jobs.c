@@ -5,13 +5,13 @@
 #include "agent/backup/dump.h"
 #include "agent/backup/hook.h"
 #include "agent/backup/old.h"
-#include "agent/guest/guests.h"
+#include "agent/guest/inventory/guests.h"
 #include "agent/guest/pools.h"
 #include "agent/rpc/handlers.h"
 #include "agent/schedule/schedules.h"
 #include "agent/storage/catalog.h"
 #include "agent/storage/encryption.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <string.h>
 

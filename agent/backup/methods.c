@@ -7,12 +7,12 @@
 #include "agent/backup/restore.h"
 #include "agent/backup/settings.h"
 #include "agent/backup/test.h"
-#include "agent/guest/guests.h"
+#include "agent/guest/inventory/guests.h"
 #include "agent/rpc/handlers.h"
 #include "agent/storage/catalog.h"
 #include "agent/task/start.h"
 #include "backend/backup/backup.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

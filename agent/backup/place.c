@@ -2,15 +2,15 @@
 
 #include "agent/storage/catalog.h"
 #include "agent/storage/encryption.h"
-#include "backend/backup/datastore.h"
+#include "backend/backup/datastore/datastore.h"
 #include "backend/backup/name.h"
-#include "backend/backup/server.h"
-#include "backend/import/backup.h"
-#include "backend/import/vzdump.h"
-#include "backend/storage/files.h"
+#include "backend/backup/pbs/server.h"
+#include "backend/base/error.h"
+#include "backend/formats/backup.h"
+#include "backend/formats/vzdump/vzdump.h"
+#include "backend/storage/drivers/files.h"
+#include "backend/storage/drivers/pbs.h"
 #include "backend/storage/mount_record.h"
-#include "backend/storage/pbs.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>

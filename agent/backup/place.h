@@ -9,7 +9,7 @@
 #pragma once
 
 #include "backend/backup/backup.h"
-#include "backend/guest/source.h"
+#include "backend/guest/backup/source.h"
 
 /* storages: the catalog, as agent/storage/catalog.h has it and the settings of tasks. storage:
  * NULL for the oldest that was made for backups, else the oldest; but if that lacks `backup`

@@ -1,10 +1,10 @@
 /* backup/restore - the task backup.restore.
  *
- * A restored guest is made as any other (agent/guest/create.h): it gets its number first, and
- * its volumes are named after it, on a storage of any kind. What a restore that does not end
- * has made goes again. A new guest gets the saved tags, notes, pool and template flag; one
- * whose place is taken keeps its own. It also gets the saved number, UUID and MAC addresses,
- * each unless a guest of the cluster has it.
+ * A restored guest is made as any other (agent/guest/create/create.h): it gets its number
+ * first, and its volumes are named after it, on a storage of any kind. What a restore that does
+ * not end has made goes again. A new guest gets the saved tags, notes, pool and template flag;
+ * one whose place is taken keeps its own. It also gets the saved number, UUID and MAC
+ * addresses, each unless a guest of the cluster has it.
  */
 #pragma once
 

@@ -4,8 +4,8 @@
 #include "agent/backup/choice.h"
 #include "agent/backup/tasks.h"
 #include "agent/task/ask.h"
+#include "backend/base/error.h"
 #include "backend/guest/driver.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

@@ -1,8 +1,8 @@
 #include "agent/backup/rules.h"
 
 #include "agent/task/ask.h"
-#include "backend/wire/each.h"
-#include "backend/wire/error.h"
+#include "backend/base/each.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/firewall.h"
 

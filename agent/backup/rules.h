@@ -7,7 +7,7 @@
 #pragma once
 
 #include "agent/task/kind.h"
-#include "backend/guest/source.h"
+#include "backend/guest/backup/source.h"
 
 /* Gives them to the task's guest, if the source has any. The job is warned of those that can't
  * be taken. */

@@ -10,10 +10,10 @@
 #include "agent/guest/tasks.h"
 #include "agent/task/ask.h"
 #include "backend/backup/name.h"
-#include "backend/guest/backup.h"
+#include "backend/base/error.h"
+#include "backend/formats/backup.h"
+#include "backend/guest/backup/backup.h"
 #include "backend/guest/driver.h"
-#include "backend/import/backup.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <sched.h>

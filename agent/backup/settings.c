@@ -8,8 +8,8 @@
 #include "agent/store/document.h"
 #include "agent/task/ask.h"
 #include "backend/backup/name.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/wire/message.h"
 
 #include <fcntl.h>

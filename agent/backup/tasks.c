@@ -1,8 +1,8 @@
 #include "agent/backup/tasks.h"
 
 #include "agent/task/start.h"
-#include "backend/storage/files.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
+#include "backend/storage/drivers/files.h"
 
 #include <string.h>
 

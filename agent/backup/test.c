@@ -3,11 +3,11 @@
 #include "agent/backup/place.h"
 #include "agent/backup/tasks.h"
 #include "agent/guest/tasks.h"
-#include "backend/guest/backup.h"
-#include "backend/guest/boot_test.h"
-#include "backend/storage/files.h"
-#include "backend/wire/error.h"
-#include "backend/wire/text.h"
+#include "backend/base/error.h"
+#include "backend/base/text.h"
+#include "backend/guest/backup/backup.h"
+#include "backend/guest/backup/boot_test.h"
+#include "backend/storage/drivers/files.h"
 
 #include <string.h>
 

@@ -1,5 +1,6 @@
-/* backup/test - the task backup.test: proof that a backup boots (backend/guest/boot_test.h).
- * The result is kept in the backup's notes (backend/backup/notes.h). */
+/* backup/test - the task backup.test: proof that a backup boots
+ * (backend/guest/backup/boot_test.h). The result is kept in the backup's notes
+ * (backend/backup/notes.h). */
 #pragma once
 
 #include "agent/task/kind.h"

@@ -1,7 +1,7 @@
 /* The task backup.verify. */
 #include "agent/backup/place.h"
 #include "agent/backup/tasks.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 
 /* A task that finds damage has failed: that is what people must hear of. */

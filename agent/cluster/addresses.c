@@ -1,8 +1,8 @@
 #include "agent/cluster/addresses.h"
 
+#include "backend/base/error.h"
 #include "backend/net/link.h"
 #include "backend/net/private_bridge.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <arpa/inet.h>

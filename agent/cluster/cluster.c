@@ -1,9 +1,9 @@
 #include "agent/cluster/cluster.h"
 
 #include "agent/cluster/addresses.h"
+#include "agent/cluster/change/follow.h"
 #include "agent/cluster/clocks.h"
 #include "agent/cluster/events.h"
-#include "agent/cluster/follow.h"
 #include "agent/cluster/lost.h"
 #include "agent/cluster/nodes.h"
 #include "agent/cluster/problems.h"
@@ -11,15 +11,15 @@
 #include "agent/cluster/roster.h"
 #include "agent/cluster/standing.h"
 #include "agent/cluster/status.h"
-#include "agent/cluster/store.h"
+#include "agent/cluster/store/store.h"
 #include "agent/core/alarms.h"
 #include "agent/core/inventory.h"
 #include "agent/peer/peers.h"
 #include "agent/task/board.h"
+#include "backend/base/error.h"
 #include "backend/corosync/files.h"
 #include "backend/corosync/quorum_device.h"
 #include "backend/net/link.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <unistd.h>

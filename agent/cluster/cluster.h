@@ -15,7 +15,7 @@
 #include "backend/corosync/membership.h"
 
 /* The groups of backend/corosync/membership.h, by index: agents only; agents with whoever
- * changes corosync.conf (change.h); and agents that tell of themselves (clocks.h). */
+ * changes corosync.conf (change/change.h); and agents that tell of themselves (clocks.h). */
 enum { CLUSTER_GROUP_AGENTS, CLUSTER_GROUP_CONFIG, CLUSTER_GROUP_VITALS };
 #define CLUSTER_GROUPS_NAMES "gantry/1", "gantry/1/config", "gantry/1/clocks"
 

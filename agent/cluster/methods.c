@@ -5,13 +5,13 @@
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/recover.h"
 #include "agent/cluster/request.h"
-#include "agent/cluster/store.h"
+#include "agent/cluster/store/store.h"
 #include "agent/cluster/tasks.h"
 #include "agent/rpc/handlers.h"
 #include "agent/task/board.h"
 #include "agent/task/start.h"
+#include "backend/base/error.h"
 #include "backend/net/link.h"
-#include "backend/wire/error.h"
 
 const CorosyncText *cluster_conf_of(const Request *request)
 {

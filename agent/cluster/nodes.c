@@ -2,7 +2,7 @@
 
 #include "agent/core/inventory.h"
 #include "agent/store/document.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 #include "config.h"
 

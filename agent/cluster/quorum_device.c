@@ -2,8 +2,8 @@
 
 #include "agent/cluster/service.h"
 #include "agent/core/worker.h"
+#include "backend/base/program.h"
 #include "backend/corosync/quorum_device.h"
-#include "backend/proc/program.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

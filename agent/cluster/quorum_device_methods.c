@@ -1,13 +1,13 @@
 /* cluster.device_*: the quorum device. Its certificates go from node to node through the
- * sessions of the person who adds it (certificates.h); the change itself is one of
+ * sessions of the person who adds it (join/certificates.h); the change itself is one of
  * corosync.conf. */
-#include "agent/cluster/certificates.h"
 #include "agent/cluster/cluster.h"
+#include "agent/cluster/join/certificates.h"
 #include "agent/cluster/request.h"
 #include "agent/core/worker.h"
 #include "agent/rpc/handlers.h"
+#include "backend/base/error.h"
 #include "backend/corosync/quorum_device.h"
-#include "backend/wire/error.h"
 
 enum { CERTIFICATES_DEADLINE = 240000 /* ms: several programs */ };
 

@@ -1,6 +1,6 @@
 /* cluster/reconcile - what must change for the store's members to be what corosync.conf says.
  *
- * Pure. One change at a time, as the log takes them (backend/store/replica_members.h): the
+ * Pure. One change at a time, as the log takes them (backend/store/consensus/members.h): the
  * next is asked for when it is made.
  *
  *   - A member that corosync.conf does not have is removed, and so is one whose node came
@@ -15,7 +15,7 @@
 #pragma once
 
 #include "backend/corosync/conf.h"
-#include "backend/store/replica_members.h"
+#include "backend/store/consensus/members.h"
 
 /* A node that said hello: it is there, of this cluster, and not about to leave. */
 typedef struct {

@@ -3,8 +3,8 @@
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/nodes.h"
 #include "agent/cluster/request.h"
-#include "agent/cluster/store_private.h"
-#include "backend/wire/error.h"
+#include "agent/cluster/store/private.h"
+#include "backend/base/error.h"
 #include "backend/wire/params/cluster.h"
 
 #include <string.h>

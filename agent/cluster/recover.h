@@ -9,7 +9,7 @@
  */
 #pragma once
 
-#include "agent/cluster/store.h"
+#include "agent/cluster/store/store.h"
 #include "agent/rpc/request.h"
 
 /* The nodes whose votes the store lacks: not here, or here with another file than the log

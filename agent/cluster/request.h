@@ -29,6 +29,6 @@ void cluster_submit_then(Request *request, const json_t *params, const char *nam
  * quorum_device_methods.c. */
 gboolean cluster_needs_no_quorum_device(const Request *request, GError **error);
 
-/* In join_methods.c. */
+/* In join/join_methods.c. */
 void cluster_serve_add(Request *request);
 void cluster_serve_accept(Request *request);

@@ -7,7 +7,7 @@
  * into the job's log. */
 #pragma once
 
-#include "backend/job/job.h"
+#include "backend/base/job.h"
 
 /* Starts it anew where it runs, and with the machine from now on. FAILED with what the
  * command said; UNAVAILABLE where nobody knows how. Blocks. */

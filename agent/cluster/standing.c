@@ -1,7 +1,7 @@
 #include "agent/cluster/standing.h"
 
+#include "backend/base/error.h"
 #include "backend/peer/book.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 enum {

@@ -2,8 +2,8 @@
 
 #include "agent/cluster/lost.h"
 #include "agent/cluster/nodes.h"
-#include "agent/cluster/settings.h"
-#include "agent/cluster/store.h"
+#include "agent/cluster/settings/settings.h"
+#include "agent/cluster/store/store.h"
 #include "backend/corosync/quorum_device.h"
 #include "backend/wire/message.h"
 

@@ -1,11 +1,11 @@
 #include "agent/cluster/tasks.h"
 
-#include "agent/cluster/change.h"
+#include "agent/cluster/change/change.h"
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/service.h"
-#include "agent/cluster/store.h"
+#include "agent/cluster/store/store.h"
 #include "agent/cluster/work.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

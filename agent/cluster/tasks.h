@@ -3,7 +3,7 @@
  * cluster.create and cluster.accept change only this node: files below /etc/corosync, and
  * corosync is started. When it does not become quorate they are put back as they were, also
  * by the recovery of an interrupted one. The others lead a change through the cluster
- * (change.h). Parameters hold no secret: cluster.accept finds the key where the
+ * (change/change.h). Parameters hold no secret: cluster.accept finds the key where the
  * agent has laid it (CLUSTER_KEY_NEW).
  */
 #pragma once

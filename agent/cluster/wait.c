@@ -1,6 +1,6 @@
 #include "agent/cluster/wait.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 enum { LOOK_EVERY = 100 /* ms, whether somebody asked to stop */ };
 

@@ -2,8 +2,8 @@
  * Membership in a main context of its own, run until a condition holds. */
 #pragma once
 
+#include "backend/base/job.h"
 #include "backend/corosync/membership.h"
-#include "backend/job/job.h"
 
 typedef struct {
     GMainContext *context;

@@ -1,9 +1,9 @@
 #include "agent/cluster/work.h"
 
-#include "agent/cluster/change.h"
+#include "agent/cluster/change/change.h"
+#include "backend/base/error.h"
 #include "backend/corosync/key_change.h"
 #include "backend/corosync/quorum_device.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

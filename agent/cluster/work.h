@@ -1,5 +1,5 @@
 /* cluster/work - one task of cluster.*, and those that lead a change of corosync.conf
- * through the cluster (change.h). */
+ * through the cluster (change/change.h). */
 #pragma once
 
 #include "agent/cluster/wait.h"

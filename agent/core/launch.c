@@ -1,6 +1,6 @@
 #include "agent/core/launch.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 #include "agent/core/log.h"
 
-#include "backend/wire/text.h"
+#include "backend/base/text.h"
 
 #include <stdio.h>
 #include <sys/stat.h>

@@ -1,6 +1,6 @@
 #include "agent/core/worker.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 typedef struct Job Job;
 

@@ -15,8 +15,8 @@
 #include "backend/disk/usage.h"
 #include "backend/guest/driver.h"
 #include "backend/guest/needs.h"
+#include "backend/storage/drivers/lvm_tool.h"
 #include "backend/storage/lock.h"
-#include "backend/storage/lvm_tool.h"
 #include "backend/wire/params/disk.h"
 #include "backend/wire/params/storage.h"
 

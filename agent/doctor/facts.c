@@ -1,17 +1,17 @@
 #include "agent/doctor/facts.h"
 
-#include "agent/api/serving.h"
 #include "agent/cluster/cluster.h"
+#include "agent/core/api_serving.h"
 #include "agent/core/inventory.h"
 #include "agent/rpc/request.h"
 #include "agent/schedule/schedules.h"
+#include "backend/base/io.h"
+#include "backend/base/program.h"
 #include "backend/disk/mount.h"
 #include "backend/net/config.h"
 #include "backend/net/files.h"
 #include "backend/node/facts.h"
 #include "backend/node/units.h"
-#include "backend/proc/program.h"
-#include "backend/wire/io.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -53,7 +53,7 @@ static gpointer probe_clock(gpointer unused, GError **error)
 static gpointer probe_programs(gpointer unused, GError **error)
 {
     static const char *const programs[][2] = {
-#include "backend/proc/packages.inc"
+#include "backend/base/packages.inc"
         {"corosync", "corosync"}};
     json_t *missing = json_object();
     for (size_t i = 0; i < G_N_ELEMENTS(programs); i++) {

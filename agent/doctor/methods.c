@@ -8,8 +8,8 @@
 #include "agent/doctor/facts.h"
 #include "agent/rpc/audit.h"
 #include "agent/rpc/handlers.h"
+#include "backend/base/each.h"
 #include "backend/doctor/doctor.h"
-#include "backend/wire/each.h"
 #include "backend/wire/params/doctor.h"
 
 #include <string.h>

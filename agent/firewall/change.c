@@ -8,8 +8,8 @@
 #include "agent/firewall/firewall.h"
 #include "agent/firewall/ways.h"
 #include "agent/rpc/audit.h"
+#include "backend/base/error.h"
 #include "backend/firewall/compile.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/firewall.h"
 

@@ -5,9 +5,9 @@
 #include "agent/cluster/nodes.h"
 #include "agent/firewall/firewall.h"
 #include "agent/firewall/site.h"
-#include "agent/guest/guests.h"
+#include "agent/guest/inventory/guests.h"
+#include "backend/base/error.h"
 #include "backend/firewall/apply.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/firewall.h"
 

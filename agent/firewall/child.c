@@ -1,10 +1,10 @@
 #include "agent/firewall/child.h"
 
 #include "agent/core/launch.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/firewall/apply.h"
 #include "backend/firewall/logins.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>

@@ -1,10 +1,10 @@
 #include "agent/firewall/documents.h"
 
 #include "agent/cluster/nodes.h"
-#include "agent/guest/guests.h"
+#include "agent/guest/inventory/guests.h"
 #include "agent/store/document.h"
 #include "agent/store/paths.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

@@ -13,7 +13,7 @@
 
 #include "agent/agent.h"
 #include "backend/firewall/policy.h"
-#include "backend/guest/spec.h"
+#include "backend/guest/spec/spec.h"
 #include "backend/store/store.h"
 
 #define FIREWALL_FOLDER          "firewall"

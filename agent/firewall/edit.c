@@ -1,7 +1,7 @@
 /* What each change does to its file. Whether the result may be stored is for change.c. */
 #include "agent/firewall/methods.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/firewall.h"
 

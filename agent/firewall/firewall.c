@@ -4,12 +4,12 @@
 #include "agent/firewall/child.h"
 #include "agent/firewall/documents.h"
 #include "agent/firewall/site.h"
-#include "agent/guest/guests.h"
+#include "agent/guest/inventory/guests.h"
 #include "agent/store/document.h"
 #include "agent/store/paths.h"
+#include "backend/base/error.h"
 #include "backend/firewall/apply.h"
 #include "backend/net/link.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

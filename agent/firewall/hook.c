@@ -7,10 +7,10 @@
 #include "agent/firewall/child.h"
 
 #include "agent/task/ask.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/firewall/apply.h"
 #include "backend/guest/driver.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
 #include "backend/wire/message.h"
 
 #include <stdio.h>

@@ -1,2 +1,13 @@
-agent_sources += files('change.c', 'check.c', 'child.c', 'documents.c', 'edit.c', 'firewall.c', 'hook.c',
-  'list.c', 'methods.c', 'site.c', 'ways.c')
+agent_sources += files(
+  'change.c',
+  'check.c',
+  'child.c',
+  'documents.c',
+  'edit.c',
+  'firewall.c',
+  'hook.c',
+  'list.c',
+  'methods.c',
+  'site.c',
+  'ways.c',
+)

@@ -5,7 +5,7 @@
 #include "agent/firewall/firewall.h"
 #include "agent/firewall/ways.h"
 #include "agent/rpc/handlers.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/params/firewall.h"
 
 static void on_logins(gpointer logins, const GError *error, gpointer user)

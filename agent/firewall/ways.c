@@ -4,8 +4,8 @@
 #include "agent/firewall/documents.h"
 #include "agent/firewall/site.h"
 #include "agent/task/ask.h"
+#include "backend/base/error.h"
 #include "backend/firewall/logins.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/firewall.h"
 

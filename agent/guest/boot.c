@@ -1,15 +1,15 @@
 #include "agent/guest/boot.h"
 #include "agent/guest/supervisor.h"
-#include "backend/guest/replicated.h"
+#include "backend/guest/migration/replicated.h"
 #include "backend/store/store.h"
 
 #include "agent/core/alarms.h"
 #include "agent/core/inventory.h"
-#include "agent/guest/guests.h"
+#include "agent/guest/inventory/guests.h"
 #include "agent/storage/catalog.h"
 #include "agent/task/board.h"
+#include "backend/base/error.h"
 #include "backend/storage/driver.h"
-#include "backend/wire/error.h"
 
 #include <string.h>
 #include <unistd.h>

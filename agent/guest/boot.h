@@ -1,9 +1,9 @@
 /* guest/boot - starts the guests that are marked for it, once after each boot of the node.
  *
- * Guests with a start order (marks.h) start one after the other, the lowest order first, and
- * after each its delay passes. Guests without one carry libvirt's or LXC's own autostart flag.
- * Those two try once, before the agent has mounted anything; what they left stopped is started
- * here, last. Guests under high availability are left to its manager.
+ * Guests with a start order (inventory/marks.h) start one after the other, the lowest order
+ * first, and after each its delay passes. Guests without one carry libvirt's or LXC's own
+ * autostart flag. Those two try once, before the agent has mounted anything; what they left
+ * stopped is started here, last. Guests under high availability are left to its manager.
  *
  * A guest waits until its storages are available. On a shared storage it also waits for the
  * cluster's quorum, since another node may have taken it over meanwhile. A waiting guest holds

@@ -1,13 +1,13 @@
 #include "agent/guest/delete.h"
 
-#include "agent/guest/guests.h"
+#include "agent/guest/create/volumes.h"
+#include "agent/guest/disks/removal.h"
+#include "agent/guest/disks/task_needs.h"
+#include "agent/guest/inventory/guests.h"
 #include "agent/guest/left.h"
-#include "agent/guest/removal.h"
-#include "agent/guest/task_needs.h"
 #include "agent/guest/tasks.h"
-#include "agent/guest/volumes.h"
+#include "backend/base/error.h"
 #include "backend/guest/driver.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #define OWNED "owned_volumes" /* in the note, beside what the guest's driver keeps there */

@@ -3,7 +3,7 @@
  *
  * The drivers of guests remove files and directories. What else a storage has of a volume, its
  * snapshots, and images that are no files, only the storage can remove; so the volumes of the
- * plan (removal.h) are released when the guest is gone. One that cannot be stays, with a
+ * plan (disks/removal.h) are released when the guest is gone. One that cannot be stays, with a
  * warning. The volumes are in the task's note before the definition goes, so that a recovery
  * releases them, too.
  */

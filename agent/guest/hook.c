@@ -1,11 +1,11 @@
 #include "agent/guest/hook.h"
 
 #include "agent/guest/boot.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/guest/device_files.h"
 #include "backend/guest/hookscript.h"
-#include "backend/guest/spec.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
+#include "backend/guest/spec/spec.h"
 
 #include <fcntl.h>
 #include <stdio.h>

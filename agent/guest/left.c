@@ -5,12 +5,12 @@
 
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/nodes.h"
-#include "agent/guest/guests_private.h"
+#include "agent/guest/inventory/guests_private.h"
 #include "agent/guest/tasks.h"
+#include "backend/base/error.h"
 #include "backend/guest/driver.h"
+#include "backend/guest/migration/replicated.h"
 #include "backend/guest/needs.h"
-#include "backend/guest/replicated.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
 

@@ -1,17 +1,18 @@
 /* guest/left - guests of nodes that are not there: taken over, or forgotten.
  *
- * The store has the number, the words and the definition of each guest (documents.h), also of
- * one whose node is off, was lost, or has left the cluster for good. So another node can take
- * it, where its disks are on storage that both have, and it keeps its number. Whether the other
- * node runs it still can't be known from here: a person says that it does not, by naming the
- * node. If it does after all, both nodes say so when they see each other (copies.h).
+ * The store has the number, the words and the definition of each guest (inventory/documents.h),
+ * also of one whose node is off, was lost, or has left the cluster for good. So another node
+ * can take it, where its disks are on storage that both have, and it keeps its number. Whether
+ * the other node runs it still can't be known from here: a person says that it does not, by
+ * naming the node. If it does after all, both nodes say so when they see each other
+ * (inventory/copies.h).
  *
  * The guest of a node that is up can be taken only from a replica, and only if that node has
- * lost its disks and gives it up (agent/replica/loss.h).
+ * lost its disks and gives it up (agent/replication/loss.h).
  */
 #pragma once
 
-#include "agent/guest/guests.h"
+#include "agent/guest/inventory/guests.h"
 #include "agent/task/kind.h"
 #include "agent/task/start.h"
 #include "backend/wire/struct.h"
@@ -32,7 +33,7 @@ void guest_take_ended(Agent *agent, const TaskInfo *info);
 /* Text of an array of them, "/a, /b"; caller frees. */
 char *guest_left_join(GPtrArray *disks);
 
-/* guest.recover, a task of agent/move/drain.h: has guest.take done for all guests of a lost
+/* guest.recover, a task of agent/drain/drain.h: has guest.take done for all guests of a lost
  * node, each where its disks are reached. */
 gboolean guest_recover_check(TaskStart *start, GError **error);
 

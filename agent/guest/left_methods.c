@@ -1,15 +1,15 @@
-/* recovery.*: what guest.recover (agent/move/drain.h) has the agents of all nodes do for the
+/* recovery.*: what guest.recover (agent/drain/drain.h) has the agents of all nodes do for the
  * guests of a node that was lost. */
-#include "agent/guest/guests_private.h"
+#include "agent/guest/change/mappings.h"
+#include "agent/guest/inventory/guests_private.h"
 #include "agent/guest/left.h"
-#include "agent/guest/mappings.h"
 #include "agent/rpc/handlers.h"
 #include "agent/store/paths.h"
+#include "backend/base/error.h"
 #include "backend/guest/driver.h"
 #include "backend/guest/lacks.h"
+#include "backend/guest/migration/replicated.h"
 #include "backend/guest/needs.h"
-#include "backend/guest/replicated.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/recovery.h"
 

@@ -2,12 +2,12 @@
 #include "agent/rpc/roles.h"
 #include "backend/wire/params/pool.h"
 
-#include "agent/guest/guests.h"
+#include "agent/guest/inventory/guests.h"
 #include "agent/rpc/audit.h"
 #include "agent/rpc/handlers.h"
 #include "agent/store/document.h"
+#include "backend/base/error.h"
 #include "backend/vnet/config.h"
-#include "backend/wire/error.h"
 #include "conf/schema.h"
 
 #include <string.h>

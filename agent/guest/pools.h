@@ -3,8 +3,9 @@
  *
  *   pool/NAME   {"comment": S}
  *
- * A guest is in one pool at the most, which its own document says (documents.h). Unlike a tag,
- * a pool is made on purpose, so a typing mistake can't take a guest out of its backup job.
+ * A guest is in one pool at the most, which its own document says (inventory/documents.h).
+ * Unlike a tag, a pool is made on purpose, so a typing mistake can't take a guest out of its
+ * backup job.
  */
 #pragma once
 

@@ -5,11 +5,11 @@
  * that fails ends the sequence; the ones before it stay done, unless it has `undo`: a call that
  * is made then. To cancel the sequence cancels a task that it has begun.
  */
-#include "agent/guest/configure.h"
+#include "agent/guest/change/configure.h"
 #include "agent/task/ask.h"
 #include "agent/task/kind.h"
 #include "agent/task/start.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/task.h"
 

@@ -2,7 +2,7 @@
 
 #include "agent/guest/last_runs.h"
 #include "agent/task/ask.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/vocabulary.h"
 #include "conf/agent.h"

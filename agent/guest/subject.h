@@ -1,7 +1,7 @@
 /* guest/subject - the guest that a task is about. */
 #pragma once
 
-#include "agent/guest/guests.h"
+#include "agent/guest/inventory/guests.h"
 #include "agent/task/start.h"
 
 /* For TaskHooks: finds the guest of a method that has the parameter `guest`. */

@@ -5,7 +5,7 @@
  */
 #pragma once
 
-#include "agent/guest/guests.h"
+#include "agent/guest/inventory/guests.h"
 #include "agent/local/task_info.h"
 
 typedef struct GuestSupervisor {

@@ -3,11 +3,11 @@
 #include "agent/cluster/cluster.h"
 #include "agent/core/events.h"
 #include "agent/ha/freeze.h"
-#include "agent/ha/manager_private.h"
+#include "agent/ha/manager/private.h"
 #include "agent/store/document.h"
+#include "backend/base/error.h"
 #include "backend/corosync/quorum_device.h"
 #include "backend/ha/alone.h"
-#include "backend/wire/error.h"
 #include "backend/wire/struct.h"
 
 #define PAIR_PATH "ha/pair"

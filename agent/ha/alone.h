@@ -8,7 +8,7 @@
  */
 #pragma once
 
-#include "agent/ha/manager.h"
+#include "agent/ha/manager/manager.h"
 #include "backend/store/store.h"
 
 typedef struct HaAlone HaAlone;

@@ -1,10 +1,10 @@
 #include "agent/ha/away.h"
 
 #include "agent/agent.h"
-#include "agent/cluster/settings.h"
+#include "agent/cluster/settings/settings.h"
 #include "agent/guest/last_runs.h"
-#include "agent/ha/manager_private.h"
-#include "agent/replica/document.h"
+#include "agent/ha/manager/private.h"
+#include "agent/replication/document.h"
 #include "agent/store/document.h"
 #include "backend/wire/params/ha.h"
 #include "backend/wire/params/replica.h"

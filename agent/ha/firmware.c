@@ -8,11 +8,11 @@
  * zlib, in base64. The node that gets the guest puts them in their places before it defines it.
  * They hold keys, so they go through no task's parameters and no method's answer. */
 #include "agent/core/events.h"
-#include "agent/guest/documents.h"
-#include "agent/ha/manager_private.h"
+#include "agent/guest/inventory/documents.h"
+#include "agent/ha/manager/private.h"
 #include "agent/store/document.h"
+#include "backend/base/error.h"
 #include "backend/guest/file.h"
-#include "backend/wire/error.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -2,13 +2,13 @@
  * every node keeps its lease alone: from then on the network may go. */
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/nodes.h"
-#include "agent/cluster/store.h"
+#include "agent/cluster/store/store.h"
 #include "agent/core/alarms.h"
 #include "agent/ha/alone.h"
 #include "agent/ha/freeze.h"
-#include "agent/ha/manager_private.h"
+#include "agent/ha/manager/private.h"
 #include "agent/store/document.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/params/ha.h"
 
 enum { MINUTES = 30, PATIENCE = 20 /* s, for all nodes to confirm */ };

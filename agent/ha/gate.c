@@ -2,10 +2,10 @@
 
 #include "agent/ha/roll.h"
 #include "agent/task/ask.h"
-#include "backend/guest/replicated.h"
+#include "backend/base/error.h"
+#include "backend/guest/migration/replicated.h"
 #include "backend/ha/keeper.h"
 #include "backend/ha/keeper_client.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "conf/agent.h"
 

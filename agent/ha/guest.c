@@ -1,6 +1,6 @@
 #include "agent/ha/guest.h"
 
-#include "agent/ha/reach.h"
+#include "agent/ha/placement/reach.h"
 #include "agent/store/document.h"
 #include "backend/wire/message.h"
 

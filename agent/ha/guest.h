@@ -33,7 +33,7 @@ typedef struct {
     int priority;
     guint restarts, moves, moved;
     guint64 memory;
-    json_t *lacks;     /* unfit node -> what it lacks, a HaLook (reach.h) */
+    json_t *lacks;     /* unfit node -> what it lacks, a HaLook (placement/reach.h) */
     json_t *tried;     /* names of the nodes on which it failed to start since it ran last, */
     guint relocations; /* and how many of them count against `moves` */
     char *failure;     /* why it does not run or keep running; or "" */

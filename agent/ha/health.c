@@ -3,7 +3,7 @@
 #include "agent/cluster/cluster.h"
 #include "agent/core/alarms.h"
 #include "agent/ha/freeze.h"
-#include "agent/ha/manager_private.h"
+#include "agent/ha/manager/private.h"
 
 #include <string.h>
 

@@ -7,11 +7,11 @@
  * it is left alone, and the guest is not placed beside it. */
 #include "agent/cluster/cluster.h"
 #include "agent/core/alarms.h"
-#include "agent/guest/documents.h"
+#include "agent/guest/inventory/documents.h"
 #include "agent/ha/leftover.h"
-#include "agent/ha/manager_private.h"
+#include "agent/ha/manager/private.h"
 #include "agent/store/document.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <string.h>
 

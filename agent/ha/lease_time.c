@@ -1,7 +1,7 @@
 #include "agent/ha/lease_time.h"
 
 #include "agent/cluster/cluster.h"
-#include "agent/cluster/settings.h"
+#include "agent/cluster/settings/settings.h"
 #include "agent/core/alarms.h"
 #include "backend/corosync/quorum_device.h"
 #include "backend/wire/message.h"

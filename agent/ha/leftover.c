@@ -1,6 +1,6 @@
 #include "agent/ha/leftover.h"
 
-#include "agent/guest/guests.h"
+#include "agent/guest/inventory/guests.h"
 #include "backend/guest/driver.h"
 
 enum { DEADLINE = 20000 /* ms */ };

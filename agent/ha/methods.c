@@ -2,10 +2,10 @@
 #include "agent/agent.h"
 #include "agent/ha/away.h"
 #include "agent/ha/maintenance.h"
-#include "agent/ha/manager.h"
-#include "agent/ha/rules.h"
+#include "agent/ha/manager/manager.h"
+#include "agent/ha/placement/rules.h"
 #include "agent/rpc/handlers.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/params/ha.h"
 
 static void serve_list(Request *request)

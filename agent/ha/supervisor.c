@@ -1,7 +1,7 @@
 #include "agent/ha/supervisor.h"
 
 #include "agent/ha/away.h"
-#include "agent/ha/manager.h"
+#include "agent/ha/manager/manager.h"
 
 #include <unistd.h>
 

@@ -2,13 +2,13 @@
  * if it is to run. */
 #include "agent/guest/tasks.h"
 #include "agent/agent.h"
-#include "agent/guest/vnets.h"
+#include "agent/guest/change/vnets.h"
 #include "agent/ha/guest.h"
-#include "agent/ha/manager.h"
+#include "agent/ha/manager/manager.h"
 #include "agent/task/kind.h"
 #include "agent/task/start.h"
+#include "backend/base/error.h"
 #include "backend/guest/driver.h"
-#include "backend/wire/error.h"
 #include "backend/wire/params/ha.h"
 
 /* What check_start() adds to the task's parameters. */

@@ -2,8 +2,8 @@
 
 #include "agent/core/events.h"
 #include "agent/core/figure.h"
+#include "backend/base/error.h"
 #include "backend/node/history.h"
-#include "backend/wire/error.h"
 
 #include <fcntl.h>
 #include <math.h>

@@ -5,19 +5,19 @@
  * held for as long as a slow client takes. */
 #include "backend/wire/params/export.h"
 #include "agent/backup/tasks.h"
-#include "agent/guest/marks.h"
+#include "agent/guest/inventory/marks.h"
 #include "agent/guest/subject.h"
 #include "agent/guest/tasks.h"
-#include "backend/backup/datastore.h"
+#include "backend/backup/datastore/datastore.h"
 #include "backend/backup/stream.h"
-#include "backend/guest/fields.h"
-#include "backend/import/backup.h"
-#include "backend/import/ova_write.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/formats/backup.h"
+#include "backend/formats/ovf/ova_write.h"
+#include "backend/guest/spec/fields.h"
 #include "backend/import/relay.h"
-#include "backend/storage/files.h"
-#include "backend/storage/tree.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
+#include "backend/storage/drivers/files.h"
+#include "backend/storage/tree/tree.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,8 +1,8 @@
 #include "agent/import/from.h"
 
 #include "agent/storage/media.h"
+#include "backend/base/error.h"
 #include "backend/import/relay.h"
-#include "backend/wire/error.h"
 #include "backend/wire/params/import.h"
 
 static char *find_path(const TaskRequest *request, const char *source, GError **error)

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "agent/task/kind.h"
-#include "backend/import/format.h"
+#include "backend/formats/format.h"
 
 typedef struct {
     const ImportFormat *format;

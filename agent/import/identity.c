@@ -1,10 +1,10 @@
 #include "agent/import/identity.h"
 
-#include "agent/guest/create.h"
-#include "agent/guest/documents.h"
-#include "agent/guest/guests.h"
+#include "agent/guest/create/create.h"
+#include "agent/guest/inventory/documents.h"
+#include "agent/guest/inventory/guests.h"
 #include "agent/task/board.h"
-#include "backend/wire/each.h"
+#include "backend/base/each.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

@@ -11,7 +11,7 @@
 #pragma once
 
 #include "agent/rpc/request.h"
-#include "backend/guest/source.h"
+#include "backend/guest/backup/source.h"
 #include "backend/wire/params/import.h"
 
 /* In the agent: a new object. */

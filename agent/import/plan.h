@@ -6,7 +6,7 @@
 #pragma once
 
 #include "agent/task/kind.h"
-#include "backend/guest/restore.h"
+#include "backend/guest/backup/restore.h"
 #include "backend/wire/params/import.h"
 
 /* A new object, whose form gantry-protocol(7) has. Unless it has `obstacles`, the restore's

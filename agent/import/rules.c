@@ -2,8 +2,8 @@
 
 #include "agent/backup/rules.h"
 #include "agent/task/ask.h"
+#include "backend/base/error.h"
 #include "backend/firewall/policy.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/firewall.h"
 

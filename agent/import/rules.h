@@ -8,7 +8,7 @@
 #pragma once
 
 #include "agent/task/kind.h"
-#include "backend/guest/source.h"
+#include "backend/guest/backup/source.h"
 
 /* Tells the source what would be added, and what means something else here. */
 void import_rules_plan(const TaskRequest *request, GuestSource *source);

@@ -1,7 +1,7 @@
 #include "agent/import/settings.h"
 
-#include "backend/guest/fields.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
+#include "backend/guest/spec/fields.h"
 #include "backend/wire/spec_rows.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 /* import/settings - what --set changes in the guest of a source. Pure. */
 #pragma once
 
-#include "backend/guest/source.h"
+#include "backend/guest/backup/source.h"
 
 typedef enum {
     IMPORT_MARKS,    /* what goes into the guest's document: tags, onboot, ... */

@@ -7,8 +7,8 @@
 #include "agent/import/tasks.h"
 #include "agent/task/ask.h"
 #include "agent/task/start.h"
-#include "backend/wire/each.h"
-#include "backend/wire/error.h"
+#include "backend/base/each.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

@@ -19,7 +19,7 @@ typedef struct {
     uid_t uid;     /* says nothing about rights by itself: see caller_is_root() */
     WireRole role; /* in the whole cluster, limited by the token */
     json_t *pools; /* the WireRole on each pool, by its name, limited likewise; may be NULL */
-    char *token;   /* the token's mark (api/tokens.h), or NULL; never shown to users */
+    char *token;   /* the token's mark (session/tokens.h), or NULL; never shown to users */
 } Caller;
 
 /* Copies the fields. */

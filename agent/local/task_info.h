@@ -7,7 +7,7 @@
 #pragma once
 
 #include "agent/local/caller.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/task.h"
 

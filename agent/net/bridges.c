@@ -1,9 +1,9 @@
 #include "agent/net/bridges.h"
 
-#include "agent/guest/guests.h"
+#include "agent/guest/inventory/guests.h"
 #include "agent/guest/tasks.h"
-#include "backend/guest/spec.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
+#include "backend/guest/spec/spec.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

@@ -2,13 +2,13 @@
 
 #include "agent/net/bridges.h"
 #include "agent/task/start.h"
+#include "backend/base/error.h"
+#include "backend/base/proc.h"
 #include "backend/net/apply.h"
 #include "backend/net/files.h"
 #include "backend/net/firewall.h"
 #include "backend/net/good.h"
 #include "backend/net/kernel.h"
-#include "backend/proc/proc.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "conf/agent.h"
 

@@ -3,10 +3,10 @@
 #include "agent/agent.h"
 #include "agent/net/change.h"
 #include "agent/rpc/handlers.h"
+#include "backend/base/error.h"
 #include "backend/net/files.h"
 #include "backend/net/good.h"
 #include "backend/net/kernel.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

@@ -8,7 +8,8 @@
  * and certificates call it so. A machine that gets another host name while it is a member goes
  * on under that name, found by the identity, or where there is none yet (the state is of an
  * earlier version, or was lost) by the machine's addresses. Alone, it takes its new name at the
- * next start, and all that the store has of its guests stays theirs (guest/documents.h).
+ * next start, and all that the store has of its guests stays theirs
+ * (guest/inventory/documents.h).
  *
  * Reads and writes small files on the machine's own disk, before the main loop runs.
  */

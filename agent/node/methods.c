@@ -1,14 +1,14 @@
 /* node.*, link.*, event.*, alarm.*: what this node shows of itself. */
 #include "agent/agent.h"
 #include "agent/core/inventory.h"
-#include "agent/guest/guests.h"
+#include "agent/guest/inventory/guests.h"
 #include "agent/history/history.h"
 #include "agent/net/links.h"
 #include "agent/node/monitor.h"
 #include "agent/node/survey.h"
 #include "agent/rpc/handlers.h"
+#include "backend/base/error.h"
 #include "backend/node/upkeep.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/node.h"
 

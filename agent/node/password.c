@@ -1,7 +1,7 @@
 #include "agent/node/password.h"
 
 #include "agent/task/start.h"
-#include "backend/proc/program.h"
+#include "backend/base/program.h"
 #include "backend/wire/params/node.h"
 
 #include <crypt.h>

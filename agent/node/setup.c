@@ -6,10 +6,10 @@
 #include "agent/node/password.h"
 #include "agent/rpc/handlers.h"
 #include "agent/task/start.h"
+#include "backend/base/error.h"
+#include "backend/base/proc.h"
 #include "backend/net/files.h"
 #include "backend/node/keyboard.h"
-#include "backend/proc/proc.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/node.h"
 

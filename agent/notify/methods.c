@@ -5,7 +5,7 @@
 #include "agent/rpc/audit.h"
 #include "agent/rpc/handlers.h"
 #include "agent/store/document.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/params/notify.h"
 
 #include <string.h>

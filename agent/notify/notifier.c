@@ -2,7 +2,7 @@
 #include "backend/wire/params/notify.h"
 
 #include "agent/cluster/cluster.h"
-#include "agent/cluster/store.h"
+#include "agent/cluster/store/store.h"
 #include "agent/core/alarms.h"
 #include "agent/core/inventory.h"
 #include "agent/notify/message.h"

@@ -8,8 +8,8 @@
 #include "agent/store/paths.h"
 #include "agent/task/kind.h"
 #include "agent/task/start.h"
-#include "backend/proc/program.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
+#include "backend/base/program.h"
 #include "backend/wire/method.h"
 #include "backend/wire/params/notify.h"
 

@@ -4,10 +4,10 @@
 #include "agent/peer/forward.h"
 #include "agent/peer/peers.h"
 #include "agent/peer/purpose.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/peer/book.h"
 #include "backend/peer/relay.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>

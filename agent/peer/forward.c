@@ -1,8 +1,8 @@
 #include "agent/peer/forward.h"
 
 #include "agent/peer/purpose.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/wire/message.h"
 #include "backend/wire/vocabulary.h"
 

@@ -1,9 +1,9 @@
 #include "agent/peer/peers.h"
 
 #include "agent/core/door.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/peer/ring.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 #include "agent/peer/purpose.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

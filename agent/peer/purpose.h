@@ -6,8 +6,8 @@
  *   {"want":"rpc","person":WHO,        a session with the agent: JSON-RPC follows, as on
  *    "role":R}                         the agent's socket after hello; with a role it is the
  *                                      person's own, with at most that one, else the agent's
- *   {"want":"reception","id":ID,       JSON lines with a reception (agent/move/); fresh: it
- *    "fresh":B}                        was just asked for and is waited for
+ *   {"want":"reception","id":ID,       JSON lines with a reception (agent/migration/); fresh:
+ * it "fresh":B}                        was just asked for and is waited for
  *   {"want":"libvirt","id":ID}         libvirtd's socket, while that reception is there
  *   {"want":"socket","id":ID,"name":N} a socket in the directory of that reception
  *   {"want":"standing"}                nothing but the answer: {"node":NAME,"member":B,
@@ -15,7 +15,7 @@
  * the version of corosync.conf; this alone is for those who were
  *
  * The line comes from a member, but is believed in nothing: identifiers and names that pass
- * are such that a path can be made of them (move/place.h). Members that are not known are
+ * are such that a path can be made of them (migration/place.h). Members that are not known are
  * passed over, since a newer agent may have more to say.
  */
 #pragma once

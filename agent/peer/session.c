@@ -1,7 +1,7 @@
 #include "agent/peer/session.h"
 
 #include "agent/peer/purpose.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/version.h"
 

@@ -1,9 +1,9 @@
 #include "agent/rpc/bridge.h"
 
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/base/pump.h"
 #include "backend/wire/message.h"
-#include "backend/wire/pump.h"
 
 #include <errno.h>
 #include <signal.h>

@@ -11,7 +11,7 @@
 #include "agent/agent.h"
 #include "agent/local/caller.h"
 #include "agent/rpc/identity.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/method.h"
 

@@ -1,7 +1,7 @@
 #include "agent/rpc/roles.h"
 
 #include "agent/store/document.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

@@ -4,7 +4,7 @@
 #include "agent/rpc/audit.h"
 #include "agent/schedule/calendar.h"
 #include "agent/schedule/schedules.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/schedule.h"
 

@@ -1,9 +1,9 @@
 /* schedule.*: what the clock calls. */
-#include "agent/guest/guests.h"
+#include "agent/guest/inventory/guests.h"
 #include "agent/rpc/audit.h"
 #include "agent/rpc/handlers.h"
 #include "agent/schedule/schedules.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/params/schedule.h"
 
 #include <string.h>

@@ -1,13 +1,13 @@
 #include "agent/schedule/schedules.h"
 
 #include "agent/cluster/cluster.h"
-#include "agent/cluster/store.h"
+#include "agent/cluster/store/store.h"
 #include "agent/core/alarms.h"
-#include "agent/guest/guests.h"
+#include "agent/guest/inventory/guests.h"
 #include "agent/notify/notifier.h"
 #include "agent/schedule/calendar.h"
 #include "agent/task/board.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <string.h>
 

@@ -5,12 +5,12 @@
  */
 #include "agent/cluster/cluster.h"
 #include "agent/core/inventory.h"
-#include "agent/ha/manager.h"
+#include "agent/ha/manager/manager.h"
 #include "agent/rpc/handlers.h"
 #include "agent/task/start.h"
+#include "backend/base/each.h"
+#include "backend/base/program.h"
 #include "backend/node/units.h"
-#include "backend/proc/program.h"
-#include "backend/wire/each.h"
 #include "backend/wire/params/node.h"
 
 #include <string.h>

@@ -1,13 +1,13 @@
 /* The beginning of a session: who it is, and for whom it speaks. */
 #include "backend/wire/params/hello.h"
-#include "agent/api/login.h"
 #include "agent/peer/peers.h"
 #include "agent/rpc/roles.h"
+#include "agent/session/login.h"
 #include "agent/session/session_private.h"
 #include "agent/stream/stream.h"
 #include "agent/task/board.h"
 #include "agent/task/kind.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "config.h"
 
 #include <string.h>

@@ -2,7 +2,7 @@
 #include "agent/agent.h"
 #include "agent/rpc/handlers.h"
 #include "agent/session/session.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/params/watch.h"
 
 static void serve_hello(Request *request)

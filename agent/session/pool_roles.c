@@ -1,11 +1,11 @@
 #include "agent/session/pool_roles.h"
 
-#include "agent/guest/configure.h"
-#include "agent/guest/marks.h"
-#include "agent/guest/tenant.h"
+#include "agent/guest/change/configure.h"
+#include "agent/guest/change/tenant.h"
+#include "agent/guest/inventory/marks.h"
 #include "agent/schedule/schedules.h"
 #include "agent/vnet/documents.h"
-#include "backend/guest/fields.h"
+#include "backend/guest/spec/fields.h"
 #include "backend/wire/params/backup.h"
 #include "backend/wire/params/guest.h"
 
@@ -15,7 +15,8 @@ typedef struct {
     const char *method;
     gboolean needs_bridge; /* it adds a NIC, which by default would be on vmbr0 */
     gboolean creates;
-    gboolean tells_task; /* of its limits (guest/tenant.h), as each change of a NIC does */
+    gboolean
+        tells_task; /* of its limits (guest/change/tenant.h), as each change of a NIC does */
 } Pooled;
 
 /* In one place, so that a method is closed to tenants until somebody has thought about it. */

@@ -18,5 +18,6 @@ gboolean pool_roles_permit(const Agent *agent, const json_t *pools, const char *
 char *pool_roles_explain(const Request *request);
 /* For such a call, once its parameters are checked: WIRE_ERROR_NOT_ALLOWED if they reach beyond
  * the pool. Else the request gets the method's role; and a new guest the pool, with its first
- * network if it names none. What only its task can judge is left to that (guest/tenant.h). */
+ * network if it names none. What only its task can judge is left to that
+ * (guest/change/tenant.h). */
 gboolean pool_roles_confine(Request *request, const char *pool, GError **error);

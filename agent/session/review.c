@@ -3,11 +3,11 @@
  * A call is judged when it is made, but a stream or a watch stays open. Roles, pools and tokens
  * are in the store and are read in the main loop. Accounts are in the user database, which may
  * hang, so a worker refreshes a copy of them and the review uses the latest copy. */
-#include "agent/api/login.h"
-#include "agent/api/tokens.h"
 #include "agent/rpc/roles.h"
+#include "agent/session/login.h"
 #include "agent/session/pool_roles.h"
 #include "agent/session/session_private.h"
+#include "agent/session/tokens.h"
 #include "agent/stream/stream.h"
 
 enum {

@@ -8,7 +8,7 @@
 #include "agent/rpc/roles.h"
 #include "agent/session/session.h"
 #include "agent/store/document.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/role.h"
 

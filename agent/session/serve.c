@@ -1,9 +1,9 @@
 /* The requests of a session that has said hello: whether it may, and to whom they go. */
-#include "agent/api/tokens.h"
 #include "agent/rpc/roles.h"
 #include "agent/session/pool_roles.h"
 #include "agent/session/session_private.h"
-#include "backend/wire/error.h"
+#include "agent/session/tokens.h"
+#include "backend/base/error.h"
 #include "backend/wire/phrase.h"
 
 /* "starting a guest" */

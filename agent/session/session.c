@@ -1,7 +1,7 @@
 /* Sessions and their table: the connection, and the watches on it. */
 #include "agent/rpc/roles.h"
 #include "agent/session/session_private.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <errno.h>
 #include <string.h>

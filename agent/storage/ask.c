@@ -3,14 +3,14 @@
 #include "agent/core/figure.h"
 #include "agent/core/launch.h"
 #include "agent/storage/media.h"
+#include "backend/base/error.h"
 #include "backend/disk/mount.h"
 #include "backend/disk/smart.h"
 #include "backend/disk/usage.h"
 #include "backend/storage/driver.h"
-#include "backend/storage/files.h"
+#include "backend/storage/drivers/files.h"
 #include "backend/storage/handle.h"
 #include "backend/storage/mount_record.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>

@@ -4,7 +4,7 @@
 #include "agent/storage/storages.h"
 #include "agent/store/document.h"
 #include "backend/guest/needs.h"
-#include "backend/storage/files.h"
+#include "backend/storage/drivers/files.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

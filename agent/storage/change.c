@@ -3,8 +3,8 @@
 
 #include "agent/storage/catalog.h"
 #include "agent/store/document.h"
+#include "backend/base/error.h"
 #include "backend/storage/driver.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 enum { NAMED_MAX = 5 };

@@ -1,7 +1,7 @@
 #include "agent/storage/encryption.h"
 
 #include "agent/store/document.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 
 static gboolean add_key(const StoreDocument *document, gpointer keys)

@@ -1,10 +1,10 @@
 #include "agent/storage/hook.h"
 
+#include "backend/base/io.h"
 #include "backend/guest/driver.h"
 #include "backend/guest/host_lvm.h"
-#include "backend/guest/spec.h"
+#include "backend/guest/spec/spec.h"
 #include "backend/storage/device.h"
-#include "backend/wire/io.h"
 
 #include <stdio.h>
 #include <unistd.h>

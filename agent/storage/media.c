@@ -1,12 +1,12 @@
 #include "agent/storage/media.h"
 
+#include "backend/base/error.h"
 #include "backend/storage/device.h"
-#include "backend/storage/files.h"
+#include "backend/storage/drivers/files.h"
 #include "backend/storage/handle.h"
-#include "backend/storage/image.h"
-#include "backend/wire/error.h"
+#include "backend/storage/image/image.h"
 #include "backend/wire/message.h"
-#include "backend/wire/volume_name.h"
+#include "backend/wire/values/volume_name.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "backend/storage/driver.h"
-#include "backend/wire/image_name.h"
+#include "backend/wire/values/image_name.h"
 
 typedef struct {
     StorageContent content;

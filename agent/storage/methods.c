@@ -12,9 +12,9 @@
 #include "agent/storage/storages.h"
 #include "agent/storage/upload.h"
 #include "agent/store/document.h"
+#include "backend/base/error.h"
 #include "backend/storage/driver.h"
 #include "backend/wire/compat.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/storage.h"
 

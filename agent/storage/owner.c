@@ -3,7 +3,7 @@
 #include "agent/store/document.h"
 #include "agent/store/paths.h"
 #include "backend/wire/message.h"
-#include "backend/wire/volume_name.h"
+#include "backend/wire/values/volume_name.h"
 
 #include <string.h>
 

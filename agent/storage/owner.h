@@ -1,7 +1,7 @@
 /* storage/owner - whose a volume is.
  *
- * A volume's name tells its owner (backend/wire/volume_name.h). It is an orphan when that
- * guest is no more: it was deleted without its disks, or something went wrong.
+ * A volume's name tells its owner (backend/wire/values/volume_name.h). It is an orphan when
+ * that guest is no more: it was deleted without its disks, or something went wrong.
  */
 #pragma once
 

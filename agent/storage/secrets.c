@@ -6,11 +6,11 @@
 #include "agent/storage/catalog.h"
 #include "agent/storage/encryption.h"
 #include "agent/store/document.h"
+#include "backend/base/error.h"
+#include "backend/base/text.h"
 #include "backend/storage/credentials.h"
 #include "backend/storage/secret.h"
-#include "backend/wire/error.h"
 #include "backend/wire/params/storage.h"
-#include "backend/wire/text.h"
 
 enum { DEADLINE = 15000 /* ms */ };
 

@@ -12,12 +12,12 @@
 #include "agent/storage/secrets.h"
 #include "agent/store/document.h"
 #include "agent/task/board.h"
+#include "backend/base/error.h"
 #include "backend/storage/driver.h"
 #include "backend/storage/handle.h"
 #include "backend/store/store.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
-#include "backend/wire/volume_name.h"
+#include "backend/wire/values/volume_name.h"
 
 #include <string.h>
 

@@ -4,14 +4,14 @@
 #include "agent/storage/images.h"
 #include "agent/stream/stream.h"
 #include "agent/task/ask.h"
-#include "backend/storage/checksum.h"
-#include "backend/storage/download.h"
-#include "backend/storage/files.h"
-#include "backend/wire/error.h"
-#include "backend/wire/image_name.h"
-#include "backend/wire/io.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/storage/drivers/files.h"
+#include "backend/storage/image/checksum.h"
+#include "backend/storage/image/download.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/image.h"
+#include "backend/wire/values/image_name.h"
 
 #include <errno.h>
 #include <fcntl.h>

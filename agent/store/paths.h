@@ -3,23 +3,23 @@
  *
  * What the store holds, and where that is described:
  *
- *   guest/NUMBER, .../gantry, .../definition   guest/documents.h
+ *   guest/NUMBER, .../gantry, .../definition   guest/inventory/documents.h
  *   pool/NAME                                  guest/pools.h
- *   mapping/NAME                               guest/mappings.h
+ *   mapping/NAME                               guest/change/mappings.h
  *   nodes/NAME                                 cluster/nodes.h
- *   cluster/settings                           cluster/settings.h
- *   console/settings                           cluster/console_settings.h
+ *   cluster/settings                           cluster/settings/settings.h
+ *   console/settings                           cluster/settings/console_settings.h
  *   role/...                                   rpc/roles.h
  *   access/revoked                             rpc/roles.h
- *   token/USER/NAME                            api/tokens.h
+ *   token/USER/NAME                            session/tokens.h
  *   ha/guest/NUMBER                            ha/guest.h
  *   ha/away/NAME                               ha/away.h
  *   ha/return/NAME                             ha/away_drain.c
  *   ha/pair, ha/hold/NAME                      ha/alone.h
  *   ha/node/NAME                               ha/maintenance.h
- *   ha/rules                                   ha/rules.h
+ *   ha/rules                                   ha/placement/rules.h
  *   ha/freeze                                  ha/freeze.h
- *   replica/NUMBER                             replica/document.h
+ *   replica/NUMBER                             replication/document.h
  *   firewall/cluster, .../node/NAME, .../trial firewall/documents.h
  *   notify/NAME                                notify/notifier.h
  *   schedule/NAME, .../NODE                    schedule/schedules.h

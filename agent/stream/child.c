@@ -2,8 +2,8 @@
  * descriptor 3 to the guest (or to the image that comes from there), takes "resize" lines from
  * descriptor 4, and writes how it ended to standard output. */
 #include "agent/stream/stream.h"
+#include "backend/base/error.h"
 #include "backend/guest/driver.h"
-#include "backend/wire/error.h"
 
 #include <signal.h>
 #include <stdio.h>

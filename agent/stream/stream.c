@@ -2,8 +2,8 @@
 
 #include "agent/agent.h"
 #include "agent/core/launch.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -128,8 +128,8 @@ static gboolean is_below_limits(const StreamTable *table, const Caller *caller, 
         return TRUE;
     g_hash_table_iter_init(&iterator, table->streams);
     while (g_hash_table_iter_next(&iterator, NULL, &value))
-        own += ((const Stream *)value)->caller->uid == caller->uid &&
-               !((const Stream *)value)->ended;
+        own += !((const Stream *)value)->ended &&
+               ((const Stream *)value)->caller->uid == caller->uid;
     if (own < STREAMS_MAX_PER_USER && g_hash_table_size(table->streams) < STREAMS_MAX)
         return TRUE;
     return wire_fail(error, WIRE_ERROR_LIMIT,

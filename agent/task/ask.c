@@ -1,6 +1,6 @@
 #include "agent/task/ask.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 
 #include <gio/gio.h>

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "agent/task/kind.h"
-#include "backend/job/await.h"
+#include "backend/client/await.h"
 
 /* Steals params. */
 json_t *task_ask(const TaskRequest *request, const char *method, json_t *params,

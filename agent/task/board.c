@@ -3,8 +3,8 @@
 #include "agent/core/alarms.h"
 #include "agent/core/events.h"
 #include "agent/core/inventory.h"
+#include "backend/base/error.h"
 #include "backend/store/store.h"
-#include "backend/wire/error.h"
 #include "backend/wire/phrase.h"
 
 #include <string.h>

@@ -3,10 +3,10 @@
 #include "agent/local/task_info.h"
 #include "agent/task/files.h"
 #include "agent/task/secrets.h"
+#include "backend/base/error.h"
+#include "backend/base/text.h"
 #include "backend/wire/compat.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
-#include "backend/wire/text.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 #include "agent/task/engine_private.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <errno.h>
 #include <fcntl.h>

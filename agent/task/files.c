@@ -1,10 +1,10 @@
 #include "agent/task/files.h"
 
 #include "agent/local/task_info.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/base/text.h"
 #include "backend/wire/message.h"
-#include "backend/wire/text.h"
 
 #include <errno.h>
 #include <fcntl.h>

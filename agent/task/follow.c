@@ -1,6 +1,6 @@
 #include "agent/task/engine_private.h"
 #include "agent/task/launch.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <errno.h>
 #include <signal.h>

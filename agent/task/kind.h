@@ -35,7 +35,7 @@
 #pragma once
 
 #include "agent/local/task_info.h"
-#include "backend/job/job.h"
+#include "backend/base/job.h"
 #include "backend/wire/struct.h"
 
 struct Agent;

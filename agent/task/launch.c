@@ -3,7 +3,7 @@
 #include "agent/core/launch.h"
 #include "agent/task/files.h"
 #include "agent/task/secrets.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,7 +1,6 @@
 # The engine and the process of a task; what joins them to the agent is the agent's.
-task_deps = [local, job, storage, dependency('gio-unix-2.0'), dependency('libsystemd')]
+task_deps = [local, client, storage, dependency('gio-unix-2.0'), dependency('libsystemd')]
 task_lib = static_library('task',
-  '../core/launch.c',
   'ask.c',
   'child.c',
   'disk_work.c',
@@ -14,6 +13,7 @@ task_lib = static_library('task',
   'record.c',
   'secrets.c',
   'submit.c',
+  '../core/launch.c',
   include_directories: root_inc, dependencies: task_deps)
 task = declare_dependency(link_with: task_lib, dependencies: task_deps)
 agent_sources += files(

@@ -2,7 +2,7 @@
 #include "agent/agent.h"
 #include "agent/rpc/handlers.h"
 #include "agent/task/board.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/params/task.h"
 
 enum { LIST_DEFAULT = 200 };

@@ -1,5 +1,5 @@
 #include "agent/task/engine_private.h"
-#include "backend/storage/tree.h"
+#include "backend/storage/tree/tree.h"
 
 #include <dirent.h>
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 #include "agent/task/secrets.h"
 
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/wire/message.h"
 #include "backend/wire/method.h"
 

@@ -1,7 +1,7 @@
 #include "agent/task/start.h"
 
 #include "agent/task/board.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 static void task_start_clear(TaskStart *start)
 {

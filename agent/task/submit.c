@@ -1,6 +1,6 @@
 /* Asking for a task, and asking it to stop. */
 #include "agent/task/engine_private.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 typedef struct {
     TaskEngine *engine;

@@ -1,13 +1,13 @@
 #include "agent/updates/power.h"
 
 #include "agent/updates/steps.h"
-#include "backend/proc/program.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/base/program.h"
 #include "backend/updates/apt.h"
 #include "backend/updates/downtime.h"
 #include "backend/updates/reboot.h"
 #include "backend/updates/rolling.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
 #include "backend/wire/params/node.h"
 
 #include <errno.h>

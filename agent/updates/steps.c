@@ -1,9 +1,9 @@
 #include "agent/updates/steps.h"
 
-#include "agent/move/route.h"
+#include "agent/migration/route.h"
+#include "backend/base/error.h"
 #include "backend/updates/downtime.h"
 #include "backend/updates/health.h"
-#include "backend/wire/error.h"
 #include "backend/wire/params/ha.h"
 #include "backend/wire/params/node.h"
 

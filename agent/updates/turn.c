@@ -1,12 +1,12 @@
 #include "agent/updates/turn.h"
 
 #include "agent/updates/steps.h"
+#include "backend/base/error.h"
 #include "backend/updates/apt.h"
 #include "backend/updates/downtime.h"
 #include "backend/updates/packages.h"
 #include "backend/updates/reboot.h"
 #include "backend/updates/rolling.h"
-#include "backend/wire/error.h"
 #include "backend/wire/params/cluster.h"
 #include "backend/wire/params/node.h"
 #include "backend/wire/vocabulary.h"

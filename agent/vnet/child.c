@@ -1,10 +1,10 @@
 #include "agent/vnet/child.h"
 
 #include "agent/core/launch.h"
-#include "backend/proc/program.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/base/program.h"
 #include "backend/vnet/apply.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
 #include "backend/wire/message.h"
 #include "conf/agent.h"
 

@@ -23,7 +23,7 @@
     X(INTEGER, revision) X(JSON, limits) X(JSON, problems) X(STRINGS, addresses)
 WIRE_STRUCT(VnetReport, vnet_report_of, VNET_REPORT_MEMBERS)
 
-/* Adds the networks, if any, to the settings of tasks: see guest/vnets.h. */
+/* Adds the networks, if any, to the settings of tasks: see guest/change/vnets.h. */
 void vnet_add_task_settings(const Agent *agent, json_t *settings);
 
 /* Each of these returns a new reference. */

@@ -1,10 +1,10 @@
 #include "agent/vnet/guard.h"
 
+#include "backend/base/error.h"
 #include "backend/guest/nameservers.h"
 #include "backend/net/link.h"
 #include "backend/vnet/apply.h"
 #include "backend/vnet/subnet.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 /* Returns whether the nodes route the whole address or subnet into a virtual network. */

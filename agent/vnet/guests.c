@@ -1,11 +1,11 @@
 #include "agent/vnet/guests.h"
 
 #include "agent/core/alarms.h"
-#include "agent/guest/guests.h"
+#include "agent/guest/inventory/guests.h"
 #include "agent/store/document.h"
 #include "agent/store/paths.h"
 #include "agent/vnet/leases.h"
-#include "backend/guest/spec.h"
+#include "backend/guest/spec/spec.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

@@ -2,9 +2,9 @@
 
 #include "agent/store/document.h"
 #include "agent/store/paths.h"
+#include "backend/base/error.h"
 #include "backend/net/address.h"
 #include "backend/vnet/subnet.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

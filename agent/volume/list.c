@@ -2,16 +2,16 @@
  *
  * A volume is unused when no definition in the cluster needs it, whether its guest is there or
  * not. It stays until somebody deletes it. */
-#include "agent/guest/needs.h"
+#include "agent/guest/disks/needs.h"
 #include "agent/rpc/handlers.h"
 #include "agent/storage/ask.h"
 #include "agent/storage/catalog.h"
 #include "agent/storage/owner.h"
+#include "backend/base/error.h"
 #include "backend/storage/driver.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/volume.h"
-#include "backend/wire/volume_name.h"
+#include "backend/wire/values/volume_name.h"
 
 #include <string.h>
 

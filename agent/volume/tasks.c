@@ -2,15 +2,15 @@
  *
  * Each asks first what the kind of storage can (storage_driver_permits()), and all nodes who
  * needs the volume: one that a guest has is changed with its guest. */
-#include "agent/guest/protection.h"
-#include "agent/guest/volumes.h"
+#include "agent/guest/change/protection.h"
+#include "agent/guest/create/volumes.h"
 #include "agent/task/start.h"
+#include "backend/base/error.h"
 #include "backend/storage/handle.h"
 #include "backend/storage/snapshot.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/volume.h"
-#include "backend/wire/volume_name.h"
+#include "backend/wire/values/volume_name.h"
 
 #include <string.h>
 

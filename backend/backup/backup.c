@@ -3,7 +3,7 @@
 
 #include "backend/backup/blob.h"
 #include "backend/backup/name.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <string.h>
 

@@ -26,7 +26,7 @@
     X(INTEGER, chunk_size)                                                                     \
     X(INTEGER, full)           /* when the guest was last read whole; seconds since 1970 */    \
     X(STRINGS, excluded_disks) /* by name: sdb, /srv */                                        \
-    X(STRINGS, excluded_paths) /* patterns: exclude.h */                                       \
+    X(STRINGS, excluded_paths) /* patterns: pxar/exclude.h */                                  \
     X(JSON, disks)             /* of a VM: the file of each target */                          \
     X(JSON, limits)            /* of a container: bytes for root, mp0 and so on; 0: none */
 WIRE_STRUCT(BackupInfo, backup_info_of, BACKUP_INFO)

@@ -2,7 +2,7 @@
 #include "backend/backup/backup.h"
 #include "backend/backup/blob.h"
 #include "backend/backup/name.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "backend/backup/blob.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <libdeflate.h>
 #include <string.h>

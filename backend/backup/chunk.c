@@ -1,7 +1,7 @@
 /* Between a chunk's data and its blob. */
 #include "backend/backup/backup.h"
 #include "backend/backup/blob.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 gboolean backup_store_takes(const BackupStore *store, const BackupIndex *index, GError **error)
 {

@@ -1,6 +1,6 @@
 #include "backend/backup/copy.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 /* In "unprotected" of a backup that was encrypted on the way: the signature that its original
  * would have. It proves which chunk of the one is which of the other. */

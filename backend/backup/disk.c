@@ -1,6 +1,6 @@
 #include "backend/backup/disk.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <errno.h>
 #include <libnbd.h>

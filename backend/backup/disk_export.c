@@ -1,8 +1,8 @@
 #include "backend/backup/disk_export.h"
 
 #include "backend/backup/stream.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
 
 #include <errno.h>
 #include <string.h>

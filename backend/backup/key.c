@@ -2,7 +2,7 @@
 
 #include "backend/backup/name.h"
 #include "backend/backup/sha256.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/struct.h"
 

@@ -1,7 +1,7 @@
 /* The backups of a store, group by group. */
 #include "backend/backup/backup.h"
 #include "backend/backup/name.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 enum { LIST_MAX = 200000, CLOCK_SKEW_S = 300, THREADS = 4 };
 

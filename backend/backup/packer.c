@@ -1,7 +1,7 @@
 #include "backend/backup/packer.h"
 
 #include "backend/backup/sha256.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <string.h>
 

@@ -21,7 +21,7 @@
 #pragma once
 
 #include "backend/backup/key.h"
-#include "backend/job/job.h"
+#include "backend/base/job.h"
 #include "backend/wire/message.h"
 
 #define BACKUP_MANIFEST "index.json.blob"
@@ -102,7 +102,8 @@ typedef struct BackupStoreOps {
     gboolean (*set_notes)(BackupStore *store, const char *name, const char *notes,
                           GError **error);
 
-    /* The rest is NULL in a store whose backups are whole archives (import/vzdump.h). */
+    /* The rest is NULL in a store whose backups are whole archives (formats/vzdump/vzdump.h).
+     */
 
     /* Frees the chunks that no backup needs, and the backups that were never finished. */
     gboolean (*collect)(BackupStore *store, CollectOptions options, const Job *job,

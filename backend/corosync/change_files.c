@@ -1,8 +1,8 @@
 #include "backend/corosync/change_files.h"
 
+#include "backend/base/error.h"
 #include "backend/corosync/change_message.h"
 #include "backend/corosync/key_change.h"
-#include "backend/wire/error.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 #include "backend/corosync/change_message.h"
 
+#include "backend/base/error.h"
 #include "backend/corosync/text.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

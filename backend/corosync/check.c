@@ -1,6 +1,6 @@
 /* Validation of corosync.conf. */
+#include "backend/base/error.h"
 #include "backend/corosync/conf.h"
-#include "backend/wire/error.h"
 
 #include <arpa/inet.h>
 #include <string.h>

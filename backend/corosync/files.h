@@ -5,8 +5,9 @@
  * the disk: use them in workers and child processes, not in a main loop. Errors are
  * WIRE_ERROR_STORAGE unless stated otherwise.
  *
- * During a change (agent/cluster/change.h), the pending file is staged as CONF_NEW. Once it is
- * active, the previous file is kept as CONF_OLD until all nodes agree to keep the change. */
+ * During a change (agent/cluster/change/change.h), the pending file is staged as CONF_NEW. Once
+ * it is active, the previous file is kept as CONF_OLD until all nodes agree to keep the change.
+ */
 #pragma once
 
 #include "backend/corosync/conf.h"

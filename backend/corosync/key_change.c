@@ -1,6 +1,6 @@
 #include "backend/corosync/key_change.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <errno.h>
 #include <stdio.h>

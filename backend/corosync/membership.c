@@ -1,5 +1,5 @@
+#include "backend/base/error.h"
 #include "backend/corosync/membership_private.h"
-#include "backend/wire/error.h"
 
 #include <string.h>
 #include <sys/eventfd.h>

@@ -1,6 +1,6 @@
 /* Removes a stale quorum device registration. */
+#include "backend/base/error.h"
 #include "backend/corosync/membership_private.h"
-#include "backend/wire/error.h"
 
 /* The name under which corosync-qdevice registers. */
 #define DEVICE_NAME "Qdevice"

@@ -1,7 +1,7 @@
 /* The corosync thread: connects, dispatches, polls and sends. All calls that can hang are
  * here. */
+#include "backend/base/error.h"
 #include "backend/corosync/membership_private.h"
-#include "backend/wire/error.h"
 
 #include <poll.h>
 #include <string.h>

@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "backend/job/job.h"
+#include "backend/base/job.h"
 
 typedef struct {
     char *path; /* /dev/sdb */

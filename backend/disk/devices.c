@@ -1,9 +1,9 @@
 #include "backend/disk/devices.h"
 
-#include "backend/proc/proc.h"
-#include "backend/proc/program.h"
-#include "backend/storage/lun.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
+#include "backend/base/proc.h"
+#include "backend/base/program.h"
+#include "backend/storage/drivers/lun.h"
 #include "backend/wire/message.h"
 
 #include <fcntl.h>

@@ -1,9 +1,9 @@
 #include "backend/disk/fstab.h"
 
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/base/program.h"
 #include "backend/disk/devices.h"
-#include "backend/proc/program.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>

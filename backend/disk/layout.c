@@ -1,19 +1,19 @@
 #include "backend/disk/layout.h"
 
+#include "backend/base/directory.h"
+#include "backend/base/error.h"
+#include "backend/base/program.h"
 #include "backend/disk/claim.h"
 #include "backend/disk/fstab.h"
 #include "backend/disk/pools.h"
-#include "backend/proc/directory.h"
-#include "backend/proc/program.h"
-#include "backend/storage/lvm_tool.h"
-#include "backend/wire/error.h"
+#include "backend/storage/drivers/lvm_tool.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define MARKER ".gantry-storage" /* see storage/files.c */
+#define MARKER ".gantry-storage" /* see storage/drivers/files.c */
 
 enum { QUICK_SECONDS = 120 };
 

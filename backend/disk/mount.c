@@ -1,8 +1,8 @@
 #include "backend/disk/mount.h"
 
+#include "backend/base/error.h"
+#include "backend/base/program.h"
 #include "backend/disk/fstab.h"
-#include "backend/proc/program.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <fcntl.h>

@@ -1,9 +1,9 @@
 #include "backend/disk/pools.h"
 
+#include "backend/base/proc.h"
+#include "backend/base/program.h"
 #include "backend/disk/devices.h"
-#include "backend/proc/proc.h"
-#include "backend/proc/program.h"
-#include "backend/storage/lvm_active.h"
+#include "backend/storage/drivers/lvm_active.h"
 #include "backend/wire/message.h"
 
 #include <fcntl.h>

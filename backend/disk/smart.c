@@ -1,6 +1,6 @@
 #include "backend/disk/smart.h"
 
-#include "backend/proc/program.h"
+#include "backend/base/program.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

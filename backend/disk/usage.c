@@ -1,9 +1,9 @@
 #include "backend/disk/usage.h"
 
+#include "backend/base/error.h"
 #include "backend/disk/devices.h"
 #include "backend/disk/fstab.h"
 #include "backend/disk/pools.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

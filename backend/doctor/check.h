@@ -1,7 +1,7 @@
 /* doctor/check - what the files of this folder write their rows with. For them only. */
 #pragma once
 
-#include "backend/wire/each.h"
+#include "backend/base/each.h"
 #include "backend/wire/message.h"
 
 typedef struct Exam Exam;

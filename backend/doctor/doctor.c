@@ -1,7 +1,7 @@
 #include "backend/doctor/doctor.h"
 
+#include "backend/base/text.h"
 #include "backend/doctor/check.h"
-#include "backend/wire/text.h"
 
 #include <string.h>
 

@@ -1,3 +1,8 @@
-doctor_lib = static_library('doctor', 'alarms.c', 'cluster.c', 'doctor.c', 'guests.c', 'machine.c',
+doctor_lib = static_library('doctor',
+  'alarms.c',
+  'cluster.c',
+  'doctor.c',
+  'guests.c',
+  'machine.c',
   include_directories: root_inc, dependencies: wire)
 doctor = declare_dependency(link_with: doctor_lib, dependencies: wire)

@@ -1,10 +1,10 @@
 #include "backend/firewall/apply.h"
 
-#include "backend/guest/fields.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/base/proc.h"
+#include "backend/guest/spec/fields.h"
 #include "backend/net/link.h"
-#include "backend/proc/proc.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>

@@ -14,7 +14,7 @@
 #pragma once
 
 #include "backend/firewall/compile.h"
-#include "backend/guest/spec.h"
+#include "backend/guest/spec/spec.h"
 
 #define FIREWALL_PLAN "/var/lib/gantry/firewall.json"
 #define FIREWALL_RUN  "/run/gantry-firewall"

@@ -1,7 +1,7 @@
+#include "backend/base/error.h"
+#include "backend/base/text.h"
 #include "backend/firewall/address.h"
 #include "backend/firewall/file_private.h"
-#include "backend/wire/error.h"
-#include "backend/wire/text.h"
 
 #include <string.h>
 

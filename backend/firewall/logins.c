@@ -1,6 +1,6 @@
 #include "backend/firewall/logins.h"
 
-#include "backend/wire/io.h"
+#include "backend/base/io.h"
 #include "backend/wire/message.h"
 
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 #include "backend/firewall/nft_private.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 
 #include <arpa/inet.h>

@@ -5,9 +5,9 @@
  * kill between the two the stamps differ, and the next load is a whole one. */
 #include "backend/firewall/nft_private.h"
 
-#include "backend/proc/program.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/base/program.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>

@@ -2,7 +2,7 @@
  * seconds for the rules of a thousand guests, and this a twentieth of one. */
 #include "backend/firewall/nft_private.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 
 #include <netinet/in.h> /* before the kernel's headers, which else define the same */

@@ -1,7 +1,7 @@
 /* The options of the three kinds of files: see file.h. */
 #include "backend/firewall/file_private.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <string.h>
 

@@ -1,8 +1,8 @@
 /* One rule, as text and back: see file.h. */
+#include "backend/base/error.h"
 #include "backend/firewall/address.h"
 #include "backend/firewall/file_private.h"
 #include "backend/firewall/service.h"
-#include "backend/wire/error.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 #include "backend/guest/device_files.h"
 
-#include "backend/guest/lxc/mounts.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
+#include "backend/guest/lxc/spec/mounts.h"
 
 #include <errno.h>
 #include <fcntl.h>

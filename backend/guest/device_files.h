@@ -9,7 +9,7 @@
  */
 #pragma once
 
-#include "backend/guest/spec.h"
+#include "backend/guest/spec/spec.h"
 
 /* For LXC's hook pre-start: lxc_mounts_check_targets() of the container's configuration. */
 gboolean guest_mount_points_check(const char *config, GError **error);

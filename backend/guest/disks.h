@@ -84,7 +84,7 @@ typedef struct GuestDisks {
                              const char *snapshot, GError **error);
 
     /* One word of printable ASCII that stays with the guest: its record of unused volumes
-     * (agent/guest/unused.h). NULL: it has none. The caller frees it. */
+     * (agent/guest/disks/unused.h). NULL: it has none. The caller frees it. */
     char *(*read_unused)(const GuestSettings *settings, const char *native);
     gboolean (*write_unused)(const GuestSettings *settings, const char *native,
                              const char *word, GError **error);

@@ -21,16 +21,16 @@
  */
 #pragma once
 
-#include "backend/guest/mover.h"
+#include "backend/base/job.h"
+#include "backend/guest/migration/mover.h"
 #include "backend/guest/needs.h"
-#include "backend/job/job.h"
 #include "backend/storage/driver.h"
 #include "backend/wire/vocabulary.h"
 
 #include <glib.h>
 #include <jansson.h>
 
-typedef struct GuestSpec GuestSpec; /* spec.h */
+typedef struct GuestSpec GuestSpec; /* spec/spec.h */
 
 /* Where the guests are; shared by all drivers. Owned by the caller, and must
  * live as long as the driver is in use. */
@@ -153,7 +153,7 @@ typedef struct {
     const char *definition_format; /* "libvirt-xml" */
     /* Its library keeps each guest's reading apart: one that hangs does not hold the others. */
     gboolean hangs_alone;
-    /* The system inside reads its settings from cloud-init's seed (cloud_init.h). */
+    /* The system inside reads its settings from cloud-init's seed (spec/cloud_init.h). */
     gboolean seeded;
     /* The format of a new volume. A STORAGE_TREE belongs to the guest's root_user(), and the
      * first one is filled from a template. */
@@ -181,7 +181,7 @@ typedef struct {
     /* What a definition says, which may be another node's or a backup's. Does not block. */
     GuestSpec *(*read_spec)(const char *definition, GError **error);
     /* The definition that a new guest with this spec would have here, to be freed with
-     * g_free(). The spec is complete (spec_check.h) and has its disks' addresses; it gets their
+     * g_free(). The spec is complete (spec/check.h) and has its disks' addresses; it gets their
      * names. */
     char *(*spec_definition)(const GuestSettings *settings, GuestSpec *spec, const Job *job,
                              GError **error);
@@ -260,7 +260,7 @@ typedef struct {
                          const json_t *arguments, GError **error);
     const struct GuestDisks *disks; /* disks.h */
     const struct GuestMover *mover;
-    const struct GuestSaver *saver; /* backup.h */
+    const struct GuestSaver *saver; /* backup/backup.h */
 } GuestDriver;
 
 extern const GuestDriver guest_driver_kvm; /* guest/kvm/driver.c */

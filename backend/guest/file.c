@@ -1,6 +1,6 @@
 #include "backend/guest/file.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <errno.h>
 #include <fcntl.h>

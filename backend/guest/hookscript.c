@@ -1,13 +1,13 @@
 #include "backend/guest/hookscript.h"
 
-#include "backend/guest/migration.h"
-#include "backend/guest/mover.h"
-#include "backend/guest/spec.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/base/program.h"
+#include "backend/guest/migration/migration.h"
+#include "backend/guest/migration/mover.h"
+#include "backend/guest/spec/spec.h"
 #include "backend/ha/keeper_client.h"
-#include "backend/proc/program.h"
-#include "backend/storage/files.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
+#include "backend/storage/drivers/files.h"
 #include "backend/wire/params/guest.h"
 
 #include <errno.h>

@@ -1,7 +1,7 @@
 #include "backend/guest/host_devices.h"
 
+#include "backend/base/error.h"
 #include "backend/disk/devices.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>

@@ -1,7 +1,7 @@
 #include "backend/guest/host_lvm.h"
 
 #include "backend/guest/host_devices.h"
-#include "backend/storage/lvm_tool.h"
+#include "backend/storage/drivers/lvm_tool.h"
 #include "backend/wire/message.h"
 
 static gboolean is_passed_through(const GuestDiskSpec *disk)

@@ -5,8 +5,8 @@
  */
 #pragma once
 
-#include "backend/guest/spec.h"
-#include "backend/job/job.h"
+#include "backend/base/job.h"
+#include "backend/guest/spec/spec.h"
 
 /* Deactivates each volume group that lies entirely on the VM's writable passed-through disks
  * and is not one of `storages`; LVM leaves open volumes active. Call it only for a VM that is

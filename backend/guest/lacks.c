@@ -1,7 +1,7 @@
 #include "backend/guest/lacks.h"
 
 #include "backend/guest/kvm/kvm.h"
-#include "backend/guest/kvm/xml.h"
+#include "backend/guest/kvm/spec/xml.h"
 #include "backend/guest/lxc/cpuset.h"
 #include "backend/guest/needs.h"
 #include "backend/guest/passthrough.h"

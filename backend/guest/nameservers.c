@@ -1,6 +1,6 @@
 #include "backend/guest/nameservers.h"
 
-#include "backend/guest/fields.h"
+#include "backend/guest/spec/fields.h"
 
 #include <string.h>
 

@@ -3,8 +3,8 @@
  */
 #pragma once
 
-#include "backend/guest/spec.h"
-#include "backend/job/job.h"
+#include "backend/base/job.h"
+#include "backend/guest/spec/spec.h"
 
 /* The node's DNS servers that a guest can reach too, separated by spaces; the caller frees
  * them. NULL: it has none. Reads files. */

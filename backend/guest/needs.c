@@ -1,12 +1,12 @@
 #include "backend/guest/needs.h"
 
+#include "backend/base/error.h"
 #include "backend/guest/driver.h"
 #include "backend/guest/file.h"
 #include "backend/guest/kvm/image.h"
-#include "backend/guest/replicated.h"
+#include "backend/guest/migration/replicated.h"
 #include "backend/storage/device.h"
-#include "backend/wire/error.h"
-#include "backend/wire/volume_name.h"
+#include "backend/wire/values/volume_name.h"
 
 #include <mntent.h>
 #include <stdio.h>

@@ -12,7 +12,7 @@
  *
  * A driver fills it (GuestDriver.needs, .definition_needs). guest_needs_ask() is what all acts
  * use: it answers for the whole cluster where the caller has given GuestSettings a door to it
- * (agent/guest/needs.h), and for this machine else.
+ * (agent/guest/disks/needs.h), and for this machine else.
  */
 #pragma once
 

@@ -2,9 +2,9 @@
 
 #include "backend/guest/host_lvm.h"
 #include "backend/guest/kvm/kvm.h"
-#include "backend/guest/lxc/mounts.h"
-#include "backend/guest/migration.h"
-#include "backend/guest/spec_check.h"
+#include "backend/guest/lxc/spec/mounts.h"
+#include "backend/guest/migration/migration.h"
+#include "backend/guest/spec/check.h"
 #include "backend/storage/handle.h"
 #include "backend/wire/message.h"
 

@@ -15,7 +15,7 @@
 
 #include "backend/guest/driver.h"
 #include "backend/guest/host_devices.h"
-#include "backend/guest/spec.h"
+#include "backend/guest/spec/spec.h"
 
 /* What a source or a mapping's name stands for here. WIRE_ERROR_NOT_ALLOWED for a source that
  * is not root's. */

@@ -1,8 +1,8 @@
 #include "backend/guest/vlan.h"
 
-#include "backend/guest/words.h"
-#include "backend/proc/program.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
+#include "backend/base/program.h"
+#include "backend/guest/spec/words.h"
 #include "backend/wire/message.h"
 
 #include <stdio.h>

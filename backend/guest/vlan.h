@@ -1,7 +1,7 @@
 /* guest/vlan - VLAN tags on the ports of a Linux bridge. All functions block. */
 #pragma once
 
-#include "backend/guest/spec.h"
+#include "backend/guest/spec/spec.h"
 
 /* WIRE_ERROR_STATE when a NIC has a tag or trunks and its bridge does not filter by VLAN. The
  * kernel takes the tag then, and lets the guest into the untagged network. */

@@ -1,8 +1,8 @@
 #include "backend/ha/keeper_client.h"
 #include "backend/ha/marks.h"
 
+#include "backend/base/error.h"
 #include "backend/ha/keeper.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>

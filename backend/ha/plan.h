@@ -13,8 +13,8 @@
  *    - every write is conditional on the revision that was read.
  *
  * A migrating guest has a source and a target node and may run on either, so it is taken from
- * both or not at all. Migrations themselves are user tasks (agent/move); when one ends, the
- * guest's location is written to the store.
+ * both or not at all. Migrations themselves are user tasks (agent/migration); when one ends,
+ * the guest's location is written to the store.
  *
  * The caller enforces the last rule. An action is retried until the view changes, so a failed
  * action loses nothing. */

@@ -1,9 +1,9 @@
 #include "backend/import/convert.h"
 
-#include "backend/import/child.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
-#include "backend/wire/text.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/base/text.h"
+#include "backend/formats/child.h"
 
 #include <errno.h>
 #include <fcntl.h>

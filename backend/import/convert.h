@@ -7,7 +7,7 @@
  */
 #pragma once
 
-#include "backend/guest/spec.h"
+#include "backend/guest/spec/spec.h"
 
 gboolean import_convert_is_installed(void);
 /* Whether it would give that guest anything that it does not use yet. */

@@ -1,6 +1,6 @@
 #include "backend/import/host.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 enum {
     LOOK = 1,       /* s between looks at a guest that shuts down */

@@ -1,21 +1,21 @@
-/* The VMs of an ESXi host. tui/connection/relay_esxi.sh answers for it, and vmx.h reads the
- * files.
+/* The VMs of an ESXi host. tui/connection/relay_esxi.sh answers for it, and
+ * backend/formats/vmx/vmx.h reads the files.
  *
  * VMFS lets nobody read the file that a running VM writes to. Below a snapshot that is only the
  * newest delta, and the other layers no longer change. So those are copied while it runs, and
  * the delta over them when it is off. */
-#include "backend/import/foreign_vm.h"
+#include "backend/base/error.h"
+#include "backend/formats/foreign_vm.h"
+#include "backend/formats/vmx/text.h"
+#include "backend/formats/vmx/vmx.h"
 #include "backend/import/host.h"
 #include "backend/import/relay_origin.h"
-#include "backend/import/vmx.h"
-#include "backend/import/vmx_text.h"
-#include "backend/wire/error.h"
 
 #include <string.h>
 
 enum { DESCRIPTOR_MAX = 1 << 20, VLAN_MAX = 4094, GUESTS_MAX = 4096 };
 
-/* The source is vmx.h's, and these are its operations from then on. */
+/* The source is backend/formats/vmx/vmx.h's, and these are its operations from then on. */
 typedef struct {
     GuestSourceOps ops;
     const GuestSourceOps *inner;

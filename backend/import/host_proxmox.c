@@ -1,10 +1,10 @@
 /* The guests of a Proxmox VE host. tui/connection/relay_proxmox.pl answers for it. */
+#include "backend/base/error.h"
 #include "backend/firewall/file.h"
+#include "backend/formats/pveconf/config.h"
+#include "backend/formats/vzdump/proxmox.h"
 #include "backend/import/host_blocks.h"
 #include "backend/import/host_tree.h"
-#include "backend/import/proxmox.h"
-#include "backend/proxmox/config.h"
-#include "backend/wire/error.h"
 
 #include <string.h>
 

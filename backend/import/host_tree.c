@@ -1,9 +1,9 @@
 #include "backend/import/host_tree.h"
 
-#include "backend/import/child.h"
-#include "backend/import/tar.h"
-#include "backend/storage/rsync.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
+#include "backend/formats/child.h"
+#include "backend/formats/vzdump/tar.h"
+#include "backend/storage/tree/rsync.h"
 
 #include <errno.h>
 #include <sys/socket.h>

@@ -2,9 +2,9 @@
  * and the stream's descriptor is handed over there. */
 #include "backend/import/relay.h"
 
+#include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/import/relay_origin.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
 #include "backend/wire/relay.h"
 
 #include <errno.h>

@@ -11,7 +11,7 @@
  */
 #pragma once
 
-#include "backend/import/format.h"
+#include "backend/formats/format.h"
 
 #define IMPORT_RELAY_PATIENCE   600 /* seconds for which a cut connection is waited for */
 #define IMPORT_RELAY_ANSWER_MAX (16u << 20) /* bytes */

@@ -1,6 +1,6 @@
 #include "backend/import/relay_origin.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/relay.h"
 
 #include <string.h>

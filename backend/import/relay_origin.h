@@ -1,4 +1,5 @@
-/* import/relay_origin - the files at the far end of a relay, as an origin (origin.h).
+/* import/relay_origin - the files at the far end of a relay, as an origin
+ * (backend/formats/origin.h).
  *
  * Files are read ahead, the further the longer they have been read in order. A read that a cut
  * connection interrupts goes on where it was. Each origin keeps a reference to the relay.

@@ -1,11 +1,11 @@
 #include "backend/net/apply.h"
 
+#include "backend/base/error.h"
+#include "backend/base/proc.h"
+#include "backend/base/program.h"
 #include "backend/net/address.h"
 #include "backend/net/files.h"
 #include "backend/net/kernel.h"
-#include "backend/proc/proc.h"
-#include "backend/proc/program.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>

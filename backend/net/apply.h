@@ -6,7 +6,7 @@
  * never deleted, so its guests keep their ports and VLANs. Blocks; call it from a task. */
 #pragma once
 
-#include "backend/job/job.h"
+#include "backend/base/job.h"
 #include "backend/net/manager.h"
 
 #define NET_APPLY_SECONDS 90 /* for one run of ifup or ifdown; dhclient waits 60 */

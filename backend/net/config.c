@@ -1,8 +1,8 @@
 #include "backend/net/config.h"
 
+#include "backend/base/error.h"
 #include "backend/net/address.h"
 #include "backend/net/files.h"
-#include "backend/wire/error.h"
 
 #include <glob.h>
 #include <string.h>

@@ -1,10 +1,10 @@
 #include "backend/net/files.h"
 
+#include "backend/base/directory.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/net/interfaces.h"
-#include "backend/proc/directory.h"
-#include "backend/storage/tree.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
+#include "backend/storage/tree/tree.h"
 
 #include <errno.h>
 #include <fcntl.h>

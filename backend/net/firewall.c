@@ -1,7 +1,7 @@
 #include "backend/net/firewall.h"
 
-#include "backend/proc/proc.h"
-#include "backend/proc/program.h"
+#include "backend/base/proc.h"
+#include "backend/base/program.h"
 
 #include <fcntl.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "backend/net/interfaces.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <string.h>
 

@@ -8,7 +8,7 @@
  * GError run ip and block. */
 #pragma once
 
-#include "backend/job/job.h"
+#include "backend/base/job.h"
 
 json_t *net_kernel_read(GError **error);
 

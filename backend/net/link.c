@@ -1,8 +1,8 @@
 #include "backend/net/link.h"
 
+#include "backend/base/error.h"
+#include "backend/base/proc.h"
 #include "backend/net/rates.h"
-#include "backend/proc/proc.h"
-#include "backend/wire/error.h"
 
 #include <fcntl.h>
 #include <linux/netlink.h>

@@ -1,9 +1,9 @@
 #include "backend/net/manager.h"
 
+#include "backend/base/error.h"
+#include "backend/base/proc.h"
 #include "backend/net/files.h"
 #include "backend/net/kernel.h"
-#include "backend/proc/proc.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <fcntl.h>

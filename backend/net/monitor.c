@@ -1,6 +1,6 @@
 #include "backend/net/link.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <errno.h>
 #include <glib-unix.h>

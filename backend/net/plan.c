@@ -1,9 +1,9 @@
 #include "backend/net/plan_private.h"
 
+#include "backend/base/error.h"
 #include "backend/net/address.h"
 #include "backend/net/files.h"
 #include "backend/net/kernel.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

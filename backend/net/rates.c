@@ -2,7 +2,7 @@
  * 4.7). The kernel replies within the call, so nothing here waits. */
 #include "backend/net/rates.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <errno.h>
 #include <fcntl.h>

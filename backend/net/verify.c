@@ -2,9 +2,9 @@
  * existing link, the mismatch includes a repair command. */
 #include "backend/net/apply.h"
 
+#include "backend/base/program.h"
 #include "backend/net/address.h"
 #include "backend/net/kernel.h"
-#include "backend/proc/program.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

@@ -1,8 +1,8 @@
 #include "backend/node/facts.h"
 
+#include "backend/base/error.h"
+#include "backend/base/proc.h"
 #include "backend/node/text.h"
-#include "backend/proc/proc.h"
-#include "backend/wire/error.h"
 
 #include <dirent.h>
 #include <errno.h>

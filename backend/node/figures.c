@@ -1,7 +1,7 @@
 #include "backend/node/figures.h"
 
-#include "backend/proc/proc.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
+#include "backend/base/proc.h"
 
 #include <fcntl.h>
 #include <math.h>

@@ -1,8 +1,8 @@
 #include "backend/node/history.h"
 
+#include "backend/base/error.h"
+#include "backend/base/proc.h"
 #include "backend/node/history_ring.h"
-#include "backend/proc/proc.h"
-#include "backend/wire/error.h"
 
 #include <fcntl.h>
 #include <math.h>

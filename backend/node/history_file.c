@@ -10,11 +10,11 @@
  *            for each span: u32 step, u32 points, i64 slot under way, then for each
  *            series f64 sum and u32 count of the slot under way, and its points as f32
  */
+#include "backend/base/io.h"
 #include "backend/node/history.h"
-#include "backend/wire/io.h"
 
+#include "backend/base/error.h"
 #include "backend/node/history_ring.h"
-#include "backend/wire/error.h"
 
 #include <errno.h>
 #include <math.h>

@@ -1,11 +1,11 @@
 #include "backend/node/journal.h"
 
+#include "backend/base/each.h"
+#include "backend/base/error.h"
+#include "backend/base/program.h"
 #include "backend/node/text.h"
 #include "backend/node/units.h"
 #include "backend/node/upkeep.h"
-#include "backend/proc/program.h"
-#include "backend/wire/each.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

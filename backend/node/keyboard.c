@@ -1,8 +1,8 @@
 #include "backend/node/keyboard.h"
 
+#include "backend/base/error.h"
+#include "backend/base/program.h"
 #include "backend/net/files.h"
-#include "backend/proc/program.h"
-#include "backend/wire/error.h"
 
 #include <string.h>
 #include <unistd.h>

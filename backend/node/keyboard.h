@@ -5,7 +5,7 @@
  */
 #pragma once
 
-#include "backend/job/job.h"
+#include "backend/base/job.h"
 
 #define KEYBOARD_FILE "/etc/default/keyboard"
 

@@ -1,8 +1,8 @@
 /* Who may come in as root: authorized_keys. Lines that are not asked for stay as they are. */
+#include "backend/base/error.h"
+#include "backend/base/program.h"
 #include "backend/net/files.h"
 #include "backend/node/setup.h"
-#include "backend/proc/program.h"
-#include "backend/wire/error.h"
 
 #include <errno.h>
 #include <string.h>

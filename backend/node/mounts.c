@@ -1,7 +1,7 @@
 #include "backend/node/facts.h"
 
+#include "backend/base/proc.h"
 #include "backend/node/text.h"
-#include "backend/proc/proc.h"
 
 #include <string.h>
 

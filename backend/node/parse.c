@@ -1,6 +1,6 @@
 #include "backend/node/parse.h"
 
-#include "backend/proc/proc.h"
+#include "backend/base/proc.h"
 
 #include <math.h>
 #include <string.h>

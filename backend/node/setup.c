@@ -1,9 +1,9 @@
 #include "backend/node/setup.h"
 
+#include "backend/base/directory.h"
+#include "backend/base/error.h"
+#include "backend/base/program.h"
 #include "backend/net/files.h"
-#include "backend/proc/directory.h"
-#include "backend/proc/program.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>

@@ -7,7 +7,7 @@
  */
 #pragma once
 
-#include "backend/wire/ssh_key.h"
+#include "backend/wire/values/ssh_key.h"
 
 #include <glib.h>
 

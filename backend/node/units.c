@@ -1,8 +1,8 @@
 #include "backend/node/units.h"
 
+#include "backend/base/error.h"
+#include "backend/base/program.h"
 #include "backend/node/text.h"
-#include "backend/proc/program.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

@@ -1,9 +1,9 @@
 #include "backend/node/upkeep.h"
 
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/base/program.h"
 #include "backend/node/text.h"
-#include "backend/proc/program.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 #include "backend/pbs/client.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

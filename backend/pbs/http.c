@@ -1,7 +1,7 @@
 /* HTTP/1.1. */
 #include "backend/pbs/http.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <string.h>
 

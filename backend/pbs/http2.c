@@ -2,7 +2,7 @@
  * at a time moves the data of all. */
 #include "backend/pbs/http.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <nghttp2/nghttp2.h>
 #include <poll.h>

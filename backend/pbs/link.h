@@ -8,7 +8,7 @@
  */
 #pragma once
 
-#include "backend/job/job.h"
+#include "backend/base/job.h"
 
 #define PBS_PORT 8007
 

@@ -1,8 +1,8 @@
 #include "backend/peer/book.h"
 
+#include "backend/base/error.h"
 #include "backend/corosync/files.h"
 #include "backend/peer/ring.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>

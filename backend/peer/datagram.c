@@ -1,6 +1,6 @@
 #include "backend/peer/datagram.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <openssl/evp.h>
 #include <openssl/rand.h>

@@ -1,7 +1,7 @@
 #include "backend/peer/invitation.h"
 
+#include "backend/base/error.h"
 #include "backend/peer/stream.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>

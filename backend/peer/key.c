@@ -1,6 +1,6 @@
 #include "backend/peer/key.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <openssl/core_names.h>
 #include <openssl/kdf.h>

@@ -1,5 +1,12 @@
 # Connections between the agents of a cluster.
 peer_deps = [wire, membership, threads, dependency('libsodium'), dependency('openssl', version: '>=3.0')]
-peer_lib = static_library('peer', 'book.c', 'datagram.c', 'invitation.c', 'key.c', 'relay.c', 'ring.c', 'stream.c',
+peer_lib = static_library('peer',
+  'book.c',
+  'datagram.c',
+  'invitation.c',
+  'key.c',
+  'relay.c',
+  'ring.c',
+  'stream.c',
   include_directories: root_inc, dependencies: peer_deps)
 peer = declare_dependency(link_with: peer_lib, dependencies: peer_deps)

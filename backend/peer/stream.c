@@ -1,6 +1,6 @@
 #include "backend/peer/stream.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>

@@ -6,9 +6,9 @@
  * the node that the guest's rules prefer (rules.h), then the most free memory, then the lowest
  * index. Too little memory refuses nobody: guests seldom use all of theirs.
  *
- * Pure. agent/ha/placement.c gathers the facts. A fact that is zero or NULL speaks against no
- * node, so one of an older release, which tells less, is never ruled out for that. Strings are
- * borrowed, sizes are bytes, and sets of nodes are bits by index.
+ * Pure. agent/ha/placement/placement.c gathers the facts. A fact that is zero or NULL speaks
+ * against no node, so one of an older release, which tells less, is never ruled out for that.
+ * Strings are borrowed, sizes are bytes, and sets of nodes are bits by index.
  */
 #pragma once
 

@@ -1,10 +1,10 @@
 #include "backend/storage/clone.h"
 
-#include "backend/storage/extents.h"
+#include "backend/base/error.h"
+#include "backend/storage/block/extents.h"
 #include "backend/storage/handle.h"
 #include "backend/storage/tool.h"
 #include "backend/storage/transfer.h"
-#include "backend/wire/error.h"
 
 #include <fcntl.h>
 #include <glib-unix.h>

@@ -5,7 +5,7 @@
  *                         LVM thin a full copy shares all blocks too
  *   ZFS to ZFS            the kind's own stream, so that the time follows the data
  *   with its history      transfer.h
- *   from Ceph, ZFS and    extents.h, unless it stays in its thin pool
+ *   from Ceph, ZFS and    block/extents.h, unless it stays in its thin pool
  *   LVM thin
  *   else                  the driver's clone()
  *

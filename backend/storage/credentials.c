@@ -2,7 +2,7 @@
  * {"config", "pool", "user", "version"}. The version is random, and changes with the key. */
 #include "backend/storage/credentials.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>

@@ -1,9 +1,9 @@
 #include "backend/storage/device.h"
 
+#include "backend/base/error.h"
+#include "backend/storage/drivers/lun.h"
+#include "backend/storage/drivers/lvm_active.h"
 #include "backend/storage/lock.h"
-#include "backend/storage/lun.h"
-#include "backend/storage/lvm_active.h"
-#include "backend/wire/error.h"
 
 #include <unistd.h>
 

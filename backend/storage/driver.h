@@ -23,7 +23,7 @@
  */
 #pragma once
 
-#include "backend/job/job.h"
+#include "backend/base/job.h"
 #include "backend/storage/storage.h"
 
 /* What a storage may hold; bits, so that a storage has a set of them. */
@@ -227,8 +227,8 @@ typedef struct StorageDriver {
      * and link() read them. */
     gboolean (*snapshot_locate)(const StorageHandle *volume, const char *snapshot,
                                 StorageAddress *address, GError **error);
-    /* Where a disk has data, at a snapshot or NULL: see extents.h, but in any order. NULL, or a
-     * NULL result: QEMU is left to find out. */
+    /* Where a disk has data, at a snapshot or NULL: see block/extents.h, but in any order.
+     * NULL, or a NULL result: QEMU is left to find out. */
     GArray *(*extents)(const StorageHandle *volume, const char *snapshot);
 
     /* The whole content of what another volume, of whatever storage, has at that address (at a
@@ -303,7 +303,7 @@ json_t *storage_drivers_table(void);
 gboolean storage_name_is_free(const StorageDriver *driver, const StoragePlace *place,
                               const char *volume, GError **error);
 /* The same for a volume that is yet to be made, which also must not be in the other of the two
- * places that a directory has for it (backend/wire/volume_name.h). */
+ * places that a directory has for it (backend/wire/values/volume_name.h). */
 gboolean storage_spec_is_free(const StorageDriver *driver, const StoragePlace *place,
                               const VolumeSpec *spec, GError **error);
 /* For drivers: FALSE and WIRE_ERROR_STORAGE, with both figures, when it does not. */

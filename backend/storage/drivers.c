@@ -1,9 +1,9 @@
+#include "backend/base/error.h"
 #include "backend/storage/driver.h"
 #include "backend/storage/handle.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/storage_kinds.h"
-#include "backend/wire/volume_name.h"
+#include "backend/wire/values/volume_name.h"
 
 #include <string.h>
 

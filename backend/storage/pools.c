@@ -1,6 +1,6 @@
 #include "backend/storage/storage.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <libvirt/libvirt.h>
 #include <libvirt/virterror.h>

@@ -1,8 +1,8 @@
 #include "backend/storage/secret.h"
 
-#include "backend/proc/directory.h"
-#include "backend/storage/copy.h"
-#include "backend/wire/error.h"
+#include "backend/base/directory.h"
+#include "backend/base/error.h"
+#include "backend/storage/image/copy.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>

@@ -1,8 +1,8 @@
 #include "backend/storage/snapshot.h"
 
+#include "backend/base/error.h"
 #include "backend/storage/handle.h"
 #include "backend/storage/tool.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 gboolean storage_snapshot_check(const StorageHandle *volume, gboolean running, GError **error)

@@ -1,6 +1,6 @@
 #include "backend/storage/storage.h"
 
-#include "backend/proc/proc.h"
+#include "backend/base/proc.h"
 
 #include <errno.h>
 #include <fcntl.h>

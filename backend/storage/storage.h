@@ -41,7 +41,7 @@ gboolean storage_pool_parse(const char *xml, Storage *storage);
 
 typedef struct {
     char *name;         /* relative to the directory: "images/a.qcow2"; or the volume's */
-    const char *format; /* static; see image.h; NULL: not known */
+    const char *format; /* static; see image/image.h; NULL: not known */
     guint64 size;       /* bytes that a guest sees */
     guint64 allocation; /* bytes that it occupies */
     gint64 modified;    /* seconds since 1970; 0: not known */

@@ -1,7 +1,7 @@
 #include "backend/storage/stream.h"
 
-#include "backend/proc/program.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
+#include "backend/base/program.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,9 +1,9 @@
 #include "backend/storage/tool.h"
 
-#include "backend/proc/program.h"
-#include "backend/storage/copy.h"
+#include "backend/base/error.h"
+#include "backend/base/program.h"
 #include "backend/storage/handle.h"
-#include "backend/wire/error.h"
+#include "backend/storage/image/copy.h"
 
 #include <string.h>
 #include <unistd.h>

@@ -3,9 +3,9 @@
  */
 #pragma once
 
-#include "backend/storage/copy.h"
+#include "backend/base/error.h"
 #include "backend/storage/driver.h"
-#include "backend/wire/error.h"
+#include "backend/storage/image/copy.h"
 
 enum {
     STORAGE_TOOL_LOOK = 15,    /* seconds for a question */

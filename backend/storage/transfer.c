@@ -2,14 +2,14 @@
  * step's encoding, whole or as what differs from the step before it. */
 #include "backend/storage/transfer.h"
 
-#include "backend/storage/blocks.h"
-#include "backend/storage/copy.h"
+#include "backend/base/error.h"
+#include "backend/storage/block/blocks.h"
 #include "backend/storage/handle.h"
+#include "backend/storage/image/copy.h"
 #include "backend/storage/snapshot.h"
 #include "backend/storage/tool.h"
-#include "backend/storage/tree.h"
-#include "backend/storage/tree_extras.h"
-#include "backend/wire/error.h"
+#include "backend/storage/tree/extras.h"
+#include "backend/storage/tree/tree.h"
 #include "backend/wire/message.h"
 #include "backend/wire/struct.h"
 

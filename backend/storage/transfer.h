@@ -7,7 +7,7 @@
  *   qcow2 -> qcow2, with history       the file as it is            yes
  *   any other disks                    the blocks that are not 0    if both have snapshots,
  *                                                                   but not from ZFS
- *   any other trees                    tar, and tree_extras.h       the same; each is sent
+ *   any other trees                    tar, and tree/extras.h       the same; each is sent
  * whole
  *
  * A stream describes itself and marks its own end, so the descriptor can be used on afterwards,

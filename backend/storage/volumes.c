@@ -1,9 +1,9 @@
+#include "backend/base/io.h"
 #include "backend/storage/storage.h"
-#include "backend/wire/io.h"
 
-#include "backend/storage/image.h"
-#include "backend/wire/error.h"
-#include "backend/wire/image_name.h"
+#include "backend/base/error.h"
+#include "backend/storage/image/image.h"
+#include "backend/wire/values/image_name.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -1,8 +1,8 @@
 #include "backend/store/database.h"
 
+#include "backend/base/error.h"
 #include "backend/store/database_file.h"
 #include "backend/store/database_statement.h"
-#include "backend/wire/error.h"
 
 #define BATCH_MAX 256
 

@@ -1,8 +1,8 @@
 #include "backend/store/database_file.h"
 
+#include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/store/database_statement.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 #include "backend/store/disk.h"
 
+#include "backend/base/error.h"
 #include "backend/store/database_statement.h"
-#include "backend/wire/error.h"
 
 #include <string.h>
 

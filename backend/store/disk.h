@@ -10,9 +10,9 @@
  * Each function runs in the database thread, in one SQLite transaction. */
 #pragma once
 
+#include "backend/store/consensus/replica.h"
 #include "backend/store/database.h"
 #include "backend/store/documents.h"
-#include "backend/store/replica.h"
 
 extern const char *const store_migrations[];
 extern const DatabaseRepair store_repair;

@@ -6,7 +6,7 @@
  * It detects disk, memory and software faults, not forgery. */
 #pragma once
 
-#include "backend/store/replica_log.h"
+#include "backend/store/consensus/log.h"
 #include "backend/store/transaction.h"
 
 typedef struct {

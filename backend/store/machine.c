@@ -1,5 +1,5 @@
+#include "backend/base/error.h"
 #include "backend/store/private.h"
-#include "backend/wire/error.h"
 
 #include <string.h>
 

@@ -43,9 +43,9 @@
  * default when the store was opened. */
 #pragma once
 
+#include "backend/store/consensus/replica.h"
 #include "backend/store/content.h"
 #include "backend/store/database.h"
-#include "backend/store/replica.h"
 
 #include <glib.h>
 
@@ -181,7 +181,7 @@ gboolean store_resync(Store *store, GError **error);
 /* Detaches the transport, which is going away. No further messages are sent or received. */
 void store_mute(Store *store);
 
-/* Submits a change of the log's members; see replica_members.h. */
+/* Submits a change of the log's members; see consensus/members.h. */
 void store_change_members(Store *store, const ReplicaChange *change, StoreDone done,
                           gpointer user);
 /* Returns TRUE if the store is in no group and no other node is a member. A member without a

@@ -1,7 +1,7 @@
 #include "backend/store/stream.h"
 
-#include "backend/store/replica_codec.h"
-#include "backend/store/replica_message.h"
+#include "backend/store/consensus/codec.h"
+#include "backend/store/consensus/message.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 #include "backend/store/transaction.h"
 
-#include "backend/store/replica_codec.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
+#include "backend/store/consensus/codec.h"
 
 #include <string.h>
 

@@ -1,9 +1,9 @@
 #include "backend/updates/apt.h"
 
-#include "backend/proc/proc.h"
-#include "backend/proc/program.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/base/proc.h"
+#include "backend/base/program.h"
 #include "backend/wire/message.h"
 
 #include <fcntl.h>

@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "backend/job/job.h"
+#include "backend/base/job.h"
 
 /* What the output said besides. */
 typedef struct {

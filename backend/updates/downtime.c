@@ -1,7 +1,7 @@
 #include "backend/updates/downtime.h"
 
+#include "backend/base/error.h"
 #include "backend/updates/rolling.h"
-#include "backend/wire/error.h"
 #include "backend/wire/task.h"
 #include "backend/wire/vocabulary.h"
 

@@ -1,8 +1,8 @@
 #include "backend/updates/health.h"
 
+#include "backend/base/program.h"
 #include "backend/disk/devices.h"
 #include "backend/disk/pools.h"
-#include "backend/proc/program.h"
 
 #include <glob.h>
 

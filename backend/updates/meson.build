@@ -1,4 +1,10 @@
-updates_lib = static_library('updates', 'apt.c', 'downtime.c', 'health.c', 'packages.c',
-  'reboot.c', 'rolling.c', 'upgrade.c',
-  include_directories: root_inc, dependencies: [proc, disk])
-updates = declare_dependency(link_with: updates_lib, dependencies: [proc, disk])
+updates_lib = static_library('updates',
+  'apt.c',
+  'downtime.c',
+  'health.c',
+  'packages.c',
+  'reboot.c',
+  'rolling.c',
+  'upgrade.c',
+  include_directories: root_inc, dependencies: [client, disk])
+updates = declare_dependency(link_with: updates_lib, dependencies: [client, disk])

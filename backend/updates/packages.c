@@ -1,6 +1,6 @@
 #include "backend/updates/packages.h"
 
-#include "backend/proc/program.h"
+#include "backend/base/program.h"
 
 #include <fnmatch.h>
 #include <string.h>

@@ -1,10 +1,10 @@
 #include "backend/updates/reboot.h"
 
-#include "backend/proc/proc.h"
-#include "backend/proc/program.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/base/proc.h"
+#include "backend/base/program.h"
 #include "backend/updates/packages.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
 
 #include <fcntl.h>
 #include <string.h>

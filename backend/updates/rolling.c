@@ -1,6 +1,6 @@
 #include "backend/updates/rolling.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 gboolean rolling_is(const json_t *run, const char *state)
 {

@@ -1,9 +1,9 @@
 #include "backend/updates/upgrade.h"
 
+#include "backend/base/error.h"
 #include "backend/updates/apt.h"
 #include "backend/updates/packages.h"
 #include "backend/updates/reboot.h"
-#include "backend/wire/error.h"
 
 #include <sys/statvfs.h>
 

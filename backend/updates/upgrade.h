@@ -8,7 +8,7 @@
  */
 #pragma once
 
-#include "backend/job/job.h"
+#include "backend/base/job.h"
 
 typedef struct {
     const char *node; /* for messages */

@@ -1,9 +1,9 @@
 #include "backend/vnet/apply_private.h"
 
+#include "backend/base/error.h"
+#include "backend/base/program.h"
 #include "backend/net/link.h"
-#include "backend/proc/program.h"
 #include "backend/vnet/subnet.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

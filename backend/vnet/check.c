@@ -1,9 +1,9 @@
 /* Validates a network, on its own and against the other networks. */
 #include "backend/vnet/config.h"
 
+#include "backend/base/each.h"
+#include "backend/base/error.h"
 #include "backend/vnet/subnet.h"
-#include "backend/wire/each.h"
-#include "backend/wire/error.h"
 
 enum { IPV6_MTU_MIN = 1280 };
 

@@ -1,8 +1,8 @@
 #include "backend/vnet/config.h"
 
+#include "backend/base/each.h"
+#include "backend/base/error.h"
 #include "backend/vnet/subnet.h"
-#include "backend/wire/each.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 static const VnetKind kinds[] = {

@@ -1,8 +1,8 @@
 /* Edits of the document: see config.h. */
 #include "backend/vnet/config.h"
 
+#include "backend/base/error.h"
 #include "backend/vnet/subnet.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

@@ -9,9 +9,9 @@
  * over ctnetlink (linux/netfilter/nfnetlink_conntrack.h). */
 #include "backend/vnet/apply_private.h"
 
+#include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/net/address.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
 #include "backend/wire/message.h"
 
 #include <arpa/inet.h> /* before the kernel's headers, which else define the same */

@@ -6,8 +6,8 @@
  * being reflected. */
 #include "backend/vnet/apply_private.h"
 
-#include "backend/proc/proc.h"
-#include "backend/proc/program.h"
+#include "backend/base/proc.h"
+#include "backend/base/program.h"
 #include "backend/wire/message.h"
 
 #include <fcntl.h>

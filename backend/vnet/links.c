@@ -6,12 +6,12 @@
  * have a second checksum after the first, so that a joining node interrupts no traffic. */
 #include "backend/vnet/apply_private.h"
 
+#include "backend/base/error.h"
+#include "backend/base/program.h"
 #include "backend/net/address.h"
 #include "backend/net/kernel.h"
 #include "backend/net/link.h"
-#include "backend/proc/program.h"
 #include "backend/vnet/subnet.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <net/if.h>
@@ -19,9 +19,10 @@
 
 #define GROUP    G_STRINGIFY(NET_VNET_GROUP)
 #define PUT(...) g_string_append_printf(__VA_ARGS__)
-#define FLOOD    "00:00:00:00:00:00" /* destination of a tunnel's broadcast and unknown unicast \
-                                      */
-#define ROUTER_UP "uplink"           /* a router's end of its link to the node */
+#define FLOOD                                                                                  \
+    "00:00:00:00:00:00"    /* destination of a tunnel's broadcast and unknown unicast          \
+                            */
+#define ROUTER_UP "uplink" /* a router's end of its link to the node */
 
 typedef struct {
     const char *name;

@@ -1,10 +1,10 @@
 /* Namespaces, sysctls and dnsmasq's processes. */
 #include "backend/vnet/apply_private.h"
 
-#include "backend/proc/proc.h"
-#include "backend/proc/program.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/base/proc.h"
+#include "backend/base/program.h"
 
 #include <errno.h>
 #include <fcntl.h>

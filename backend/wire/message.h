@@ -12,7 +12,7 @@
  */
 #pragma once
 
-#include "backend/wire/each.h"
+#include "backend/base/each.h"
 
 #include <glib.h>
 #include <jansson.h>

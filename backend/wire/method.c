@@ -1,5 +1,5 @@
+#include "backend/base/text.h"
 #include "backend/wire/methods/table.h"
-#include "backend/wire/text.h"
 
 #include <string.h>
 

@@ -10,13 +10,13 @@
  */
 #pragma once
 
+#include "backend/base/text.h"
 #include "backend/wire/vocabulary.h"
 
 #include <glib.h>
 #include <jansson.h>
 
 #define WIRE_STRING_MAX 65536 /* bytes of a string, where its row says no other limit */
-#define WIRE_REDACTED   "(secret)"
 
 typedef enum {
     WIRE_TYPE_STRING,  /* min and max are its length in bytes */

@@ -1,7 +1,7 @@
 /* Whether parameters fit the row of their method, and what a text means for one. */
 #include "backend/wire/method.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 
 #include <arpa/inet.h>

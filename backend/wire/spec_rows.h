@@ -1,4 +1,4 @@
-/* wire/spec_rows - the fields of a guest's spec (backend/guest/spec.h), one row each.
+/* wire/spec_rows - the fields of a guest's spec (backend/guest/spec/spec.h), one row each.
  *
  * The rows are in methods/create.c. The members of the spec's structs are made from them when
  * Gantry is built; so are its JSON form and the checks of its values.

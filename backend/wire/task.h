@@ -1,5 +1,5 @@
 /* wire/task - the states and identifiers of tasks.
- * To wait for one, see backend/job/await.h. */
+ * To wait for one, see backend/client/await.h. */
 #pragma once
 
 #include "backend/wire/struct.h"

@@ -1,6 +1,6 @@
 #include "backend/wire/version.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "config.h"
 
 #include <string.h>

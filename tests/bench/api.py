@@ -64,7 +64,7 @@ def api(place):
         for path in (home, f'{home}/sock'):
             os.chown(path, 65534, 65534)
         threading.Thread(target=agents.serve_forever, daemon=True).start()
-        process = subprocess.Popen([f'{place.build}/agent/api/gantry-api', '--socket', f'{home}/sock', '--directory', home,
+        process = subprocess.Popen([f'{place.build}/agent/proxmox/gantry-api', '--socket', f'{home}/sock', '--directory', home,
                                     '--address', '127.0.0.1', '--port', str(port)], user=65534)
         try:
             first = subprocess.check_output(['curl', '-ks', '--noproxy', '*', '--retry', '9', '--retry-connrefused', '-H', TOKEN, url])

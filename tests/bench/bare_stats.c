@@ -6,7 +6,7 @@
  * the answer: the peer of the agent. "agent" asks for what the agent asks for,
  * "all" for everything that libvirt can tell. Prints the number of domains and the
  * processor time of this process in seconds, without that of its first two turns. */
-#include "backend/guest/kvm/figures.h"
+#include "backend/guest/kvm/observe/figures.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -11,8 +11,8 @@
  * task that takes some seconds. With
  * --trace it prints "METHOD TIME" for each answer, in seconds of CLOCK_MONOTONIC.
  */
+#include "backend/base/error.h"
 #include "backend/wire/channel.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/method.h"
 #include "backend/wire/object.h"

@@ -16,7 +16,7 @@
 #include "agent/agent.h"
 #include "agent/cluster/clocks.h"
 #include "agent/cluster/cluster.h"
-#include "agent/cluster/store.h"
+#include "agent/cluster/store/store.h"
 #include "backend/corosync/files.h"
 #include "backend/peer/book.h"
 

@@ -13,8 +13,8 @@
  * note of an act is printed before the act goes on, and GANTRY_PROBE_DIE=N ends
  * the program at once at the Nth note, to try what recover makes of it.
  */
+#include "backend/base/error.h"
 #include "backend/guest/driver.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <math.h>

@@ -31,4 +31,7 @@ def source(commit):
 
 def build(commit):
     source(commit)
-    return once(commit, "built", BUILD_RELEASE) / "build"
+    directory = once(commit, "built", BUILD_RELEASE) / "build"
+    if not (directory / "agent/proxmox").is_symlink():  # the lab looks for pvesh there
+        (directory / "agent/proxmox").symlink_to("api")
+    return directory

@@ -45,7 +45,7 @@ def thin_pool(lab, rpc):
 
 
 def proxmox(lab, rpc):
-    pvesh = f"{lib.BUILD}/agent/api/pvesh"
+    pvesh = f"{lib.BUILD}/agent/proxmox/pvesh"
 
     def get(kind):
         return json.loads(lab.run(pvesh, "get", f"/nodes/node1/disks/{kind}", "--output-format", "json"))

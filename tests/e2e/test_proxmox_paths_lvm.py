@@ -44,7 +44,7 @@ def nfs(lab):
 
 
 def test(lab):
-    shutil.copy(f"{lib.BUILD}/agent/api/pvesh", lab.programs)
+    shutil.copy(f"{lib.BUILD}/agent/proxmox/pvesh", lab.programs)
     for name in ("qm", "pct", "pvesm"):
         os.symlink("pvesh", f"{lab.programs}/{name}")
     lab.start_libvirt()

@@ -53,6 +53,9 @@ def run_test(release, name, exceptions):
 
 def test(_lab):
     exceptions = Exceptions("test")
+    old_place = pathlib.Path(lib.BUILD) / "agent/api"  # where those labs look for pvesh
+    if not old_place.exists():
+        old_place.symlink_to("proxmox")
     for release in sys.argv[1:2] or TESTS:
         for name in sys.argv[2:] or TESTS[release].split():
             run_test(release, name, exceptions)

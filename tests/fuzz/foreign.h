@@ -2,9 +2,9 @@
  * bytes. Every other file is a small raw disk, but for those that would change the way in. */
 #pragma once
 
-#include "backend/import/foreign_vm.h"
-#include "backend/import/format.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
+#include "backend/formats/foreign_vm.h"
+#include "backend/formats/format.h"
 
 int LLVMFuzzerTestOneInput(const guint8 *data, size_t size);
 

@@ -1,7 +1,7 @@
 /* Bytes as what a store of backups holds: a blob, an index, and a chunk with an archive. The
  * first byte says which. */
-#include "backend/backup/archive_find.h"
 #include "backend/backup/blob.h"
+#include "backend/backup/pxar/find.h"
 
 #include <string.h>
 #include <sys/stat.h>

@@ -2,8 +2,8 @@
  * byte says which. */
 #include "backend/backup/backup.h"
 #include "backend/backup/blob.h"
-#include "backend/backup/server.h"
-#include "backend/wire/error.h"
+#include "backend/backup/pbs/server.h"
+#include "backend/base/error.h"
 
 #include <fcntl.h>
 #include <string.h>

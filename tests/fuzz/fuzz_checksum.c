@@ -1,5 +1,5 @@
 /* Bytes as a publisher's list of checksums. */
-#include "backend/storage/checksum.h"
+#include "backend/storage/image/checksum.h"
 
 #include <string.h>
 

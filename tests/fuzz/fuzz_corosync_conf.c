@@ -1,7 +1,7 @@
 /* Any bytes as corosync.conf: refused in words, or taken, kept byte for byte but for line
  * ends, and still good after a node was added and taken out again. */
+#include "backend/base/error.h"
 #include "backend/corosync/conf.h"
-#include "backend/wire/error.h"
 
 #include <stdint.h>
 #include <string.h>

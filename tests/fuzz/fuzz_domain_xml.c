@@ -1,5 +1,5 @@
 /* Domain XML of any bytes: read, described, compared with itself. */
-#include "backend/guest/kvm/spec.h"
+#include "backend/guest/kvm/spec/spec.h"
 
 #include <stdlib.h>
 

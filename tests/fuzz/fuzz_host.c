@@ -1,9 +1,9 @@
 /* Bytes as what a Proxmox VE or an ESXi host answers through a relay. The first byte says what
  * is asked. In the rest, 0xff ends one answer; after 0xfe all is the client's frames as they
  * are. */
+#include "backend/base/io.h"
 #include "backend/import/host_blocks.h"
 #include "backend/import/relay_origin.h"
-#include "backend/wire/io.h"
 #include "backend/wire/relay.h"
 
 #include <string.h>

@@ -1,8 +1,8 @@
 /* What anybody can send to the API's port: the head of a request, and behind its empty line the
  * body. */
-#include "agent/api/head.h"
-#include "agent/api/http.h"
-#include "agent/api/upload.h"
+#include "agent/proxmox/https/head.h"
+#include "agent/proxmox/https/http.h"
+#include "agent/proxmox/https/upload.h"
 #include "backend/wire/message.h"
 
 #include <stdint.h>

@@ -1,5 +1,5 @@
 /* Bytes as the head of a disk image. */
-#include "backend/storage/image.h"
+#include "backend/storage/image/image.h"
 
 #include <string.h>
 

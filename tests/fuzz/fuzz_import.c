@@ -1,12 +1,12 @@
 /* Bytes as what a vzdump archive holds: a VMA, the beginning of a tar, a configuration, the
  * drives of the firmware and the TPM, and attributes of files. The first byte says which.
  * A configuration is also read as an fstab. */
-#include "backend/import/fstab.h"
-#include "backend/import/ova.h"
-#include "backend/import/proxmox.h"
-#include "backend/import/tar.h"
-#include "backend/import/tar_acl.h"
-#include "backend/import/vma_format.h"
+#include "backend/formats/ovf/ova.h"
+#include "backend/formats/vzdump/proxmox.h"
+#include "backend/formats/vzdump/tar.h"
+#include "backend/formats/vzdump/tar_acl.h"
+#include "backend/formats/vzdump/vma_format.h"
+#include "backend/import/browse/fstab.h"
 
 int LLVMFuzzerTestOneInput(const guint8 *data, size_t size);
 

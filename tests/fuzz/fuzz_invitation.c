@@ -1,9 +1,9 @@
 /* What comes in at the port of an invitation, and what a joiner hears from it: bytes in place
  * of the greeting, bytes after it, and the request of somebody who has the code. And a typed
  * code. */
+#include "backend/base/io.h"
 #include "backend/peer/invitation.h"
 #include "backend/peer/stream.h"
-#include "backend/wire/io.h"
 #include "backend/wire/message.h"
 
 #include <stdint.h>

@@ -1,9 +1,9 @@
 /* What the agent of another node sends of a move: offers, verdicts, records of files, the
  * letters that its rsync asks for, and what its libvirt says to the one here. */
-#include "agent/move/calls.h"
-#include "agent/move/file.h"
-#include "agent/move/tree.h"
-#include "backend/guest/migration.h"
+#include "agent/migration/calls.h"
+#include "agent/migration/file.h"
+#include "agent/migration/tree.h"
+#include "backend/guest/migration/migration.h"
 #include "backend/wire/message.h"
 
 #include <stdint.h>

@@ -1,5 +1,5 @@
 /* Bytes as a store of UEFI variables, and as variables that go into one. */
-#include "backend/import/efi_boot.h"
+#include "backend/formats/efi_boot.h"
 
 int LLVMFuzzerTestOneInput(const guint8 *data, size_t size);
 

@@ -1,6 +1,6 @@
 /* Bytes as an OVA: its members, its manifest and its chunks. */
-#include "backend/import/ova.h"
-#include "backend/import/ovf_package.h"
+#include "backend/formats/ovf/ova.h"
+#include "backend/formats/ovf/package.h"
 #include "tests/fuzz/foreign.h"
 
 #include <string.h>

@@ -1,10 +1,10 @@
 /* What Proxmox's API reads from outside: configuration files, property strings, identifiers
  * of tasks, and whole requests, "VERB PATH JSON". The first byte says which. */
-#include "backend/guest/words.h"
-#include "backend/proxmox/api.h"
-#include "backend/proxmox/config.h"
-#include "backend/proxmox/upid.h"
-#include "backend/wire/error.h"
+#include "agent/proxmox/routes/api.h"
+#include "agent/proxmox/routes/upid.h"
+#include "backend/base/error.h"
+#include "backend/formats/pveconf/config.h"
+#include "backend/guest/spec/words.h"
 #include "backend/wire/message.h"
 
 #include <stdint.h>

@@ -1,5 +1,5 @@
 /* An edit of a guest's file in /etc/pve: the text before, a NUL, and the text after. */
-#include "backend/proxmox/edit.h"
+#include "agent/proxmox/routes/guest/edit.h"
 #include "backend/wire/message.h"
 
 #include <stdint.h>

@@ -1,7 +1,7 @@
 /* Messages of the store's protocol as a broken peer sends them: decoded, written again
  * the same, and fed to a replica that takes them for its own cluster's. */
-#include "backend/store/replica.h"
-#include "backend/store/replica_message.h"
+#include "backend/store/consensus/message.h"
+#include "backend/store/consensus/replica.h"
 
 #include <stdint.h>
 

@@ -1,7 +1,7 @@
 /* Bytes as a VMDK: a descriptor, a sparse extent of any format, and a stream. */
-#include "backend/import/vmdk.h"
-#include "backend/import/vmdk_extent.h"
-#include "backend/import/vmdk_stream.h"
+#include "backend/formats/vmdk/extent.h"
+#include "backend/formats/vmdk/stream.h"
+#include "backend/formats/vmdk/vmdk.h"
 #include "tests/fuzz/foreign.h"
 
 #include <string.h>

@@ -1,8 +1,8 @@
 /* What a client sends into a console's WebSocket. The first byte says how it is taken: as
  * frames or as their content, for a terminal or a screen, before or after the login, and in
  * pieces of which size. */
-#include "agent/api/talk.h"
-#include "agent/api/websocket.h"
+#include "agent/proxmox/https/talk.h"
+#include "agent/proxmox/https/websocket.h"
 
 #include <stdint.h>
 

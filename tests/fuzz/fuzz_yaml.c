@@ -1,5 +1,5 @@
 /* Any bytes as gantryd.yaml: refused with a place, or taken. */
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "conf/agent.h"
 
 #include <stdint.h>

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """programs.py - prints each program that the agent's source runs and that its package does not bring.
 
-A program needs a row in backend/proc/packages.inc, from which a missing one gets its message. The row's package is
+A program needs a row in backend/base/packages.inc, from which a missing one gets its message. The row's package is
 in gantry-agent's Depends, Recommends or Suggests, or on every Debian system.
 
 A program is the first word of an argument list in a file that starts processes, or of a storage driver's RUN or ASK.
@@ -13,7 +13,7 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 REQUIRED = {"apt", "coreutils", "dpkg", "gzip", "mount", "passwd", "tar", "util-linux"}  # Debian's priority "required"
 OWN = {"gantry", "gantryd"}
-STARTS = re.compile(r"proc/program\.h|storage/tool\.h|g_spawn_|execvp")
+STARTS = re.compile(r"base/program\.h|storage/tool\.h|g_spawn_|execvp")
 NAME = r'\s*"([a-z][a-z0-9-]*)"'
 FIRST_WORD = re.compile(rf"(?<!g_strv_contains\(\(const )char \*(?:const)? ?(\w*)\[\w*\](?: =|\))\s*\{{{NAME}([^;]*)")
 DRIVER_CALL = re.compile(rf"\b(?:RUN|ASK)\(place,[^\"]*?(?:error|failure|NULL),{NAME}")
@@ -31,7 +31,7 @@ def programs_in(text):
 
 
 def problems():
-    packages = dict(re.findall(r'\{"(.*?)", "(.*?)"\}', (ROOT / "backend/proc/packages.inc").read_text()))
+    packages = dict(re.findall(r'\{"(.*?)", "(.*?)"\}', (ROOT / "backend/base/packages.inc").read_text()))
     stanza = (ROOT / "debian/control").read_text().partition("Package: gantry-agent")[2].partition("Description:")[0]
     fields = re.findall(r"^(?:Depends|Recommends|Suggests):(.*(?:\n .*)*)", stanza, re.M)
     brought = set(re.findall(r"[a-z0-9][a-z0-9.+-]+", " ".join(fields))) | REQUIRED
@@ -40,7 +40,7 @@ def problems():
             yield f"debian/control: gantry-agent lacks {package}, for {program}"
     for path in sorted([*ROOT.glob("agent/**/*.c"), *ROOT.glob("backend/**/*.c")]):
         for program in sorted(programs_in(path.read_text()) - set(packages)):
-            yield f"{path.relative_to(ROOT)}: {program} has no row in backend/proc/packages.inc"
+            yield f"{path.relative_to(ROOT)}: {program} has no row in backend/base/packages.inc"
 
 
 if __name__ == "__main__":

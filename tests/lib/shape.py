@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+FOLDER_MAX = 44  # two columns on a terminal of 24 lines
 COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|("(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*')""", re.S)
 
 
@@ -34,13 +35,18 @@ class Rule(NamedTuple):
                     yield f"{name}:{line}: {' '.join(found[0].split())[:100]}"
 
 
-def folder_rules() -> Iterator[Rule]:
-    """agent/meson.build names the folders from the bottom up, so they form no circle."""
-    order = re.findall(r"^subdir\('(\w+)'\)", (ROOT / "agent/meson.build").read_text(), re.M)
-    for folder in sorted({name.split("/")[1] for name in SOURCES if re.match(r"agent/\w+/", name)}):
+def folder_rules(top: str) -> Iterator[Rule]:
+    """TOP/meson.build names the folders from the bottom up, so they form no circle."""
+    order = re.findall(r"^ *subdir\('(\w+)'\)", (ROOT / top / "meson.build").read_text(), re.M)
+    for folder in sorted({name.split("/")[1] for name in SOURCES if re.match(rf"{top}/\w+/", name)}):
         below = order[:order.index(folder) + 1] if folder in order else []
-        yield Rule(f"agent/{folder} includes only the folders before it in agent/meson.build",
-                   rf'#include "agent/(?!agent\.h|({"|".join(below)})/).*', (f"agent/{folder}/",))
+        yield Rule(f"{top}/{folder} includes only the folders before it in {top}/meson.build",
+                   rf'#include "{top}/(?!agent\.h|({"|".join(below)})/).*', (f"{top}/{folder}/",))
+
+
+def crowded_folders() -> list[str]:
+    folders = {(ROOT / name).parent for name in SOURCES}
+    return sorted(str(folder.relative_to(ROOT)) for folder in folders if len(list(folder.iterdir())) > FOLDER_MAX)
 
 
 TEXT_TEST = r"\b(str(case)?str|strn?cmp|sscanf|g_strrstr|g_strcmp0|g_str_(equal|has_\w+)|g_(regex|pattern)_match\w*)"
@@ -48,22 +54,23 @@ ARGUMENTS = r"""(?:[^;()"]|"(?:\\.|[^"\\])*"|\((?:[^;()]|\([^;()]*\))*\))*"""
 
 RULES = [
     Rule("the agent's core, requests and tasks know no noun",
-         r'#include "(?!agent/(agent\.h|(local|core|store|rpc|task)/)|backend/(wire|store|job|proc)/|conf/|config\.h'
-         r'|backend/storage/tree\.h).*',  # for tree_remove(), which knows subvolumes
+         r'#include "(?!agent/(agent\.h|(local|core|store|rpc|task)/)|backend/(base|wire|client|store)/|conf/|config\.h'
+         r'|backend/storage/tree/tree\.h).*',  # for tree_remove(), which knows subvolumes
          ("agent/local/", "agent/core/", "agent/store/", "agent/rpc/", "agent/task/")),
     Rule("a method's parameters are read as a struct (backend/wire/struct.h), not by a string",
          r'\b(wire_get_\w+|json_object_get)\(\s*[\w.>-]*\bparams,\s*(?![\w\[\]]+(->|\.)name[,)])\S.*',  # but by a row
          ("agent/", "backend/"),
          but=("backend/wire/", "backend/storage/drivers.c",  # by the rows of methods and of storage kinds
-              "backend/proxmox/", "agent/api/")),  # whose params are those of Proxmox's API
+              "backend/formats/pveconf/", "agent/proxmox/")),  # whose params are those of Proxmox's API
+    Rule("nothing includes the emulation of Proxmox VE", r'#include "agent/proxmox/.*', but=("agent/proxmox/",)),
     Rule("methods are defined in backend/wire/methods",
          r"\bWireMethod \w+(\[\w*\])? *=|\(WireMethod\) *\{", ("agent/", "tui/")),
-    Rule("whole reads and writes are backend/wire/io.h's, and removing a tree is tree_remove()",
+    Rule("whole reads and writes are backend/base/io.h's, and removing a tree is tree_remove()",
          r"^\w[^;(=\n]*\b\w*((write|read|send)_(all|exactly)\(int |remove_(tree|directory)\((int|const char) )",
-         but=("backend/wire/io.",)),
-    Rule("a task is waited for with backend/job/await.h",
+         but=("backend/base/io.",)),
+    Rule("a task is waited for with backend/client/await.h",
          r'"task\.wait"(?!, (serve|"params"))|(strcmp|g_strcmp0|g_str_equal)\([^;]*?"queued"\)',
-         ("agent/", "backend/"), but=("backend/job/await.c", "backend/wire/")),  # "params": a step of a sequence
+         ("agent/", "backend/"), but=("backend/client/await.c", "backend/wire/")),  # "params": a step of a sequence
     Rule("errors are told apart by their code and field, not by their text",
          rf'{TEXT_TEST}\((?={ARGUMENTS}?(->message\b|->error\b(?!->)|\(\w+, "(error|message)"))',
          # The first two read a tool's output, which has no other signal. The third only skips a repeated error.
@@ -71,16 +78,19 @@ RULES = [
     Rule("fail in one expression: return wire_fail(...)",
          rf"^( +)wire_error_set(_field)?\({ARGUMENTS}\);\n\1return (FALSE|false|NULL);"),
     Rule("Proxmox's keys are read from a GuestSpec, not from XML",
-         r"#include <libxml/.*|\bxml[A-Z]\w+", ("backend/proxmox/",)),
+         r"#include <libxml/.*|\bxml[A-Z]\w+", ("backend/formats/pveconf/", "agent/proxmox/")),
     Rule("disks are copied and changed by backend/storage",
          r'"(qemu-img|cp|btrfs)",\s*("[^"]*"|\w+),', ("agent/", "backend/"), but=("backend/storage/", "backend/wire/")),
 ]
 
 
 def main() -> int:
-    broken = [(rule, places) for rule in (*folder_rules(), *RULES) if (places := list(rule.places()))]
-    for rule, places in broken:
-        print(f"{rule.title}:", *places, sep="\n")
+    rules = [rule for top in ("backend", "agent", "tui") for rule in folder_rules(top)] + RULES
+    found = [(rule.title, list(rule.places())) for rule in rules]
+    found.append((f"a folder has at most {FOLDER_MAX} entries", crowded_folders()))
+    broken = [(title, places) for title, places in found if places]
+    for title, places in broken:
+        print(f"{title}:", *places, sep="\n")
     return 1 if broken else 0
 
 

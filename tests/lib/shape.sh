@@ -18,20 +18,20 @@ grep -rn '#include "tui/' agent | complain "the agent knows no console"
 grep -rn '#include "agent/' tui | complain "the console knows no agent"
 grep -rnE '#include "backend/guest/(kvm|lxc)/' agent tui backend --include='*.[ch]' | grep -v '^backend/guest/' |
     complain "a kind of guest is used through backend/guest/driver.h"
-grep -rnE '([=!]= *|case )GUEST_KIND_|"(vm|ct)/"' agent | complain "what kinds of guests differ in stands in their drivers"
+grep -rnE '([=!]= *|case )GUEST_KIND_|"(vm|ct)/"' agent --exclude-dir=routes | complain "what kinds of guests differ in stands in their drivers"
 grep -rnE '(request|caller|info|task|stream)(->|\.)uid *([=!]= *0|\?|&&|\|\|)|![a-z>._-]*(request|caller|info|task|stream)(->|\.)uid\>' agent |
     grep -v '^agent/local/caller.c:' | complain "root's rights are decided by caller_is_root(), not by a user ID"
 
 # Outside of the tables, code names a method only to call it, and that method exists.
 methods=$(grep -ohE '"[a-z]+\.[a-z_]+"' backend/wire/methods/*.c | sort -u)
 named=$(grep -rnF "$methods" agent backend tui --include='*.[ch]' |
-    grep -vE '^(backend/wire/methods/|backend/proxmox/|tui/command/table|tui/app/action)')
+    grep -vE '^(backend/wire/methods/|agent/proxmox/routes/|tui/command/table|tui/app/action)')
 grep -E '"[a-z]+\.[a-z_]+", *"[a-z]+\.[a-z_]+"|: *\{"[a-z]+\.[a-z_]+", *"' <<<"$named" | grep -vE '(tasks|methods)\.c:' |
     complain "what is said of a method stands in its row, not in a second list"
 grep -E 'strcmp|g_str_equal' <<<"$named" | complain "what is special about a method stands in its row"
 nouns=$(tr -d '"' <<<"$methods" | cut -d. -f1 | sort -u | paste -sd'|')
 grep -rnoE "\"($nouns)\.[a-z_]+\"" agent backend tui --include='*.c' | grep -vE '\.(json|db|cfg|conf|key|pem|lock|log|raw)"|watch.delta' |
-    grep -vF "$methods$(grep -ohE '"[a-z]+\.[a-z_]+"' tui/app/action.c tui/app/*.inc tui/command/table.c | sed '1s/^/\n/')" |
+    grep -vF "$methods$(grep -ohE '"[a-z]+\.[a-z_]+"' tui/app/action/action.c tui/app/action/*.inc tui/command/table.c | sed '1s/^/\n/')" |
     complain "no method has that name"
 
 for package in $(sed -n 's/^\(console\|agent\) *\([^| ]*-dev\).*/\2/p' packages.txt | grep -v '^libc6-dev'); do

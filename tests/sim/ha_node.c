@@ -253,7 +253,7 @@ static void write_claim(HaWorld *world, guint node, guint guest, Claim claim)
                                                      &machine->guests[guest].claim, node)});
 }
 
-/* What the act writes, as agent/ha/manager.c does. */
+/* What the act writes, as agent/ha/manager/manager.c does. */
 static Claim claim_for(const Machine *machine, guint node, const HaAct *act)
 {
     Claim claim = machine->guests[act->guest].claim;

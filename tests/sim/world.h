@@ -11,8 +11,8 @@
  */
 #pragma once
 
-#include "backend/store/replica.h"
-#include "backend/store/replica_faults.h"
+#include "backend/store/consensus/faults.h"
+#include "backend/store/consensus/replica.h"
 #include "tests/sim/random.h"
 
 #define WORLD_CLUSTER   0x6761

@@ -1,74 +1,97 @@
-# One program a module: name and dependencies, one a line.
+# One program for each module. 'storage/secret' is storage/test_secret.c, built as test-secret.
 unit_tests = [
-  ['conf', [conf]],
-  ['conf_console', [conf]],
-  ['io', [wire]],
-  ['placement', [placement]],
-  ['wire', [wire]],
+  ['conf/conf', [conf]],
+  ['conf/conf_console', [conf]],
+  ['base/io', [wire]],
+  ['ha/placement', [placement]],
+  ['wire/wire', [wire]],
 ]
 if build_agent
-  proxmox_node = declare_dependency(sources: 'proxmox_node.c')
-  task_handlers = declare_dependency(sources: 'task_handlers.c')
+  proxmox_node = declare_dependency(sources: 'proxmox/proxmox_node.c')
+  task_handlers = declare_dependency(sources: 'task/task_handlers.c')
   unit_tests += [
-    ['backup', [backup, declare_dependency(sources: 'backup_server.c')]],
-    ['backup_key', [backup]], ['sha256', [backup]], ['backup_kills', [backup]], ['outbox', [agent]],
-    ['cluster', [agent]], ['cluster_reconcile', [agent]], ['cluster_change', [membership]],
-    ['corosync_conf', [membership]],
-    ['firewall', [firewall]],
-    ['journal', [node]],
-    ['guest_documents', [agent]], ['guests_lost', [agent]], ['guest_task', [agent]],
-    ['foreign', [guest_import]],
-    ['history', [node]],
-    ['host_devices', [guest, proxmox_config]],
-    ['http', [https]], ['api_command', [api]], ['websocket', [https]],
-    ['identity', [agent]],
-    ['import', [guest_import]],
-    ['interfaces', [net]], ['vnet', [vnet]],
-    ['disk', [disk]],
-    ['inventory', [agent]],
-    ['kvm', [guest]], ['kvm_files', [guest]],
-    ['kvm_cpu', [guest]], ['secret', [storage]],
-    ['local', [local]],
-    ['lxc', [guest]], ['lxc_cpuset', [guest]],
-    ['methods', [agent]],
-    ['move', [move]],
-    ['needs', [guest]],
-    ['net', [net]], ['net_plan', [net]],
-    ['new_node', [node, peer]],
-    ['node', [node]],
-    ['node_facts', [node]],
-    ['updates', [updates]],
-    ['peer', [peer]],
-    ['proxmox', [proxmox]], ['proxmox_calls', [proxmox]],
-    ['proxmox_config', [proxmox, guest, proxmox_node]], ['proxmox_raw', [proxmox_config, guest, proxmox_node]],
-    ['proxmox_edit', [proxmox]],
-    ['rate', [agent]],
-    ['replica', [store]],
-    ['spec', [guest]],
-    ['storage', [storage]],
-    ['storage_blocks', [storage]],
-    ['storage_dir', [storage]], ['storage_zfs', [storage]], ['volume_name', [wire]],
-    ['store', [store]], ['store_content', [store]], ['store_group', [agent]], ['store_stream', [store]],
-    ['task', [task, task_handlers]],
-    ['worker', [agent]],
+    ['backup/backup', [backup, declare_dependency(sources: 'backup/backup_server.c')]],
+    ['backup/backup_key', [backup]],
+    ['backup/sha256', [backup]],
+    ['backup/backup_kills', [backup]],
+    ['node/outbox', [agent]],
+    ['cluster/cluster', [agent]],
+    ['cluster/cluster_reconcile', [agent]],
+    ['cluster/cluster_change', [membership]],
+    ['cluster/corosync_conf', [membership]],
+    ['network/firewall', [firewall]],
+    ['node/journal', [node]],
+    ['guest/guest_documents', [agent]],
+    ['guest/guests_lost', [agent]],
+    ['guest/guest_task', [agent]],
+    ['formats/foreign', [guest_import]],
+    ['node/history', [node]],
+    ['guest/host_devices', [guest, proxmox_config]],
+    ['proxmox/http', [https]],
+    ['proxmox/api_command', [api]],
+    ['proxmox/websocket', [https]],
+    ['cluster/identity', [agent]],
+    ['formats/import', [guest_import]],
+    ['network/interfaces', [net]],
+    ['network/vnet', [vnet]],
+    ['node/disk', [disk]],
+    ['guest/inventory', [agent]],
+    ['guest/kvm', [guest]],
+    ['guest/kvm_files', [guest]],
+    ['guest/kvm_cpu', [guest]],
+    ['storage/secret', [storage]],
+    ['store/local', [local]],
+    ['guest/lxc', [guest]],
+    ['guest/lxc_cpuset', [guest]],
+    ['wire/methods', [agent]],
+    ['guest/move', [move]],
+    ['guest/needs', [guest]],
+    ['network/net', [net]],
+    ['network/net_plan', [net]],
+    ['node/new_node', [node, peer]],
+    ['node/node', [node]],
+    ['node/node_facts', [node]],
+    ['node/updates', [updates]],
+    ['cluster/peer', [peer]],
+    ['proxmox/proxmox', [proxmox]],
+    ['proxmox/proxmox_calls', [proxmox]],
+    ['proxmox/proxmox_config', [proxmox, guest, proxmox_node]],
+    ['proxmox/proxmox_raw', [proxmox_config, guest, proxmox_node]],
+    ['proxmox/proxmox_edit', [proxmox]],
+    ['base/rate', [agent]],
+    ['store/replica', [store]],
+    ['guest/spec', [guest]],
+    ['storage/storage', [storage]],
+    ['storage/storage_blocks', [storage]],
+    ['storage/storage_dir', [storage]],
+    ['storage/storage_zfs', [storage]],
+    ['wire/volume_name', [wire]],
+    ['store/store', [store]],
+    ['store/store_content', [store]],
+    ['store/store_group', [agent]],
+    ['store/store_stream', [store]],
+    ['task/task', [task, task_handlers]],
+    ['base/worker', [agent]],
   ]
 endif
 if build_console
-  test_terminal = declare_dependency(link_with: static_library('test-terminal', 'terminal.c',
+  test_terminal = declare_dependency(link_with: static_library('test-terminal', 'tui/terminal.c',
     include_directories: root_inc, dependencies: [screen, vterm, util]))
   unit_tests += [
-    ['command', [command, view]],
-    ['connection', [connection]], ['relay', [connection]],
-    ['install', [command]],
-    ['consoles', [view, util]], ['terminal', [pane]],
-    ['tui_action', [view, test_terminal]],
-    ['tunnel', [connection]],
-    ['tui_claims', [model]],
-    ['tui_loss', [view, test_terminal]],
-    ['tui_list', [view]],
-    ['tui_model', [model]],
-    ['tui_pages', [view, test_terminal]],
-    ['tui_screen', [widget, test_terminal]],
+    ['tui/command', [command, view]],
+    ['tui/connection', [connection]],
+    ['tui/relay', [connection]],
+    ['tui/install', [command]],
+    ['tui/consoles', [view, util]],
+    ['tui/terminal', [pane]],
+    ['tui/tui_action', [view, test_terminal]],
+    ['tui/tunnel', [connection]],
+    ['tui/tui_claims', [model]],
+    ['tui/tui_loss', [view, test_terminal]],
+    ['tui/tui_list', [view]],
+    ['tui/tui_model', [model]],
+    ['tui/tui_pages', [view, test_terminal]],
+    ['tui/tui_screen', [widget, test_terminal]],
   ]
 endif
 if build_agent
@@ -78,18 +101,19 @@ if build_agent
     ring += '-Wl,--wrap=membership_' + name
   endforeach
   # The keeper's watchdog, with a driver of the test's own.
-  unit_tests += [['ha', [wire, ha, peer, declare_dependency(link_args: '-Wl,--wrap=ioctl',
-    sources: '../../agent/ha/keeper_watchdog.c')]]]
-  unit_tests += [['keeper', [wire, ha, peer, declare_dependency(link_args: '-Wl,--wrap=syncfs,--wrap=fstatfs64',
-    sources: '../../agent/ha/keeper_flush.c')]]]
-  unit_tests += [['ha_reach', [agent, declare_dependency(link_args: '-Wl,--wrap=cluster_part_lost')]]]
-  unit_tests += [['cluster_store', [agent, declare_dependency(link_args: ring)]]]
+  unit_tests += [['ha/ha', [wire, ha, peer, declare_dependency(link_args: '-Wl,--wrap=ioctl',
+    sources: '../../agent/ha/keeper/watchdog.c')]]]
+  unit_tests += [['ha/keeper', [wire, ha, peer, declare_dependency(link_args: '-Wl,--wrap=syncfs,--wrap=fstatfs64',
+    sources: '../../agent/ha/keeper/flush.c')]]]
+  unit_tests += [['ha/ha_reach', [agent, declare_dependency(link_args: '-Wl,--wrap=cluster_part_lost')]]]
+  unit_tests += [['cluster/cluster_store', [agent, declare_dependency(link_args: ring)]]]
 endif
 if build_agent and build_console
-  unit_tests += [['doctor', [doctor, model]]]
+  unit_tests += [['node/doctor', [doctor, model]]]
 endif
 foreach test : unit_tests
-  test(test[0], executable('test-' + test[0], 'test_@0@.c'.format(test[0]),
+  name = test[0].split('/')[1]
+  test(name, executable('test-' + name, test[0].replace('/', '/test_') + '.c',
     include_directories: root_inc, dependencies: test[1]),
     env: ['SOURCE_ROOT=' + meson.project_source_root()], suite: 'unit', protocol: 'tap', timeout: 120)
 endforeach

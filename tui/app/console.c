@@ -1,10 +1,10 @@
-#include "tui/app/background.h"
-#include "tui/app/results.h"
+#include "tui/app/action/background.h"
+#include "tui/app/action/results.h"
 #include "tui/app/setup.h"
 #include "tui/app/shared_settings.h"
 
-#include "backend/wire/error.h"
-#include "tui/view/list_page.h"
+#include "backend/base/error.h"
+#include "tui/app/page/list_page.h"
 
 #include <glib-unix.h>
 #include <signal.h>

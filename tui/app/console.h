@@ -8,7 +8,7 @@
 #pragma once
 
 #include "conf/console.h"
-#include "tui/app/action.h"
+#include "tui/app/action/action.h"
 #include "tui/cluster/cluster.h"
 #include "tui/screen/skin.h"
 

@@ -1,7 +1,7 @@
 /* app/console_private - the console's parts, and what views may ask of it. */
 #pragma once
 
-#include "tui/view/view.h"
+#include "tui/app/page/view.h"
 #include "tui/widget/chart.h"
 #include "tui/widget/form.h"
 #include "tui/widget/input.h"
@@ -45,8 +45,8 @@ struct Console {
     Count count;
     GPtrArray *overlays;
     GHashTable *prompts; /* of nodes: the Overlay that asks for its connection */
-    GPtrArray *messages; /* results.h: Message, the newest last */
-    GPtrArray *results;  /* results.h: acts that are going on */
+    GPtrArray *messages; /* action/results.h: Message, the newest last */
+    GPtrArray *results;  /* action/results.h: acts that are going on */
     char *latest_task;   /* the last that was begun from here; the list of tasks begins at it */
     char *message;       /* what is shown; or NULL */
     gint64 message_until; /* monotonic */
@@ -65,11 +65,12 @@ struct Console {
     GHashTable *own_tasks; /* results by the ids of their tasks */
     Role message_role;
     bool filtering, pasting, mouse;
-    gpointer handed;        /* to the view that is being opened */
-    struct Asking *draft;   /* call.c: the last form that has not succeeded, or NULL */
-    struct Asking *opening; /* call.c: the form that waits for its node's answer, or NULL */
-    GSList *background;     /* background.c: the steps that are under way */
-    guint pending;          /* acts that no agent has answered yet */
+    gpointer handed;      /* to the view that is being opened */
+    struct Asking *draft; /* action/call.c: the last form that has not succeeded, or NULL */
+    struct Asking
+        *opening;       /* action/call.c: the form that waits for its node's answer, or NULL */
+    GSList *background; /* action/background.c: the steps that are under way */
+    guint pending;      /* acts that no agent has answered yet */
 };
 
 /* personal_settings.c: opens config.yaml in the person's editor and takes what it says then. */
@@ -121,7 +122,8 @@ GPtrArray *console_targets(Console *console);
 void console_count_digit(Console *console, Key key);
 bool console_count_motion(Console *console, Key key);
 
-/* acts.c: asks if need be, and calls the agents; or goes on in call.c or view/move.c. */
+/* action/acts.c: asks if need be, and calls the agents; or goes on in action/call.c or
+ * view/guest/move.c. */
 void console_act(Console *console, const Action *action, GPtrArray *targets);
 /* Calls the agents for these subjects (Subject), with further parameters, without asking.
  * Steals both. */
@@ -130,7 +132,7 @@ void console_show_error(Console *console, const char *title, const char *text);
 /* Says why something can't be done: "Can't start web1: it is running". name may be NULL. */
 void console_refuse(Console *console, const Action *action, const char *name, const char *why);
 
-/* call.c: the action's form and question, and its call, about the targets. */
+/* action/call.c: the action's form and question, and its call, about the targets. */
 void console_fill_in(Console *console, const Action *action, const GPtrArray *targets);
 /* Why that can't be done now; to be g_freed. */
 char *console_run_refusal(Console *console, const Action *action, const GPtrArray *targets);
@@ -138,8 +140,8 @@ void console_drop_draft(Console *console);
 /* Keeps a key for a form that is about to open. FALSE when no form is. */
 bool console_hold_key(Console *console, Key key);
 
-/* view/move.c: the choice of a node for guests, and then view/move_plan.c: what will move, and
- * how; that alone for a node that is drained. */
+/* view/guest/move.c: the choice of a node for guests, and then view/guest/move_plan.c: what
+ * will move, and how; that alone for a node that is drained. */
 void console_move(Console *console, const Action *action, GPtrArray *targets);
 void console_plan_move(Console *console, const Action *action, GArray *subjects,
                        const char *node);
@@ -152,7 +154,7 @@ const ConsoleCommand *console_user_command_for_key(Console *console, Key key);
 void console_user_command_run(Console *console, const ConsoleCommand *command,
                               const GPtrArray *targets);
 
-/* action_menu.c, menus.c, palette.c */
+/* action/action_menu.c, menus.c, palette.c */
 void console_menu(Console *console);
 void console_sort_menu(Console *console);
 void console_columns_menu(Console *console);

@@ -1,7 +1,7 @@
 #include "tui/app/frame.h"
 
-#include "tui/view/sections.h"
-#include "tui/view/tabs.h"
+#include "tui/app/page/sections.h"
+#include "tui/app/page/tabs.h"
 #include "tui/widget/panel.h"
 
 #include <string.h>

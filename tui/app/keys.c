@@ -1,6 +1,6 @@
 #include "tui/app/frame.h"
+#include "tui/app/page/list_page.h"
 #include "tui/screen/stop.h"
-#include "tui/view/list_page.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 #include "tui/app/marks.h"
 
-#include "backend/wire/each.h"
+#include "backend/base/each.h"
 #include "backend/wire/message.h"
 #include "tui/widget/picker.h"
 

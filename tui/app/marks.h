@@ -1,4 +1,4 @@
-/* app/marks - a dialog in which some of a list are marked: a question of tui/command/ask.h. */
+/* app/marks - a dialog in which some of a list are marked: a question of tui/prompt/ask.h. */
 #pragma once
 
 #include "tui/widget/overlay.h"

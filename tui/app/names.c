@@ -1,6 +1,6 @@
 #include "tui/app/names.h"
 
-#include "tui/app/action.h"
+#include "tui/app/action/action.h"
 #include "tui/model/fields.h"
 #include "tui/screen/skin.h"
 

@@ -2,8 +2,8 @@
  * are ("start", on what is chosen) and with an object ("start web1"). */
 #include "tui/app/console_private.h"
 
+#include "tui/app/page/sections.h"
 #include "tui/model/match.h"
-#include "tui/view/sections.h"
 
 #include <string.h>
 

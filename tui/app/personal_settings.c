@@ -2,7 +2,7 @@
  * force as soon as the editor has ended. A file with a mistake changes nothing in the running
  * console; the next `gantry` would refuse to start with it, so the console says where the
  * mistake is. */
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "tui/app/setup.h"
 #include "tui/app/shared_settings.h"
 #include "tui/screen/edit.h"

@@ -1,4 +1,4 @@
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 #include "tui/cluster/private.h"
 

@@ -1,12 +1,12 @@
 #include "tui/command/act.h"
 
+#include "backend/base/text.h"
 #include "backend/wire/params/stream.h"
 #include "backend/wire/params/task.h"
-#include "backend/wire/text.h"
-#include "tui/command/ask.h"
-#include "tui/command/compat.h"
+#include "tui/command/cluster/compat.h"
 #include "tui/command/output.h"
 #include "tui/command/own.h"
+#include "tui/prompt/ask.h"
 #include "tui/screen/text.h"
 
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* command/act - a command while it runs, what all commands share, and their functions. */
 #pragma once
 
-#include "backend/wire/each.h"
-#include "backend/wire/error.h"
+#include "backend/base/each.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 #include "tui/command/client.h"
 #include "tui/command/table.h"
@@ -98,31 +98,32 @@ ActFunction act_list_once;
 /* set.c. act_set() goes by the method that adds such an object: it must exist, and keeps what
  * is not given. */
 ActFunction act_set, act_guest_set, act_storage_set, act_image_remove;
-ActFunction act_change, act_guest_delete, act_log, act_events;         /* task.c */
-ActFunction act_audit;                                                 /* audit.c */
-ActFunction act_doctor, act_doctor_accept;                             /* doctor.c */
-ActFunction act_node_log, act_node_service;                            /* service.c */
-ActFunction act_backup_all, act_backup_prune;                          /* backup.c */
-ActFunction act_backup_files, act_backup_get;                          /* backup_files.c */
-ActFunction act_cluster_status;                                        /* cluster.c */
-ActFunction act_cluster_join;                                          /* join.c */
-ActFunction act_cluster_quorum_device;                                 /* quorum_device.c */
-ActFunction act_cluster_rekey, act_cluster_remove;                     /* rekey.c */
-ActFunction act_cluster_address, act_cluster_link, act_cluster_rename; /* reconfigure.c */
-ActFunction act_cluster_settings;                                      /* settings.c */
-ActFunction act_console_settings;                                      /* console_settings.c */
-ActFunction act_disk_wipe;                                             /* disk.c */
-ActFunction act_guest_create;                                          /* create.c */
-ActFunction act_guest_edit, act_guest_notes;                           /* definition.c */
-ActFunction act_guest_migrate;                                         /* migrate.c */
-ActFunction act_node_drain, act_guest_recover, act_arrange;            /* drain.c */
-ActFunction act_ha_freeze, act_ha_preview;                             /* ha.c */
-ActFunction act_import;                                                /* import.c */
-ActFunction act_install;                                               /* install/run.c */
-ActFunction act_network_set, act_network_restore;                      /* networks.c */
-ActFunction act_node_password;                                         /* password.c */
-ActFunction act_export;                                                /* export.c */
-ActFunction act_image_put;                                             /* upload.c */
-ActFunction act_console, act_exec;                                     /* stream.c */
-ActFunction act_display, act_screenshot;                               /* display.c */
-ActFunction act_view;                                                  /* view.c */
+ActFunction act_change, act_guest_delete, act_log, act_events; /* task.c */
+ActFunction act_audit;                                         /* audit.c */
+ActFunction act_doctor, act_doctor_accept;                     /* node/doctor.c */
+ActFunction act_node_log, act_node_service;                    /* node/service.c */
+ActFunction act_backup_all, act_backup_prune;                  /* backup/backup.c */
+ActFunction act_backup_files, act_backup_get;                  /* backup/files.c */
+ActFunction act_cluster_status;                                /* cluster/cluster.c */
+ActFunction act_cluster_join;                                  /* cluster/join.c */
+ActFunction act_cluster_quorum_device;                         /* cluster/quorum_device.c */
+ActFunction act_cluster_rekey, act_cluster_remove;             /* cluster/rekey.c */
+ActFunction act_cluster_address, act_cluster_link,
+    act_cluster_rename;                                     /* cluster/reconfigure.c */
+ActFunction act_cluster_settings;                           /* cluster/settings.c */
+ActFunction act_console_settings;                           /* cluster/console_settings.c */
+ActFunction act_disk_wipe;                                  /* node/disk.c */
+ActFunction act_guest_create;                               /* guest/create.c */
+ActFunction act_guest_edit, act_guest_notes;                /* guest/definition.c */
+ActFunction act_guest_migrate;                              /* guest/migrate.c */
+ActFunction act_node_drain, act_guest_recover, act_arrange; /* node/drain.c */
+ActFunction act_ha_freeze, act_ha_preview;                  /* cluster/ha.c */
+ActFunction act_import;                                     /* guest/import.c */
+ActFunction act_install;                                    /* install/run.c */
+ActFunction act_network_set, act_network_restore;           /* network/networks.c */
+ActFunction act_node_password;                              /* node/password.c */
+ActFunction act_export;                                     /* guest/export.c */
+ActFunction act_image_put;                                  /* upload.c */
+ActFunction act_console, act_exec;                          /* guest/stream.c */
+ActFunction act_display, act_screenshot;                    /* guest/display.c */
+ActFunction act_view;                                       /* guest/view.c */

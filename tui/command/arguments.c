@@ -1,7 +1,7 @@
 #include "tui/command/arguments.h"
 
 #include "backend/wire/params/guest.h"
-#include "tui/command/guests.h"
+#include "tui/command/guest/guests.h"
 #include "tui/command/help.h"
 #include "tui/command/own.h"
 #include "tui/command/spelling.h"

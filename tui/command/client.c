@@ -1,11 +1,11 @@
 #include "tui/command/client.h"
 
-#include "backend/wire/each.h"
-#include "backend/wire/error.h"
+#include "backend/base/each.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
-#include "tui/command/ask.h"
 #include "tui/command/spelling.h"
 #include "tui/connection/ways.h"
+#include "tui/prompt/ask.h"
 
 #include <glib-unix.h>
 #include <signal.h>

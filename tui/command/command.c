@@ -3,15 +3,15 @@
 #include "config.h"
 #include "tui/command/act.h"
 #include "tui/command/arguments.h"
-#include "tui/command/ask.h"
 #include "tui/command/complete.h"
-#include "tui/command/guests.h"
+#include "tui/command/guest/guests.h"
 #include "tui/command/help.h"
+#include "tui/command/node/updates.h"
 #include "tui/command/output.h"
 #include "tui/command/own.h"
 #include "tui/command/spelling.h"
-#include "tui/command/updates.h"
 #include "tui/model/parameter.h"
+#include "tui/prompt/ask.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 
 #include "backend/wire/params/guest.h"
 #include "tui/command/arguments.h"
-#include "tui/command/guests.h"
+#include "tui/command/guest/guests.h"
 #include "tui/command/spelling.h"
 #include "tui/command/table.h"
 #include "tui/connection/connection.h"

@@ -1,6 +1,6 @@
 #include "tui/command/output.h"
 
-#include "backend/wire/each.h"
+#include "backend/base/each.h"
 #include "backend/wire/message.h"
 #include "backend/wire/phrase.h"
 #include "tui/model/units.h"

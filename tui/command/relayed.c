@@ -1,7 +1,7 @@
 #include "tui/command/relayed.h"
 
-#include "tui/command/ask.h"
 #include "tui/connection/relay.h"
+#include "tui/prompt/ask.h"
 
 enum { PATIENCE = 600 /* s, as long as the task waits */, PAUSE = 1000 /* ms */ };
 

@@ -1,5 +1,5 @@
 /* command/relayed - a relay (tui/connection/relay.h) for a command. It is served while the
- * command waits for anything, and SSH's questions are asked as by ask.h.
+ * command waits for anything, and SSH's questions are asked as by tui/prompt/ask.h.
  */
 #pragma once
 

@@ -1,9 +1,9 @@
 #include "tui/command/remote.h"
 
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
-#include "tui/command/ask.h"
-#include "tui/connection/tunnel.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "tui/connection/ssh/tunnel.h"
+#include "tui/prompt/ask.h"
 
 #include <errno.h>
 #include <glib-unix.h>

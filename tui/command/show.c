@@ -1,10 +1,10 @@
 /* Commands that read. */
+#include "backend/base/text.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/params/volume.h"
 #include "backend/wire/task.h"
-#include "backend/wire/text.h"
 #include "tui/command/act.h"
-#include "tui/command/guests.h"
+#include "tui/command/guest/guests.h"
 #include "tui/command/output.h"
 #include "tui/command/own.h"
 #include "tui/command/spelling.h"

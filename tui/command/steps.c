@@ -1,8 +1,8 @@
 #include "tui/command/steps.h"
 
 #include "backend/wire/task.h"
-#include "tui/command/ask.h"
 #include "tui/command/own.h"
+#include "tui/prompt/ask.h"
 #include "tui/screen/text.h"
 
 #include <stdio.h>

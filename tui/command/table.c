@@ -1,10 +1,10 @@
 #include "tui/command/table.h"
 
 #include "tui/command/act.h"
-#include "tui/command/firewall.h"
-#include "tui/command/invite.h"
+#include "tui/command/cluster/invite.h"
+#include "tui/command/network/firewall.h"
+#include "tui/command/node/updates.h"
 #include "tui/command/own.h"
-#include "tui/command/updates.h"
 
 #include <string.h>
 

@@ -5,9 +5,9 @@
 #include "backend/wire/phrase.h"
 #include "backend/wire/task.h"
 #include "tui/command/act.h"
-#include "tui/command/ask.h"
 #include "tui/command/output.h"
 #include "tui/command/own.h"
+#include "tui/prompt/ask.h"
 #include "tui/screen/text.h"
 
 #include <stdio.h>

@@ -1,7 +1,7 @@
 #include "tui/command/terminal.h"
 
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "tui/screen/stop.h"
 
 #include <errno.h>

@@ -1,13 +1,13 @@
 /* image put: a file of this machine becomes an image in a storage. */
-#include "backend/wire/error.h"
-#include "backend/wire/image_name.h"
-#include "backend/wire/io.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/image.h"
 #include "backend/wire/params/volume.h"
+#include "backend/wire/values/image_name.h"
 #include "tui/command/act.h"
-#include "tui/command/ask.h"
 #include "tui/command/own.h"
+#include "tui/prompt/ask.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* Connecting, and staying connected. */
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "tui/connection/local.h"
 #include "tui/connection/private.h"
 

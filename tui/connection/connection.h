@@ -9,9 +9,9 @@
  * lead to `refused`; connection_retry() then starts over.
  *
  * All functions and callbacks run in the thread-default main context of the thread that created
- * the connection. SSH runs in its own thread (tunnel.h), and nothing here blocks. Events are
- * never delivered from inside a call by the owner. The owner may call connection_close() from
- * any event except `warned`.
+ * the connection. SSH runs in its own thread (ssh/tunnel.h), and nothing here blocks. Events
+ * are never delivered from inside a call by the owner. The owner may call connection_close()
+ * from any event except `warned`.
  *
  * The descriptors returned by connection_open_*() are close-on-exec, non-blocking stream
  * sockets (or a pty for a local shell), owned by the caller. They are usable immediately: bytes

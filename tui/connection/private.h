@@ -1,10 +1,10 @@
 /* connection/private - what the parts of connection.h share: connecting and staying connected
- * (connection.c), and streams and shells (channels.c).
+ * (connection.c), and streams and shells (ssh/channels.c).
  */
 #pragma once
 
 #include "tui/connection/connection.h"
-#include "tui/connection/tunnel.h"
+#include "tui/connection/ssh/tunnel.h"
 
 #define CONNECTION_BRIDGE "gantryd bridge" /* the remote command */
 

@@ -1,6 +1,6 @@
 #include "tui/connection/relay_private.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/stream.h"
 #include "backend/wire/relay.h"

@@ -8,13 +8,13 @@
  *    write OFFSET LENGTH     only for an export: writes its input into the named file
  *
  * A node may access the file that the user named. In the rest of that folder it may access only
- * what wire/vm_files.h allows. */
+ * what wire/values/vm_files.h allows. */
 #include "tui/connection/relay_private.h"
 
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/wire/relay.h"
-#include "backend/wire/vm_files.h"
+#include "backend/wire/values/vm_files.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -2,10 +2,10 @@
  * node's arguments reach the script as lines of input, so no shell ever parses them. */
 #include "tui/connection/relay_private.h"
 
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "tui/connection/relay_scripts.h"
-#include "tui/connection/tunnel.h"
+#include "tui/connection/ssh/tunnel.h"
 
 #include <string.h>
 

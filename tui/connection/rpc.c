@@ -1,7 +1,7 @@
 #include "tui/connection/rpc.h"
 
+#include "backend/base/error.h"
 #include "backend/wire/channel.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/phrase.h"
 #include "backend/wire/version.h"

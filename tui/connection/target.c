@@ -1,7 +1,7 @@
 #include "tui/connection/target.h"
 
-#include "backend/wire/error.h"
-#include "backend/wire/text.h"
+#include "backend/base/error.h"
+#include "backend/base/text.h"
 
 #include <stdbool.h>
 #include <string.h>

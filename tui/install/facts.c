@@ -1,6 +1,6 @@
 #include "tui/install/facts.h"
 
-#include "backend/wire/text.h"
+#include "backend/base/text.h"
 
 #include <string.h>
 

@@ -2,4 +2,12 @@
 text = import('fs').read('machine.sh').replace('\\', '\\\\').replace('"', '\\"').replace('\n', '\\n')
 configure_file(output: 'machine_script.h', configuration: {'MACHINE_SCRIPT': '"' + text + '"'})
 # A part of the command line's library.
-install_sources = files('apply.c', 'check.c', 'facts.c', 'packages.c', 'plan.c', 'run.c', 'shell.c')
+command_sources += files(
+  'apply.c',
+  'check.c',
+  'facts.c',
+  'packages.c',
+  'plan.c',
+  'run.c',
+  'shell.c',
+)

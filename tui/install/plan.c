@@ -2,7 +2,7 @@
 
 #include "backend/net/private_bridge.h"
 #include "backend/wire/message.h"
-#include "tui/command/network.h"
+#include "tui/command/network/network.h"
 
 #include <string.h>
 

@@ -1,10 +1,10 @@
 #include "tui/install/shell.h"
 
-#include "backend/wire/error.h"
-#include "backend/wire/text.h"
-#include "tui/command/ask.h"
-#include "tui/connection/tunnel.h"
+#include "backend/base/error.h"
+#include "backend/base/text.h"
+#include "tui/connection/ssh/tunnel.h"
 #include "tui/install/machine_script.h"
+#include "tui/prompt/ask.h"
 
 #include <errno.h>
 #include <glib-unix.h>

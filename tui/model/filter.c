@@ -1,6 +1,6 @@
 #include "tui/model/filter.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 
 #include <math.h>

@@ -1,7 +1,7 @@
 #include "tui/model/findings.h"
 
-#include "backend/wire/each.h"
-#include "backend/wire/error.h"
+#include "backend/base/each.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 
 json_t *findings_of_failure(const char *node, const GError *error)

@@ -1,8 +1,8 @@
 #include "tui/model/parameter.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
+#include "backend/base/text.h"
 #include "backend/wire/message.h"
-#include "backend/wire/text.h"
 
 #include <errno.h>
 #include <glob.h>

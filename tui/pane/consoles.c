@@ -1,6 +1,6 @@
 #include "tui/pane/consoles.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "tui/pane/scroll.h"
 #include "tui/pane/tab.h"
 #include "tui/pane/terminal_view.h"

@@ -1,6 +1,6 @@
 #include "tui/pane/consoles_open.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 #include "tui/connection/local.h"
 

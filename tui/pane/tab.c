@@ -1,6 +1,6 @@
 #include "tui/pane/tab.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "tui/screen/text.h"
 
 #include <errno.h>

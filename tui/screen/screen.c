@@ -1,8 +1,8 @@
-#include "backend/wire/io.h"
+#include "backend/base/io.h"
 #include "tui/screen/private.h"
 #include "tui/screen/stop.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 #include "tui/screen/skin.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* This is a separate file because term.h defines common words as macros. */
 #include "tui/screen/private.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <term.h>
 

@@ -2,7 +2,7 @@
  * filter's language and every action a tab away. */
 #include "tui/app/console_private.h"
 
-#include "tui/view/sections.h"
+#include "tui/app/page/sections.h"
 
 #include <string.h>
 

@@ -1,10 +1,10 @@
 /* What was said at the bottom of the screen, the newest first. Enter opens the log of the task
  * that a message is about. */
-#include "tui/app/results.h"
+#include "tui/app/action/results.h"
 
+#include "tui/app/page/list.h"
 #include "tui/model/units.h"
 #include "tui/screen/text.h"
-#include "tui/view/list.h"
 #include "tui/widget/panel.h"
 
 typedef struct {

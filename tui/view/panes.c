@@ -2,11 +2,11 @@
  * console. Each cluster has its own; they live on while other views are shown. */
 #include "tui/app/console_private.h"
 
+#include "tui/app/page/list.h"
 #include "tui/model/verbs.h"
 #include "tui/pane/consoles.h"
 #include "tui/pane/consoles_open.h"
 #include "tui/pane/terminal.h"
-#include "tui/view/list.h"
 #include "tui/widget/panel.h"
 
 #include <string.h>

@@ -3,7 +3,7 @@
 #include "tui/app/console_private.h"
 
 #include "backend/wire/message.h"
-#include "tui/view/list_page.h"
+#include "tui/app/page/list_page.h"
 
 /* What Enter does: an action of the table; or the columns of a view. */
 typedef struct {

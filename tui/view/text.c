@@ -1,7 +1,7 @@
 /* Pages of read-only text: a guest's definition and a node's hardware. */
 #include "backend/wire/message.h"
 #include "tui/app/console_private.h"
-#include "tui/view/describe_node.h"
+#include "tui/app/summary/describe_node.h"
 #include "tui/widget/panel.h"
 
 enum { DEADLINE = 20000 /* ms */ };

@@ -1,6 +1,6 @@
 #include "tui/widget/method_form_private.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 #include "backend/wire/message.h"
 #include "tui/model/parameter.h"
 #include "tui/widget/dialog.h"

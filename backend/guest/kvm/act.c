@@ -1,10 +1,10 @@
 /* Acts on a domain: the quick ones, and what all have in common, their recovery too. */
 #include "backend/guest/kvm/act.h"
-#include "backend/guest/kvm/events.h"
 #include "backend/guest/kvm/keys.h"
-#include "backend/guest/kvm/move.h"
-#include "backend/guest/kvm/snapshots.h"
-#include "backend/guest/kvm/xml.h"
+#include "backend/guest/kvm/migration/move.h"
+#include "backend/guest/kvm/observe/events.h"
+#include "backend/guest/kvm/snapshot/snapshots.h"
+#include "backend/guest/kvm/spec/xml.h"
 
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"

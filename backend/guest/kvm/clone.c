@@ -1,13 +1,13 @@
 /* Clones of a domain: where its disks are read, and a copy of its definition with a name, an
  * identity and addresses of its own. */
-#include "backend/guest/guard.h"
+#include "backend/guest/backup/guard.h"
+#include "backend/guest/kvm/backup/frozen.h"
 #include "backend/guest/kvm/disk.h"
-#include "backend/guest/kvm/frozen.h"
 #include "backend/guest/kvm/kvm.h"
 #include "backend/guest/kvm/needs.h"
 
-#include "backend/guest/kvm/snapshots.h"
-#include "backend/guest/kvm/spec.h"
+#include "backend/guest/kvm/snapshot/snapshots.h"
+#include "backend/guest/kvm/spec/spec.h"
 #include "backend/guest/passthrough.h"
 #include "backend/wire/message.h"
 

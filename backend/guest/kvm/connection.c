@@ -1,8 +1,8 @@
 /* The connection to libvirt's daemon, and its errors. */
 #include "backend/guest/kvm/kvm.h"
-#include "backend/guest/kvm/xml.h"
+#include "backend/guest/kvm/spec/xml.h"
 
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
 
 #include <string.h>
 

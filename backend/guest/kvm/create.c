@@ -1,7 +1,7 @@
 /* Defining a VM that did not exist. */
-#include "backend/guest/kvm/cpu.h"
 #include "backend/guest/kvm/kvm.h"
-#include "backend/guest/kvm/spec.h"
+#include "backend/guest/kvm/spec/cpu.h"
+#include "backend/guest/kvm/spec/spec.h"
 
 char *kvm_spec_definition(const GuestSettings *settings, GuestSpec *spec, const Job *job,
                           GError **error)

@@ -1,9 +1,9 @@
 /* Giving a VM a definition as a whole: one of Gantry's, or as somebody has written it. */
-#include "backend/guest/kvm/snapshots.h"
+#include "backend/guest/kvm/snapshot/snapshots.h"
 #include "backend/guest/kvm/vlans.h"
 
+#include "backend/base/error.h"
 #include "backend/storage/credentials.h"
-#include "backend/wire/error.h"
 #include "backend/wire/params/guest.h"
 
 #include <fcntl.h>

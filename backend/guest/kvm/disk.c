@@ -1,9 +1,9 @@
 #include "backend/guest/kvm/disk.h"
 
 #include "backend/guest/kvm/needs.h"
-#include "backend/storage/copy.h"
 #include "backend/storage/credentials.h"
 #include "backend/storage/device.h"
+#include "backend/storage/image/copy.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

@@ -6,8 +6,8 @@
 
 #include "backend/guest/disks.h"
 #include "backend/guest/driver.h"
-#include "backend/guest/kvm/edit.h"
 #include "backend/guest/kvm/kvm.h"
+#include "backend/guest/kvm/spec/edit.h"
 
 /* The element with that name; NULL: there is none. */
 xmlNode *kvm_disk_find(KvmXml *xml, const char *target);

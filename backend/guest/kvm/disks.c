@@ -5,13 +5,13 @@
 #include "backend/guest/kvm/image.h"
 #include "backend/guest/kvm/kvm.h"
 #include "backend/guest/kvm/needs.h"
-#include "backend/guest/kvm/overlay.h"
-#include "backend/guest/kvm/snapshots.h"
+#include "backend/guest/kvm/snapshot/overlay.h"
+#include "backend/guest/kvm/snapshot/snapshots.h"
 
+#include "backend/base/error.h"
 #include "backend/storage/clone.h"
 #include "backend/storage/credentials.h"
 #include "backend/storage/handle.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

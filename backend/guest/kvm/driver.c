@@ -1,9 +1,9 @@
 /* The driver's table. */
-#include "backend/guest/backup.h"
+#include "backend/guest/backup/backup.h"
 #include "backend/guest/disks.h"
 #include "backend/guest/kvm/kvm.h"
 #include "backend/guest/kvm/needs.h"
-#include "backend/guest/kvm/spec.h"
+#include "backend/guest/kvm/spec/spec.h"
 
 static char *native_new(const GuestSettings *settings, const char *name, GError **error)
 {

@@ -4,9 +4,9 @@
  * The agent keeps the output (up to 16 MiB) until the program has ended, so it
  * comes in one piece, first what went to stdout, then stderr. There is no input.
  */
+#include "backend/base/io.h"
+#include "backend/guest/kvm/spec/xml.h"
 #include "backend/guest/kvm/stream.h"
-#include "backend/guest/kvm/xml.h"
-#include "backend/wire/io.h"
 
 #include "backend/guest/kvm/kvm.h"
 #include "backend/wire/message.h"

@@ -1,7 +1,7 @@
 #include "backend/guest/kvm/image.h"
 
 #include "backend/guest/needs.h"
-#include "backend/storage/image.h"
+#include "backend/storage/image/image.h"
 #include "backend/wire/message.h"
 
 #include <fcntl.h>

@@ -13,8 +13,8 @@
  */
 #pragma once
 
+#include "backend/base/error.h"
 #include "backend/guest/driver.h"
-#include "backend/wire/error.h"
 
 #include <glib.h>
 #include <libvirt/libvirt.h>
@@ -50,7 +50,7 @@ KvmDomain *kvm_domain_find(KvmConnection *connection, const char *native, GError
 void kvm_domain_free(KvmDomain *domain);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(KvmDomain, kvm_domain_free)
 
-/* A domain's definition, parsed (see xml.h); flags are virDomainXMLFlags. */
+/* A domain's definition, parsed (see spec/xml.h); flags are virDomainXMLFlags. */
 struct _xmlDoc *kvm_domain_xml(KvmDomain *domain, unsigned flags, GError **error);
 
 /* The same as a spec: the saved one, or the one that runs. */

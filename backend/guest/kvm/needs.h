@@ -6,8 +6,8 @@
 #pragma once
 
 #include "backend/guest/kvm/kvm.h"
-#include "backend/guest/kvm/spec.h"
-#include "backend/guest/kvm/xml.h"
+#include "backend/guest/kvm/spec/spec.h"
+#include "backend/guest/kvm/spec/xml.h"
 
 /* GuestDriver.needs. Without libvirt's daemon it is TRUE where no domain can be: none is
  * defined in its files. */

@@ -1,6 +1,6 @@
 /* Acts that wait for the guest: shut down, reboot, stop. */
 #include "backend/guest/kvm/act.h"
-#include "backend/guest/kvm/xml.h"
+#include "backend/guest/kvm/spec/xml.h"
 #include "backend/wire/params/guest.h"
 
 #include "backend/wire/message.h"

@@ -7,7 +7,7 @@
 #include "backend/guest/kvm/act.h"
 #include "backend/guest/kvm/image.h"
 #include "backend/guest/kvm/needs.h"
-#include "backend/guest/kvm/snapshots.h"
+#include "backend/guest/kvm/snapshot/snapshots.h"
 
 #include "backend/wire/message.h"
 #include "backend/wire/struct.h"
@@ -18,7 +18,7 @@
 
 enum { CHAIN_MAX = 64 };
 
-/* Those of guest.delete, and "leave": see agent/guest/removal.h. */
+/* Those of guest.delete, and "leave": see agent/guest/disks/removal.h. */
 #define REMOVAL_PARAMS(X) X(STRINGS, disks) X(BOOLEAN, all_disks) X(STRINGS, leave)
 WIRE_STRUCT(RemovalParams, removal_params, REMOVAL_PARAMS)
 

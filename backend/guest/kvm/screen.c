@@ -1,9 +1,9 @@
 /* A VM's screen: QEMU's VNC server, reached through libvirt and so without a port or a
  * password. */
+#include "backend/base/io.h"
 #include "backend/guest/kvm/stream.h"
-#include "backend/wire/io.h"
 
-#include "backend/wire/pump.h"
+#include "backend/base/pump.h"
 
 #include <stdlib.h>
 #include <unistd.h>

@@ -1,8 +1,8 @@
 /* Starting a VM, and repairing what Gantry 0.1.0 defined in a way that does not start. */
 #include "backend/guest/kvm/act.h"
-#include "backend/guest/kvm/cpu.h"
 #include "backend/guest/kvm/disk.h"
-#include "backend/guest/kvm/snapshots.h"
+#include "backend/guest/kvm/snapshot/snapshots.h"
+#include "backend/guest/kvm/spec/cpu.h"
 #include "backend/guest/kvm/vlans.h"
 #include "backend/guest/passthrough.h"
 #include "backend/guest/vlan.h"

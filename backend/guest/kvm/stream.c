@@ -10,8 +10,8 @@
  * eventfd that stays readable.
  */
 #include "backend/guest/kvm/stream.h"
-#include "backend/guest/kvm/xml.h"
-#include "backend/wire/io.h"
+#include "backend/base/io.h"
+#include "backend/guest/kvm/spec/xml.h"
 
 #include <errno.h>
 #include <poll.h>

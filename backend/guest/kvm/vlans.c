@@ -1,6 +1,6 @@
 #include "backend/guest/kvm/vlans.h"
 
-#include "backend/guest/kvm/spec.h"
+#include "backend/guest/kvm/spec/spec.h"
 #include "backend/guest/vlan.h"
 
 #include <stdio.h>

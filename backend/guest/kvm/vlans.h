@@ -12,8 +12,8 @@
  */
 #pragma once
 
-#include "backend/guest/kvm/edit.h"
 #include "backend/guest/kvm/kvm.h"
+#include "backend/guest/kvm/spec/edit.h"
 
 gboolean kvm_vlans_are_native(KvmConnection *connection);
 

@@ -1,14 +1,14 @@
 #include "backend/guest/lxc/act.h"
 
-#include "backend/guest/lxc/config.h"
+#include "backend/base/error.h"
 #include "backend/guest/lxc/cpuset.h"
-#include "backend/guest/lxc/inspect.h"
+#include "backend/guest/lxc/observe/inspect.h"
 #include "backend/guest/lxc/ports.h"
-#include "backend/guest/lxc/spec.h"
+#include "backend/guest/lxc/spec/config.h"
+#include "backend/guest/lxc/spec/spec.h"
 #include "backend/guest/passthrough.h"
 #include "backend/guest/vlan.h"
 #include "backend/storage/handle.h"
-#include "backend/wire/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
 

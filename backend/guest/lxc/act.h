@@ -41,7 +41,7 @@ gboolean lxc_act(const GuestSettings *settings, const char *native, GuestAct act
 gboolean lxc_recover(const GuestSettings *settings, const char *native, GuestAct act,
                      const json_t *note, const Job *job, char **outcome, GError **error);
 
-/* snapshot.c: GUEST_ACT_SNAPSHOT, _ROLLBACK and _SNAPSHOT_DELETE. */
+/* snapshot/snapshot.c: GUEST_ACT_SNAPSHOT, _ROLLBACK and _SNAPSHOT_DELETE. */
 gboolean lxc_snapshot_act(const GuestSettings *settings, const char *native, GuestAct which,
                           const json_t *params, const Job *job, GError **error);
 gboolean lxc_snapshot_recover(const GuestSettings *settings, const char *native, GuestAct which,
@@ -53,7 +53,7 @@ gboolean lxc_read_snapshot(const GuestSettings *settings, const char *native,
                            GError **error);
 json_t *lxc_rollback_plan(const GuestSettings *settings, const char *native,
                           const char *snapshot, GError **error);
-/* snapshot_record.c. A snapshot's configuration has this name while it is not whole. */
+/* snapshot/record.c. A snapshot's configuration has this name while it is not whole. */
 #define LXC_SNAPSHOT_DRAFT "config.part"
 /* The content of a file of a snapshot or a container; or NULL. The caller frees it. */
 char *lxc_snapshot_text(const char *directory, const char *name);
@@ -86,7 +86,7 @@ void lxc_act_settle(const char *path, const char *name);
 gboolean lxc_config_create(const char *native, const char *text, GError **error);
 /* Removes that file's draft, and the container's directory if it is empty then. */
 gboolean lxc_create_tidy(const GuestSettings *settings, const char *native, GError **error);
-/* clone.c, configure.c: see GuestDriver. */
+/* clone.c, spec/configure.c: see GuestDriver. */
 gboolean lxc_volumes(const GuestSettings *settings, const char *native, GuestVolumeFound found,
                      gpointer user, GError **error);
 gboolean lxc_clone(const GuestSettings *settings, const char *source, const char *snapshot,

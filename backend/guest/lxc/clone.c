@@ -1,13 +1,13 @@
 /* A copy of a container's configuration, with a name, addresses and SSH host keys of its own.
  */
 #include "backend/guest/lxc/act.h"
-#include "backend/guest/lxc/config.h"
-#include "backend/guest/lxc/describe.h"
 #include "backend/guest/lxc/identity.h"
+#include "backend/guest/lxc/observe/describe.h"
+#include "backend/guest/lxc/spec/config.h"
 
-#include "backend/guest/lxc/mounts.h"
-#include "backend/guest/lxc/spec.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
+#include "backend/guest/lxc/spec/mounts.h"
+#include "backend/guest/lxc/spec/spec.h"
 #include "backend/wire/message.h"
 
 gboolean lxc_volumes(const GuestSettings *settings, const char *native, GuestVolumeFound found,

@@ -1,7 +1,7 @@
 #include "backend/guest/lxc/container.h"
 
-#include "backend/guest/lxc/config.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
+#include "backend/guest/lxc/spec/config.h"
 
 #include <errno.h>
 #include <fcntl.h>

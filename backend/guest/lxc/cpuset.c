@@ -1,8 +1,8 @@
 #include "backend/guest/lxc/cpuset.h"
 
-#include "backend/guest/lxc/cgroup.h"
-#include "backend/guest/lxc/config.h"
 #include "backend/guest/lxc/container.h"
+#include "backend/guest/lxc/observe/cgroup.h"
+#include "backend/guest/lxc/spec/config.h"
 
 #include <string.h>
 #include <unistd.h>

@@ -10,7 +10,7 @@
  */
 #pragma once
 
-#include "backend/job/job.h"
+#include "backend/base/job.h"
 
 #include <sched.h>
 

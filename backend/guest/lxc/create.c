@@ -4,13 +4,13 @@
 #include "backend/guest/lxc/network.h"
 #include "backend/guest/lxc/ports.h"
 #include "backend/guest/lxc/root.h"
-#include "backend/guest/lxc/spec.h"
-#include "backend/guest/lxc/spec_raw.h"
+#include "backend/guest/lxc/spec/raw.h"
+#include "backend/guest/lxc/spec/spec.h"
 
-#include "backend/guest/fields.h"
-#include "backend/guest/lxc/config.h"
+#include "backend/base/error.h"
+#include "backend/guest/lxc/spec/config.h"
 #include "backend/guest/nameservers.h"
-#include "backend/wire/error.h"
+#include "backend/guest/spec/fields.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>

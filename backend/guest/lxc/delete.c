@@ -8,11 +8,11 @@
  */
 #include "backend/guest/lxc/act.h"
 
-#include "backend/guest/lxc/config.h"
-#include "backend/guest/lxc/mounts.h"
+#include "backend/base/error.h"
 #include "backend/guest/lxc/needs.h"
-#include "backend/storage/tree.h"
-#include "backend/wire/error.h"
+#include "backend/guest/lxc/spec/config.h"
+#include "backend/guest/lxc/spec/mounts.h"
+#include "backend/storage/tree/tree.h"
 #include "backend/wire/message.h"
 #include "backend/wire/struct.h"
 
@@ -26,7 +26,7 @@
 
 enum { NAMES_SHOWN = 30 };
 
-/* Those of guest.delete, and "leave": see agent/guest/removal.h. */
+/* Those of guest.delete, and "leave": see agent/guest/disks/removal.h. */
 #define DELETE_PARAMS(X)                                                                       \
     X(STRING, confirm) X(STRINGS, disks) X(BOOLEAN, all_disks) X(STRINGS, leave)
 WIRE_STRUCT(DeleteParams, delete_params, DELETE_PARAMS)

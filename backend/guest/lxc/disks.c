@@ -2,12 +2,12 @@
  * line of the configuration; "/" is its root file system. */
 #include "backend/guest/disks.h"
 #include "backend/guest/lxc/act.h"
-#include "backend/guest/lxc/config.h"
 #include "backend/guest/lxc/needs.h"
+#include "backend/guest/lxc/spec/config.h"
 
-#include "backend/guest/lxc/mounts.h"
-#include "backend/guest/lxc/snapshot_move.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
+#include "backend/guest/lxc/snapshot/move.h"
+#include "backend/guest/lxc/spec/mounts.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

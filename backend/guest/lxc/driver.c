@@ -1,16 +1,16 @@
 /* guest/lxc - containers through liblxc: the driver's table. */
 #include "backend/guest/driver.h"
-#include "backend/guest/backup.h"
+#include "backend/base/error.h"
+#include "backend/guest/backup/backup.h"
 #include "backend/guest/disks.h"
 #include "backend/guest/lxc/act.h"
-#include "backend/guest/lxc/describe.h"
 #include "backend/guest/lxc/needs.h"
-#include "backend/guest/lxc/observe.h"
+#include "backend/guest/lxc/observe/describe.h"
+#include "backend/guest/lxc/observe/observe.h"
 #include "backend/guest/lxc/ports.h"
 #include "backend/guest/lxc/root.h"
-#include "backend/guest/lxc/spec.h"
+#include "backend/guest/lxc/spec/spec.h"
 #include "backend/guest/lxc/stream.h"
-#include "backend/wire/error.h"
 
 static char *native_new(const GuestSettings *settings, const char *name, GError **error)
 {

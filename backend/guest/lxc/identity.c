@@ -1,7 +1,7 @@
 #include "backend/guest/lxc/identity.h"
 
-#include "backend/proc/program.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
+#include "backend/base/program.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

@@ -2,9 +2,9 @@
  * ID, SSH host keys, and who may log in as root. Errors are those of rootfs.h. */
 #pragma once
 
+#include "backend/base/job.h"
 #include "backend/guest/lxc/rootfs.h"
-#include "backend/guest/spec.h"
-#include "backend/job/job.h"
+#include "backend/guest/spec/spec.h"
 
 /* For a root file system that is a copy of a template or of another container: the host name, a
  * new machine ID, no DHCP leases, and new host keys where it has an SSH server. systemd's units

@@ -1,9 +1,9 @@
 #include "backend/guest/lxc/needs.h"
 
+#include "backend/base/error.h"
 #include "backend/guest/lxc/act.h"
-#include "backend/guest/lxc/config.h"
 #include "backend/guest/lxc/container.h"
-#include "backend/wire/error.h"
+#include "backend/guest/lxc/spec/config.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,9 +1,9 @@
 #include "backend/guest/lxc/network.h"
 
-#include "backend/guest/lxc/config.h"
+#include "backend/base/error.h"
 #include "backend/guest/lxc/network_files.h"
-#include "backend/guest/lxc/spec.h"
-#include "backend/wire/error.h"
+#include "backend/guest/lxc/spec/config.h"
+#include "backend/guest/lxc/spec/spec.h"
 
 #include <arpa/inet.h>
 #include <string.h>

@@ -5,9 +5,9 @@
  */
 #pragma once
 
+#include "backend/base/job.h"
 #include "backend/guest/lxc/rootfs.h"
-#include "backend/guest/spec.h"
-#include "backend/job/job.h"
+#include "backend/guest/spec/spec.h"
 
 /* Writes what differs between the specs before (NULL: the container is new) and after, into
  * the root file system or into config. WIRE_ERROR_CONFLICT, and nothing is written, when one of

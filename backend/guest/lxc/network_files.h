@@ -8,7 +8,7 @@
  */
 #pragma once
 
-#include "backend/guest/fields.h"
+#include "backend/guest/spec/fields.h"
 
 #include <sys/types.h>
 

@@ -1,9 +1,9 @@
 #include "backend/guest/lxc/ports.h"
 
-#include "backend/guest/fields.h"
-#include "backend/guest/lxc/net.h"
-#include "backend/proc/program.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
+#include "backend/base/program.h"
+#include "backend/guest/lxc/observe/net.h"
+#include "backend/guest/spec/fields.h"
 
 #include <net/if.h>
 #include <sched.h>

@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "backend/guest/spec.h"
+#include "backend/guest/spec/spec.h"
 
 #include <sys/types.h>
 

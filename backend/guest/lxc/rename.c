@@ -12,10 +12,10 @@
 #include "backend/guest/lxc/act.h"
 #include "backend/wire/params/guest.h"
 
-#include "backend/guest/lxc/config.h"
+#include "backend/base/error.h"
 #include "backend/guest/lxc/identity.h"
-#include "backend/guest/lxc/mounts.h"
-#include "backend/wire/error.h"
+#include "backend/guest/lxc/spec/config.h"
+#include "backend/guest/lxc/spec/mounts.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>

@@ -1,10 +1,10 @@
 #include "backend/guest/lxc/stream.h"
 
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/base/program.h"
 #include "backend/guest/lxc/act.h"
 #include "backend/guest/lxc/pump.h"
-#include "backend/proc/program.h"
-#include "backend/wire/error.h"
-#include "backend/wire/io.h"
 
 #include <errno.h>
 #include <fcntl.h>

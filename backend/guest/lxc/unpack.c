@@ -1,9 +1,9 @@
 /* Unpacking a template, and the users that it is unpacked as: see root.h. */
 #include "backend/guest/lxc/root.h"
 
-#include "backend/proc/program.h"
-#include "backend/storage/image.h"
-#include "backend/wire/error.h"
+#include "backend/base/error.h"
+#include "backend/base/program.h"
+#include "backend/storage/image/image.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,0 +1,89 @@
+/* cluster.key_accept and cluster.rekey: a new key for the cluster. Like a quorum device's
+ * certificates it comes to each node by the session of the person who changes it: who has
+ * copied the old key could read along what the nodes tell each other. */
+#include "agent/cluster/request.h"
+#include "agent/core/worker.h"
+#include "agent/rpc/handlers.h"
+#include "backend/base/error.h"
+#include "backend/corosync/key_change.h"
+
+#include <string.h>
+#include <unistd.h>
+
+enum { FILES_DEADLINE = 15000 /* ms */ };
+
+static void key_free(gpointer data)
+{
+    g_bytes_unref(data);
+}
+
+/* The name of the key, once it is on the disk. */
+static gpointer run_key(gpointer data, GError **error)
+{
+    gsize size;
+    gconstpointer bytes = g_bytes_get_data(data, &size);
+    int directory = corosync_directory_open(COROSYNC_DIRECTORY, error);
+    if (directory < 0)
+        return NULL;
+    gboolean good =
+        corosync_file_write(directory, COROSYNC_KEY_BESIDE, bytes, size, 0400, error);
+    (void)close(directory);
+    return good ? corosync_key_name(data) : NULL;
+}
+
+static void on_key(gpointer result, const GError *error, gpointer user)
+{
+    g_autofree char *name = result;
+    request_finish(user, error ? NULL : json_pack("{s:s}", "key", name),
+                   error ? g_error_copy(error) : NULL);
+}
+
+static void serve_accept(Request *request)
+{
+    GError *error = NULL;
+    gsize size = 0;
+    guchar *bytes = g_base64_decode(cluster_key_accept_params(request->params).key, &size);
+    g_autoptr(GBytes) key = g_bytes_new_take(bytes, size);
+    if (size < COROSYNC_KEY_MIN || size > COROSYNC_KEY_MAX)
+        wire_error_set_field(&error, WIRE_ERROR_PARAMS, "key", "this is no key of corosync's");
+    if (error || !cluster_needs_quorum(request, &error)) {
+        request_fail(request, error);
+        return;
+    }
+    worker_submit(request->agent->workers, &(WorkerJob){.key = "corosync.conf",
+                                                        .deadline = FILES_DEADLINE,
+                                                        .run = run_key,
+                                                        .data = g_steal_pointer(&key),
+                                                        .free_data = key_free,
+                                                        .free_result = g_free,
+                                                        .done = on_key,
+                                                        .user = request});
+}
+
+/* One that is off would not find the others any more. */
+static gboolean sees_all(const Request *request, GError **error)
+{
+    const MembershipView *view = cluster_view_of(request);
+    for (guint i = 0; i < view->nodes->len; i++) {
+        const MembershipNode *node = view->nodes->pdata[i];
+        if (node->member)
+            continue;
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "%s is not seen in the cluster, and would not find it with the old key: "
+            "start it, or remove it from the cluster",
+            node->name);
+    }
+    return TRUE;
+}
+
+static void serve_rekey(Request *request)
+{
+    GError *error = NULL;
+    if (cluster_needs_quorum(request, &error))
+        (void)sees_all(request, &error);
+    cluster_submit(request, request->params, "key", error);
+}
+
+const HandlerRow handlers_cluster_key[] = {
+    {"cluster.key_accept", serve_accept}, {"cluster.rekey", serve_rekey}, {NULL, NULL}};

@@ -1,0 +1,251 @@
+/* cluster.address, link_add, link_remove, rename, restart: how the cluster is connected and
+ * called. */
+#include "agent/cluster/addresses.h"
+#include "agent/cluster/cluster.h"
+#include "agent/cluster/nodes.h"
+#include "agent/cluster/request.h"
+#include "agent/rpc/handlers.h"
+#include "backend/base/error.h"
+#include "backend/corosync/quorum_device.h"
+
+#include <string.h>
+
+/* ---- links ---- */
+
+/* It is there, and not the only one. */
+static gboolean needs_spare_link(const Request *request, guint link, GError **error)
+{
+    const CorosyncText *conf = cluster_conf_of(request);
+    if (link >= COROSYNC_LINKS_MAX || !corosync_conf_has_link(conf, link))
+        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "link",
+                             "the cluster has no link %u: see gantry cluster status", link);
+    else if (corosync_conf_count_links(conf) < 2)
+        wire_error_set(error, WIRE_ERROR_STATE,
+                       "link %u is the only one: the cluster can't do without it. Add another "
+                       "first, with gantry cluster link add NODE=ADDRESS...",
+                       link);
+    else
+        return TRUE;
+    return FALSE;
+}
+
+/* All members must be connected over another one. */
+static gboolean others_carry(const Request *request, guint link, GError **error)
+{
+    const MembershipView *view = cluster_view_of(request);
+    for (guint i = 0; i < view->nodes->len; i++) {
+        const MembershipNode *node = view->nodes->pdata[i];
+        gboolean up = !node->member || node->id == view->own;
+        for (guint l = 0; l < node->links->len && !up; l++) {
+            const MembershipLink *one = &g_array_index(node->links, MembershipLink, l);
+            up = one->link != link && one->connected;
+        }
+        if (up)
+            continue;
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s is connected over link %u only: mend the others first, see gantry "
+                         "cluster status",
+                         node->name, link);
+    }
+    return TRUE;
+}
+
+static gboolean is_given(WireStrings list, const char *name)
+{
+    size_t length = strlen(name);
+    const char *text;
+    for (gsize i = 0; (text = wire_strings_at(list, i)); i++) {
+        if (strncmp(text, name, length) == 0 && text[length] == '=')
+            return TRUE;
+    }
+    return FALSE;
+}
+
+static gboolean is_connected(const MembershipNode *node, guint link)
+{
+    for (guint l = 0; l < node->links->len; l++) {
+        const MembershipLink *one = &g_array_index(node->links, MembershipLink, l);
+        if (one->link == link)
+            return one->connected;
+    }
+    return FALSE;
+}
+
+/* All members must be connected over the link afterwards, or it is taken back: who is not now,
+ * and gets no other address, will not be then. When this node gets one, nothing can be said. */
+static gboolean connects_the_rest(const Request *request, const ClusterAddressParams *params,
+                                  GError **error)
+{
+    const MembershipView *view = cluster_view_of(request);
+    const WireStrings also = params->also;
+    const char *name = params->node;
+    guint link = (guint)params->link;
+    g_autoptr(GString) missing = g_string_new(NULL);
+    if (g_str_equal(name, request->agent->node) || is_given(also, request->agent->node))
+        return TRUE;
+    for (guint i = 0; i < view->nodes->len; i++) {
+        const MembershipNode *node = view->nodes->pdata[i];
+        if (node->member && node->id != view->own && !g_str_equal(node->name, name) &&
+            !is_given(also, node->name) && !is_connected(node, link))
+            g_string_append_printf(missing, "%s%s", missing->len ? ", " : "", node->name);
+    }
+    if (missing->len == 0)
+        return TRUE;
+    return wire_fail_field(
+        error, WIRE_ERROR_STATE, "also",
+        "link %u does not connect %s and %s either, so nothing was changed: mend "
+        "it, or give all new addresses on it at once, with --also NODE=ADDRESS,...",
+        link, request->agent->node, missing->str);
+}
+
+/* Each for a node of its own. */
+static gboolean names_known_nodes(const Request *request, WireStrings also, GError **error)
+{
+    const char *word;
+    for (gsize i = 0; (word = wire_strings_at(also, i)); i++) {
+        g_auto(GStrv) halves = g_strsplit(word, "=", 2);
+        g_autoptr(CorosyncNode) node =
+            halves[0] ? corosync_conf_node(cluster_conf_of(request), halves[0]) : NULL;
+        if (node && halves[1] && corosync_address_is_valid(halves[1]))
+            continue;
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "also",
+                               "\"%s\" is not NODE=ADDRESS with a node of this cluster", word);
+    }
+    return TRUE;
+}
+
+/* Of a parameter that is a list of NODE=ADDRESS. Each node judges its own interfaces when the
+ * change is proposed to it. */
+static gboolean all_reachable(WireStrings list, const char *key, GError **error)
+{
+    const char *word;
+    for (gsize i = 0; (word = wire_strings_at(list, i)); i++) {
+        g_auto(GStrv) halves = g_strsplit(word, "=", 2);
+        if (halves[0] && halves[1] &&
+            !cluster_address_check(NULL, halves[0], halves[1], key, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* Before 0.2.0 an agent checks only an address that changes, and takes none back that it lacks.
+ */
+static gboolean all_can_restore_link(const Request *request, GError **error)
+{
+    g_autofree char *old = cluster_nodes_older(request->agent->store, "0.2.0", NULL);
+    return !old ||
+           wire_fail(error, WIRE_ERROR_STATE,
+                     "%s runs Gantry 0.1.0, which cannot bring the link back if the change "
+                     "fails: upgrade that node first",
+                     old);
+}
+
+static void serve_address(Request *request)
+{
+    GError *error = NULL;
+    const ClusterAddressParams params = cluster_address_params(request->params);
+    const char *name = params.node, *address = params.address;
+    guint link = (guint)params.link;
+    if (cluster_needs_quorum(request, &error) && all_can_restore_link(request, &error) &&
+        needs_spare_link(request, link, &error) && others_carry(request, link, &error)) {
+        g_autoptr(CorosyncNode) node = corosync_conf_node(cluster_conf_of(request), name);
+        if (!node)
+            wire_error_set_field(&error, WIRE_ERROR_NOT_FOUND, "node",
+                                 "the cluster has no node %s", name);
+        else if (!corosync_address_is_valid(address))
+            wire_error_set_field(&error, WIRE_ERROR_PARAMS, "address", "\"%s\" is no address",
+                                 address);
+        else if (g_strcmp0(node->addresses[link], address) == 0)
+            wire_error_set_field(&error, WIRE_ERROR_STATE, "address",
+                                 "%s has the address %s already", name, address);
+        else if (cluster_address_check(NULL, name, address, "address", &error) &&
+                 names_known_nodes(request, params.also, &error) &&
+                 all_reachable(params.also, "also", &error))
+            (void)connects_the_rest(request, &params, &error);
+    }
+    cluster_submit(request, request->params, name, error);
+}
+
+/* NODE=ADDRESS for each node, once. */
+static gboolean names_all_nodes(const Request *request, WireStrings list, GError **error)
+{
+    g_autoptr(GPtrArray) nodes = corosync_conf_nodes(cluster_conf_of(request));
+    for (guint i = 0; i < nodes->len; i++) {
+        const CorosyncNode *node = nodes->pdata[i];
+        size_t length = strlen(node->name);
+        guint found = 0;
+        const char *text;
+        for (gsize j = 0; (text = wire_strings_at(list, j)); j++) {
+            found += strncmp(text, node->name, length) == 0 && text[length] == '=' &&
+                             corosync_address_is_valid(text + length + 1)
+                         ? 1
+                         : 0;
+        }
+        if (found == 1)
+            continue;
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "addresses",
+            "every node needs one address on the new link, %s too: %s=ADDRESS", node->name,
+            node->name);
+    }
+    if (list.count == nodes->len)
+        return TRUE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "addresses",
+                           "the cluster has %u nodes, but %zu addresses are given", nodes->len,
+                           list.count);
+}
+
+static void serve_link_add(Request *request)
+{
+    GError *error = NULL;
+    const WireStrings addresses = cluster_link_add_params(request->params).addresses;
+    if (cluster_needs_quorum(request, &error) && names_all_nodes(request, addresses, &error))
+        (void)all_reachable(addresses, "addresses", &error);
+    cluster_submit(request, request->params, "link", error);
+}
+
+static void serve_link_remove(Request *request)
+{
+    GError *error = NULL;
+    guint link = (guint)cluster_link_remove_params(request->params).link;
+    if (cluster_needs_quorum(request, &error) && needs_spare_link(request, link, &error))
+        (void)others_carry(request, link, &error);
+    cluster_submit(request, request->params, "link", error);
+}
+
+/* ---- the name ---- */
+
+static void serve_rename(Request *request)
+{
+    GError *error = NULL;
+    const char *name = cluster_rename_params(request->params).name;
+    if (cluster_needs_quorum(request, &error)) {
+        const CorosyncText *conf = cluster_conf_of(request);
+        g_autoptr(CorosyncQuorumDevice) device = corosync_quorum_device_read(conf);
+        if (!corosync_name_is_valid(name))
+            wire_error_set_field(&error, WIRE_ERROR_PARAMS, "name",
+                                 "a cluster's name is 1 to 32 letters, digits, dots, dashes "
+                                 "and underscores and begins with a letter or digit");
+        else if (g_str_equal(corosync_conf_cluster(conf), name))
+            wire_error_set_field(&error, WIRE_ERROR_STATE, "name", "that is its name already");
+        else if (device)
+            wire_error_set(&error, WIRE_ERROR_STATE,
+                           "the quorum device %s knows the cluster by a certificate with its "
+                           "name: remove the device, rename, and add it again",
+                           device->host);
+    }
+    cluster_submit(request, request->params, name, error);
+}
+
+static void serve_restart(Request *request)
+{
+    GError *error = NULL;
+    (void)cluster_needs_view(request, &error);
+    cluster_submit(request, request->params, request->agent->node, error);
+}
+
+const HandlerRow handlers_cluster_change[] = {
+    {"cluster.address", serve_address},         {"cluster.link_add", serve_link_add},
+    {"cluster.link_remove", serve_link_remove}, {"cluster.rename", serve_rename},
+    {"cluster.restart", serve_restart},         {NULL, NULL},
+};

@@ -1,0 +1,308 @@
+/* cluster.add and cluster.accept: the two halves of a join. */
+#include "agent/cluster/addresses.h"
+#include "agent/cluster/cluster.h"
+#include "agent/cluster/request.h"
+#include "agent/cluster/tasks.h"
+#include "agent/cluster/work.h"
+#include "backend/base/error.h"
+#include "backend/corosync/files.h"
+#include "backend/net/link.h"
+
+#include <string.h>
+#include <unistd.h>
+
+enum { FILES_DEADLINE = 15000 /* ms */ };
+
+/* ---- add: the answer holds what the joiner needs ---- */
+
+typedef struct {
+    char *node, *links[2];
+    CorosyncText *conf; /* with the node in it */
+    GBytes *key;
+    gboolean known; /* it was in it already */
+    Request *request;
+} Adding;
+
+static void adding_free(gpointer data)
+{
+    Adding *adding = data;
+    g_free(adding->node);
+    g_free(adding->links[0]);
+    g_free(adding->links[1]);
+    corosync_text_free(adding->conf);
+    g_clear_pointer(&adding->key, g_bytes_unref);
+    g_free(adding);
+}
+
+static gboolean read_for_joiner(Adding *adding, int directory, GError **error)
+{
+    adding->conf = corosync_file_load(directory, COROSYNC_CONF, error);
+    if (!adding->conf || !corosync_conf_check(adding->conf, error))
+        return FALSE;
+    adding->key = corosync_key_load(directory, error);
+    if (!adding->key)
+        return FALSE;
+    CorosyncNode *known = corosync_conf_node(adding->conf, adding->node);
+    adding->known = known != NULL;
+    corosync_node_free(known);
+    if (adding->known)
+        return TRUE;
+    const char *const addresses[] = {adding->links[0], adding->links[1]};
+    corosync_conf_set_version(adding->conf, corosync_conf_version(adding->conf) + 1);
+    return cluster_work_place(adding->conf, adding->node, addresses, error);
+}
+
+/* Runs on a copy of its own, which becomes the result. */
+static gpointer run_adding(gpointer data, GError **error)
+{
+    const Adding *from = data;
+    int directory = corosync_directory_open(COROSYNC_DIRECTORY, error);
+    if (directory < 0)
+        return NULL;
+    Adding *adding = g_new0(Adding, 1);
+    adding->node = g_strdup(from->node);
+    adding->links[0] = g_strdup(from->links[0]);
+    adding->links[1] = g_strdup(from->links[1]);
+    adding->request = from->request;
+    gboolean good = read_for_joiner(adding, directory, error);
+    (void)close(directory);
+    if (good)
+        return adding;
+    adding_free(adding);
+    return NULL;
+}
+
+static json_t *adding_json(const Adding *adding, const char *task)
+{
+    gsize size;
+    const guchar *key = g_bytes_get_data(adding->key, &size);
+    g_autofree char *text = corosync_text_dump(adding->conf);
+    g_autofree char *base64 = g_base64_encode(key, size);
+    return json_pack("{s:o,s:s,s:s}", "task", task ? wire_string(task) : json_null(), "config",
+                     text, "key", base64);
+}
+
+static void on_add_submitted(const char *task, const GError *error, gpointer user)
+{
+    Adding *adding = user;
+    request_finish(adding->request, error ? NULL : adding_json(adding, task),
+                   error ? g_error_copy(error) : NULL);
+    adding_free(adding);
+}
+
+static void on_added(gpointer result, const GError *error, gpointer user)
+{
+    Request *request = user;
+    Adding *adding = result;
+    if (error)
+        request_fail(request, g_error_copy(error));
+    else if (adding->known)
+        on_add_submitted(NULL, NULL, adding);
+    else
+        cluster_submit_then(request, request->params, adding->node, on_add_submitted, adding);
+}
+
+/* A node with another file would not hear the new one, or the cluster it. */
+static gboolean needs_one_file(const Request *request, GError **error)
+{
+    g_auto(GStrv) strays = cluster_part_strays(request->agent->cluster);
+    g_autofree char *names = g_strjoinv(", ", strays);
+    if (!*names)
+        return TRUE;
+    return wire_fail(
+        error, WIRE_ERROR_STATE,
+        "corosync.conf is not the same on %s as on %s, so nobody can join: see gantry "
+        "cluster status for what to do",
+        names, request->agent->node);
+}
+
+static gboolean is_at(const CorosyncNode *node, const char *address)
+{
+    for (guint i = 0; i < corosync_node_links(node); i++)
+        if (g_strcmp0(node->addresses[i], address) == 0)
+            return TRUE;
+    return FALSE;
+}
+
+/* A node that is in the file already may join again, another machine of its name may not. */
+static gboolean needs_own_name(const Request *request, const ClusterAddParams *params,
+                               GError **error)
+{
+    const char *name = params->node, *address = params->link0;
+    g_autoptr(CorosyncNode) known = corosync_conf_node(cluster_conf_of(request), name);
+    const MembershipNode *seen = membership_view_named(cluster_view_of(request), name);
+    if (g_str_equal(name, "localhost"))
+        wire_error_set_field(
+            error, WIRE_ERROR_PARAMS, "node",
+            "a machine that is called localhost can't join, as each node is that "
+            "to itself: name it with hostnamectl set-hostname NAME, of letters, digits and "
+            "dashes, and restart gantryd there");
+    else if (!known || !address || is_at(known, address))
+        return TRUE;
+    else if (seen && seen->member)
+        wire_error_set_field(
+            error, WIRE_ERROR_STATE, "node",
+            "the cluster has a node %s already, which is another machine: give "
+            "the one at %s another name with hostnamectl set-hostname NAME, and "
+            "restart gantryd there",
+            name, address);
+    else
+        wire_error_set_field(error, WIRE_ERROR_STATE, "node",
+                             "the cluster knows %s at another address, and does not see it: if "
+                             "the machine at %s takes its place, first let the old one go with "
+                             "gantry cluster remove %s",
+                             name, address, name);
+    return FALSE;
+}
+
+/* The joiner's interfaces are judged when it accepts. This node's are in doubt only while no
+ * other node has ever reached it. */
+static gboolean needs_reachable_addresses(const Request *request,
+                                          const ClusterAddParams *params, GError **error)
+{
+    static const char *const keys[] = {"link0", "link1"};
+    const CorosyncText *conf = cluster_conf_of(request);
+    for (guint i = 0; i < G_N_ELEMENTS(keys); i++) {
+        const char *address = i == 0 ? params->link0 : params->link1;
+        if (address && !cluster_address_check(NULL, params->node, address, keys[i], error))
+            return FALSE;
+    }
+    if (corosync_text_count(conf, "nodelist.node") > 1)
+        return TRUE;
+    g_autoptr(GPtrArray) links = net_links_read(NULL);
+    g_autoptr(CorosyncNode) own = corosync_conf_node(conf, request->agent->node);
+    for (guint i = 0; own && i < corosync_node_links(own); i++) {
+        if (own->addresses[i] &&
+            !cluster_address_check(links, own->name, own->addresses[i], NULL, error))
+            return wire_fail_prefix(
+                error, "link %u must be replaced first (gantry cluster link): ", i);
+    }
+    return TRUE;
+}
+
+void cluster_serve_add(Request *request)
+{
+    GError *error = NULL;
+    const ClusterAddParams params = cluster_add_params(request->params);
+    if (!cluster_needs_quorum(request, &error) ||
+        !cluster_needs_no_quorum_device(request, &error) || !needs_one_file(request, &error) ||
+        !needs_reachable_addresses(request, &params, &error) ||
+        !needs_own_name(request, &params, &error)) {
+        request_fail(request, error);
+        return;
+    }
+    Adding *adding = g_new0(Adding, 1);
+    adding->node = g_strdup(params.node);
+    adding->links[0] = g_strdup(params.link0);
+    adding->links[1] = g_strdup(params.link1);
+    adding->request = request;
+    worker_submit(request->agent->workers, &(WorkerJob){.key = "corosync.conf",
+                                                        .deadline = FILES_DEADLINE,
+                                                        .run = run_adding,
+                                                        .data = adding,
+                                                        .free_data = adding_free,
+                                                        .free_result = adding_free,
+                                                        .done = on_added,
+                                                        .user = request});
+}
+
+/* ---- accept ---- */
+
+typedef struct {
+    char *text;
+    guchar *key;
+    gsize size;
+} Accepting;
+
+static void accepting_free(gpointer data)
+{
+    Accepting *accepting = data;
+    g_free(accepting->text);
+    if (accepting->key)
+        explicit_bzero(accepting->key, accepting->size);
+    g_free(accepting->key);
+    g_free(accepting);
+}
+
+static gpointer run_accepting(gpointer data, GError **error)
+{
+    const Accepting *accepting = data;
+    int directory = corosync_directory_open(COROSYNC_DIRECTORY, error);
+    if (directory < 0)
+        return NULL;
+    gboolean good = corosync_file_write(directory, CLUSTER_KEY_ACCEPTED, accepting->key,
+                                        accepting->size, 0400, error) &&
+                    corosync_file_write(directory, CLUSTER_CONF_ACCEPTED, accepting->text,
+                                        strlen(accepting->text), 0644, error);
+    (void)close(directory);
+    return good ? GINT_TO_POINTER(1) : NULL;
+}
+
+static void on_accepting(gpointer result, const GError *error, gpointer user)
+{
+    g_autoptr(json_t) params = json_object();
+    cluster_submit(user, params, ((const Request *)user)->agent->node,
+                   error ? g_error_copy(error) : NULL);
+}
+
+/* The same cluster once more is how a node that missed changes comes back. */
+static gboolean fits_present(const Request *request, const CorosyncText *conf, GError **error)
+{
+    const CorosyncText *present = cluster_conf_of(request);
+    if (!present)
+        return cluster_needs_none(request, error);
+    if (!g_str_equal(corosync_conf_cluster(present), corosync_conf_cluster(conf)) ||
+        corosync_conf_version(present) > corosync_conf_version(conf))
+        return cluster_needs_none(request, error);
+    return TRUE;
+}
+
+static gboolean names_this_node(const Request *request, const CorosyncText *conf,
+                                GError **error)
+{
+    g_autoptr(GPtrArray) links = net_links_read(error);
+    CorosyncNode *own = links ? corosync_conf_node(conf, request->agent->node) : NULL;
+    gboolean good = own != NULL;
+    if (links && !own)
+        wire_error_set_field(error, WIRE_ERROR_PARAMS, "config",
+                             "that corosync.conf has no node %s", request->agent->node);
+    for (guint i = 0; good && i < corosync_node_links(own); i++) {
+        good = !own->addresses[i] || cluster_addresses_have(links, own->addresses[i]);
+        if (!good)
+            wire_error_set_field(error, WIRE_ERROR_PARAMS, "config",
+                                 "%s is no address of %s: join with --link%u ADDRESS",
+                                 own->addresses[i], request->agent->node, i);
+        /* A member that comes back was reached at its addresses before. */
+        else if (own->addresses[i] && !cluster_conf_of(request))
+            good = cluster_address_check(links, own->name, own->addresses[i], "config", error);
+    }
+    corosync_node_free(own);
+    return good;
+}
+
+void cluster_serve_accept(Request *request)
+{
+    GError *error = NULL;
+    const ClusterAcceptParams params = cluster_accept_params(request->params);
+    const char *text = params.config;
+    Accepting *accepting = g_new0(Accepting, 1);
+    g_autoptr(CorosyncText) conf = corosync_conf_parse(text, strlen(text), &error);
+    accepting->text = g_strdup(text);
+    accepting->key = g_base64_decode(params.key, &accepting->size);
+    if (!error && (accepting->size < COROSYNC_KEY_MIN || accepting->size > COROSYNC_KEY_MAX))
+        wire_error_set_field(&error, WIRE_ERROR_PARAMS, "key", "this is no key of corosync's");
+    if (!error && fits_present(request, conf, &error))
+        (void)names_this_node(request, conf, &error);
+    if (error) {
+        accepting_free(accepting);
+        request_fail(request, error);
+        return;
+    }
+    worker_submit(request->agent->workers, &(WorkerJob){.key = "corosync.conf",
+                                                        .deadline = FILES_DEADLINE,
+                                                        .run = run_accepting,
+                                                        .data = accepting,
+                                                        .free_data = accepting_free,
+                                                        .done = on_accepting,
+                                                        .user = request});
+}

@@ -1,0 +1,137 @@
+#include "agent/cluster/settings/settings.h"
+#include "agent/cluster/nodes.h"
+#include "agent/core/inventory.h"
+#include "backend/wire/params/cluster.h"
+
+#include "agent/store/document.h"
+#include "agent/task/board.h"
+#include "backend/base/error.h"
+#include "backend/ha/lease.h"
+#include "backend/wire/compat.h"
+#include "backend/wire/message.h"
+#include "backend/wire/method.h"
+
+static const struct {
+    const char *name;
+    const char *word; /* the default: a text, or */
+    gint64 number;
+} defaults[] = {
+    {"description", "", 0},
+    {"notes", "", 0},
+    {"move_bandwidth", NULL, 0},
+    {"move_link", NULL, 0},
+    {"drain_order", "as-listed", 0},
+    {"drain_parallel", NULL, 1},
+    {"ha_shutdown", "conditional", 0},
+    {"ha_lease", NULL, 0},
+    {"compat", COMPAT_NONE, 0},
+};
+
+static json_t *default_of(const Store *store, guint index)
+{
+    if (g_str_equal(defaults[index].name, "compat") && cluster_nodes_come_from_0_1(store))
+        return json_string(COMPAT_0_1);
+    return defaults[index].word ? json_string(defaults[index].word)
+                                : json_integer(defaults[index].number);
+}
+
+static gboolean fits(const char *name, json_t *value)
+{
+    g_autoptr(json_t) one = json_pack("{s:O}", name, value);
+    return wire_method_check(wire_method_find("cluster.settings_set"), one, NULL);
+}
+
+/* The value in the document, or NULL. */
+static json_t *find_set(const json_t *document, const char *name)
+{
+    json_t *value = json_object_get(document, name);
+    return value && fits(name, value) ? value : NULL;
+}
+
+json_t *cluster_settings_all(const Store *store)
+{
+    g_autoptr(json_t) document = document_read(store, CLUSTER_SETTINGS_PATH, NULL);
+    json_t *all = json_object();
+    for (guint i = 0; i < G_N_ELEMENTS(defaults); i++) {
+        json_t *value = find_set(document, defaults[i].name);
+        json_object_set_new(all, defaults[i].name,
+                            value ? json_incref(value) : default_of(store, i));
+    }
+    return all;
+}
+
+json_t *cluster_settings_set(const Store *store)
+{
+    g_autoptr(json_t) document = document_read(store, CLUSTER_SETTINGS_PATH, NULL);
+    json_t *names = json_array();
+    for (guint i = 0; i < G_N_ELEMENTS(defaults); i++)
+        if (find_set(document, defaults[i].name))
+            json_array_append_new(names, json_string(defaults[i].name));
+    return names;
+}
+
+gint64 cluster_settings_integer(const Store *store, const char *name)
+{
+    g_autoptr(json_t) all = cluster_settings_all(store);
+    return wire_get_integer(all, name, 0);
+}
+
+static void follow_compat(const char *path, const StoreDocument *document, guint64 revision,
+                          gpointer user)
+{
+    const Agent *agent = user;
+    g_autoptr(json_t) all = cluster_settings_all(agent->store);
+    const char *release = wire_get_string(all, "compat", COMPAT_NONE);
+    if (g_str_equal(release, compat_release()))
+        return;
+    compat_follow(release);
+    inventory_update(
+        agent->inventory, OBJECT_NODE, agent->node,
+        json_pack("{s:s?}", "compat", g_str_equal(release, COMPAT_NONE) ? NULL : release));
+    task_board_reload(agent->tasks);
+}
+
+void cluster_settings_follow(Agent *agent)
+{
+    (void)store_watch(agent->store, "cluster", follow_compat, agent, NULL);
+    (void)store_watch(agent->store, CLUSTER_NODES_FOLDER, follow_compat, agent, NULL);
+    follow_compat(NULL, NULL, 0, agent);
+}
+
+static gboolean is_setting(const char *name)
+{
+    for (guint i = 0; i < G_N_ELEMENTS(defaults); i++)
+        if (g_str_equal(defaults[i].name, name))
+            return TRUE;
+    return FALSE;
+}
+
+static gboolean unset(json_t *document, WireStrings names, GError **error)
+{
+    const char *name;
+    for (gsize i = 0; (name = wire_strings_at(names, i)); i++) {
+        if (!is_setting(name))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "unset",
+                                   "there is no setting '%s'", name);
+        json_object_del(document, name);
+    }
+    return TRUE;
+}
+
+json_t *cluster_settings_change(const Store *store, const json_t *params, GError **error)
+{
+    g_autoptr(json_t) document = document_read(store, CLUSTER_SETTINGS_PATH, NULL);
+    const ClusterSettingsSetParams set = cluster_settings_set_params(params);
+    if (!document_check(store, CLUSTER_SETTINGS_PATH, params, "what is set", error) ||
+        !unset(document, set.unset, error))
+        return NULL;
+    if (set.ha_lease > 0 && LEASE_S(set.ha_lease) < LEASE_SHORTEST)
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "ha_lease",
+                                    "a lease is 5 to 60 seconds");
+    for (guint i = 0; i < G_N_ELEMENTS(defaults); i++) {
+        json_t *value = json_object_get(params, defaults[i].name);
+        if (value)
+            json_object_set(document, defaults[i].name, value);
+    }
+    return g_steal_pointer(&document);
+}

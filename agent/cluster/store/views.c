@@ -1,0 +1,267 @@
+/* Who is there, what they say of themselves, and the views that come of it. */
+#include "agent/cluster/recover.h"
+#include "agent/cluster/store/private.h"
+
+#include <string.h>
+
+enum {
+    HELLO_AFTER = 500,  /* ms, when there is something new to say */
+    HELLO_EVERY = 4,    /* such times, when there is nothing */
+    ASTRAY_MAX = 2,     /* hellos of a node out of another view, until all begin a new one, */
+    ASTRAY_AFTER = 5,   /* seconds after the view began: who is slow comes by itself; */
+    ASTRAY_FACTOR = 12, /* at most so many times that, as it gets longer each time */
+};
+
+void cluster_store_process_free(gpointer data)
+{
+    ClusterStoreProcess *peer = data;
+    store_unpacker_free(peer->unpacker);
+    g_free(peer);
+}
+
+ClusterStoreProcess *cluster_store_find(const ClusterStore *part, guint node)
+{
+    for (guint i = 0; i < part->peers->len; i++)
+        if (((ClusterStoreProcess *)part->peers->pdata[i])->peer.node == node)
+            return part->peers->pdata[i];
+    return NULL;
+}
+
+/* ---- hellos ---- */
+
+void cluster_store_say_hello(ClusterStore *part, guint8 flags)
+{
+    StoreStatus status;
+    if (!part->grouped || part->peers->len == 0)
+        return;
+    store_status(part->agent->store, &status);
+    part->said = status.revision;
+    part->quiet = 0;
+    StoreHello hello = {.nonce = (guint64)g_random_int() << 32 | g_random_int(),
+                        .view = part->counted ? part->view : 0,
+                        .flags = flags | (part->leaving ? STORE_HELLO_LEAVING : 0),
+                        .cluster = store_cluster(part->agent->store),
+                        .birth = store_birth(part->agent->store),
+                        .state = (guint8)status.state,
+                        .revision = status.revision,
+                        .applied = status.log.applied};
+    g_autoptr(GBytes) bytes = store_hello_encode(&hello);
+    gsize size;
+    const void *data = g_bytes_get_data(bytes, &size);
+    (void)membership_send(part->membership, part->group, data, size, NULL);
+}
+
+/* A node that is in another view hears nothing of what the others say, and they nothing of
+ * what it says: it may have missed the hello that gave theirs its number, as its own was not
+ * sent while corosync kept it waiting. */
+static gboolean is_any_astray(const ClusterStore *part)
+{
+    gint64 seconds = (gint64)ASTRAY_AFTER * MIN(1 + part->renewals, ASTRAY_FACTOR);
+    if (!part->counted || g_get_monotonic_time() - part->since < seconds * G_USEC_PER_SEC)
+        return FALSE;
+    for (guint i = 0; i < part->peers->len; i++)
+        if (((const ClusterStoreProcess *)part->peers->pdata[i])->astray >= ASTRAY_MAX)
+            return TRUE;
+    return FALSE;
+}
+
+/* One is enough to say so: whoever has the lowest number of those who speak. It notices the
+ * one that is astray, or, when that is it, all the others. */
+static gboolean is_speaker(const ClusterStore *part)
+{
+    for (guint i = 0; i < part->peers->len; i++) {
+        const ClusterStoreProcess *peer = part->peers->pdata[i];
+        if (peer->known && peer->peer.node < part->own)
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* Once it is known whose the store is. */
+static void adopt(ClusterStore *part)
+{
+    StoreStatus status;
+    store_status(part->agent->store, &status);
+    if (status.state == STORE_WORKING)
+        part->adopts = FALSE;
+    if (part->adopts && status.state == STORE_FOREIGN)
+        part->adopts = !store_resync(part->agent->store, NULL);
+}
+
+static gboolean on_hello_timer(gpointer user)
+{
+    ClusterStore *part = user;
+    if (part->adopts)
+        adopt(part);
+    if (is_speaker(part) && is_any_astray(part)) {
+        g_message("store: a node is in another view: all begin a new one");
+        part->renewals++;
+        cluster_store_say_hello(part, STORE_HELLO_RENEW);
+    } else if (store_revision(part->agent->store) != part->said ||
+               ++part->quiet >= HELLO_EVERY) {
+        cluster_store_say_hello(part, 0);
+    }
+    return G_SOURCE_CONTINUE;
+}
+
+void cluster_store_begin_hellos(ClusterStore *part)
+{
+    if (!part->hello_timer)
+        part->hello_timer = g_timeout_add(HELLO_AFTER, on_hello_timer, part);
+}
+
+/* ---- views ---- */
+
+/* Quorum was not lost, however shortly, since the store worked with a majority of its own:
+ * so nobody else can have gone on. A node that starts alone knows nothing of that. Who is
+ * missing either stopped while its node stayed in the ring, where it can't have gone on; or the
+ * device has given its vote to those who are here. */
+static gboolean is_survivor(const ClusterStore *part, const MembershipView *view)
+{
+    if (!part->worked || part->losses != view->losses || !view->quorate)
+        return FALSE;
+    return part->lost == membership_lost(part->membership, part->group) ||
+           (view->qdevice_votes && membership_view_members(view) == part->peers->len);
+}
+
+/* What the store says of itself is old between the loss of a member and the next view, and so
+ * may corosync's view be: a half that was without quorum must not take that for work. */
+void cluster_store_note_work(ClusterStore *part)
+{
+    StoreStatus status;
+    const MembershipView *view = membership_view(part->membership);
+    store_status(part->agent->store, &status);
+    if (!view || !view->quorate || !part->counted || part->electorate > 0 ||
+        status.state != STORE_WORKING || part->peers->len > membership_view_members(view))
+        return;
+    part->worked = TRUE;
+    part->recovers = FALSE;
+    cluster_recover_end(part);
+    part->losses = view->losses;
+    part->lost = membership_lost(part->membership, part->group);
+}
+
+/* One that has not said hello yet is taken for who it was. */
+gboolean cluster_store_has(const ClusterStore *part, const ReplicaMember *member)
+{
+    const ClusterStoreProcess *peer = cluster_store_find(part, member->node);
+    return peer && (!peer->known || peer->hello.birth == member->birth);
+}
+
+guint cluster_store_count_here(const ClusterStore *part, guint *total)
+{
+    const ReplicaMembers *members = store_members(part->agent->store);
+    guint here = 0;
+    *total = members ? replica_members_total(members) : 0;
+    for (guint i = 0; members && i < members->count; i++)
+        here += cluster_store_has(part, &members->list[i]) ? members->list[i].votes : 0;
+    return here;
+}
+
+/* Those who are here go on as though they were all: by a person's word, or as the half that
+ * has outlived the other. */
+static gboolean goes_on(const ClusterStore *part, const MembershipView *view, guint *here)
+{
+    guint total;
+    *here = cluster_store_count_here(part, &total);
+    return *here > 0 && 2 * *here <= total &&
+           (part->recovers || (2 * *here == total && is_survivor(part, view)));
+}
+
+/* A person lowered what corosync expects below what its file says; or see goes_on(). */
+static guint find_electorate(const ClusterStore *part, gboolean *outlives)
+{
+    const MembershipView *view = membership_view(part->membership);
+    guint all = 0, here;
+    *outlives = view && goes_on(part, view, &here);
+    for (guint i = 0; view && i < view->nodes->len; i++)
+        all += ((const MembershipNode *)view->nodes->pdata[i])->votes;
+    if (*outlives)
+        return 2 * here - 1;
+    return view && view->expected < all ? view->expected : 0;
+}
+
+static void begin_view(ClusterStore *part, guint64 number)
+{
+    guint32 nodes[REPLICA_MEMBERS_MAX];
+    guint count = MIN(part->peers->len, G_N_ELEMENTS(nodes));
+    for (guint i = 0; i < count; i++)
+        nodes[i] = ((const ClusterStoreProcess *)part->peers->pdata[i])->peer.node;
+    part->counted = TRUE;
+    part->view = number;
+    part->since = g_get_monotonic_time();
+    for (guint i = 0; i < part->peers->len; i++)
+        ((ClusterStoreProcess *)part->peers->pdata[i])->astray = 0;
+    part->renewing = FALSE;
+    part->electorate = find_electorate(part, &part->outlives);
+    store_view(part->agent->store, number, nodes, count, part->electorate, part->recovers);
+}
+
+/* Until the next one has its number, which takes a moment, nothing is heard. Only when
+ * corosync is gone is there none. */
+static void end_view(ClusterStore *part)
+{
+    part->counted = part->renewing = part->recovers = FALSE;
+    part->renewals = 0;
+    store_packer_drop(part->packer);
+    if (part->peers->len == 0)
+        store_view(part->agent->store, 0, NULL, 0, 0, FALSE);
+}
+
+void cluster_store_take_hello(ClusterStore *part, ClusterStoreProcess *peer,
+                              const StoreHello *hello)
+{
+    peer->known = TRUE;
+    peer->hello = *hello;
+    peer->astray = part->counted && hello->view != part->view ? peer->astray + 1 : 0;
+    peer->line =
+        (ClusterStorePeer){MIN(hello->state, STORE_FOREIGN), hello->revision, hello->applied};
+    if (hello->flags & STORE_HELLO_RECOVER)
+        part->recovers = TRUE;
+    if (part->grouped && (!part->counted || hello->flags & STORE_HELLO_RENEW))
+        begin_view(part, hello->nonce);
+    else
+        (void)cluster_store_renew(part); /* it may be who it was no more */
+    cluster_store_reconcile(part);
+}
+
+gboolean cluster_store_renew(ClusterStore *part)
+{
+    gboolean outlives;
+    if (!part->counted || find_electorate(part, &outlives) == part->electorate)
+        return FALSE;
+    if (!part->renewing)
+        cluster_store_say_hello(part, STORE_HELLO_RENEW);
+    part->renewing = TRUE;
+    return TRUE;
+}
+
+void cluster_store_view(ClusterStore *part)
+{
+    cluster_store_note_work(part);
+    (void)cluster_store_renew(part);
+}
+
+void cluster_store_members(ClusterStore *part, const MembershipPeer *peers, guint count)
+{
+    g_autoptr(GPtrArray) before = g_steal_pointer(&part->peers);
+    part->peers = g_ptr_array_new_with_free_func(cluster_store_process_free);
+    for (guint i = 0; i < count; i++) {
+        ClusterStoreProcess *peer = NULL;
+        for (guint old = 0; old < before->len && !peer; old++) {
+            const ClusterStoreProcess *candidate = before->pdata[old];
+            if (memcmp(&candidate->peer, &peers[i], sizeof peers[i]) == 0)
+                peer = g_ptr_array_steal_index_fast(before, old);
+        }
+        if (!peer) {
+            peer = g_new0(ClusterStoreProcess, 1);
+            peer->peer = peers[i];
+            peer->unpacker = store_unpacker_new();
+        }
+        g_ptr_array_add(part->peers, peer);
+    }
+    end_view(part);
+    cluster_store_settle(part);
+    cluster_store_say_hello(part, 0);
+    part->changed(part->user);
+}

@@ -1,0 +1,60 @@
+/* The plan of cluster.balance, rule.mend and rule.move: the migrations of cluster.moves, each
+ * checked by its node. A guest with an obstacle stays, and the plan is made anew around it. */
+#include "agent/drain/private.h"
+#include "backend/base/error.h"
+#include "backend/placement/answer.h"
+#include "backend/wire/params/cluster.h"
+
+enum { ROUNDS = 20 };
+
+static json_t *ask_moves(Drain *drain, const json_t *except, GError **error)
+{
+    ClusterMovesParams params = cluster_moves_params(drain->request->params);
+    params.aim = drain->aim;
+    params.except = wire_strings(except);
+    params.to_run = !drain->params.plan;
+    return drain_ask(drain, drain->own, "cluster.moves", cluster_moves_params_json(&params),
+                     error);
+}
+
+/* Stops at the first guest with an obstacle, which is then the last. */
+static gboolean check_moves(Drain *drain, const json_t *moves, const json_t *except,
+                            GError **error)
+{
+    JSON_EACH (row, moves) {
+        const PlacementMoveRow move = placement_move_row(row);
+        if (!move.node && wire_array_has(except, move.id))
+            continue;
+        DrainGuest *guest = drain_add(drain, row, move.from);
+        if (!drain_plan_guest(drain, guest, move.node, move.reason, error))
+            return FALSE;
+        if (move.node && guest->state == DRAIN_FAILED)
+            break;
+    }
+    return TRUE;
+}
+
+gboolean drain_arrange(Drain *drain, GError **error)
+{
+    const WireStrings left_out = cluster_moves_params(drain->request->params).except;
+    g_autoptr(json_t) except = left_out.count ? json_deep_copy(left_out.items) : json_array();
+    for (guint blocked = 0; blocked < ROUNDS; blocked++) {
+        job_progress(drain->job, -1, "planning");
+        json_decref(drain->arrangement);
+        drain->arrangement = ask_moves(drain, except, error);
+        if (!drain->arrangement ||
+            !check_moves(drain, json_object_get(drain->arrangement, "moves"), except, error))
+            return FALSE;
+        guint count = drain->guests->len;
+        const DrainGuest *last = count > blocked ? drain->guests->pdata[count - 1] : NULL;
+        if (!last || !last->to || last->state != DRAIN_FAILED)
+            return TRUE;
+        job_log(drain->job, "%s can't migrate to %s: %s", last->id, last->to, last->error);
+        json_array_append_new(except, wire_string(last->id));
+        g_ptr_array_remove_range(drain->guests, blocked, count - blocked - 1);
+    }
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "nothing was moved: %d guests in a row can't migrate; the task's log says "
+                     "why",
+                     ROUNDS);
+}

@@ -1,0 +1,288 @@
+#include "agent/drain/drain.h"
+
+#include "agent/drain/private.h"
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
+#include "backend/wire/params/ha.h"
+#include "backend/wire/params/migration.h"
+
+#include <string.h>
+
+enum {
+    PARALLEL_DEFAULT = 1,
+    PARALLEL_LOST = 4, /* nothing is copied, and somebody waits for them */
+    NAMED_MAX = 10,
+    LOOK_US = 1000000
+};
+
+/* ---- beginning and end ---- */
+
+static void peer_free(gpointer data)
+{
+    DrainPeer *peer = data;
+    peer_session_clear(&peer->session);
+    move_route_clear(&peer->route);
+    g_free(peer);
+}
+
+static void guest_free(gpointer data)
+{
+    DrainGuest *guest = data;
+    json_decref(guest->object);
+    json_decref(guest->plan);
+    g_free(guest->from);
+    g_free(guest->to);
+    g_free(guest->task);
+    task_watch_clear(&guest->watch);
+    g_free(guest->reason);
+    g_free(guest->error);
+    g_free(guest);
+}
+
+static Drain drain_begin(const TaskRequest *request, const Job *job)
+{
+    const DrainWay *way = request->variant;
+    gboolean lost = *way == DRAIN_FROM_LOST;
+    gint64 parallel = lost ? PARALLEL_LOST : PARALLEL_DEFAULT;
+    static const char *const aims[] = {
+        [DRAIN_BALANCE] = "balance", [DRAIN_MEND] = "mend", [DRAIN_GROUP] = "group"};
+    NodeDrainParams params = node_drain_params(request->params);
+    params.skip |= *way == DRAIN_BALANCE || *way == DRAIN_MEND;
+    return (Drain){.request = request,
+                   .params = params,
+                   .job = job,
+                   .own = wire_get_string(request->settings, "node", ""),
+                   .state = wire_get_string(request->settings, "state", ""),
+                   .back = *way == DRAIN_BACK,
+                   .aim = aims[*way],
+                   .lost = lost ? guest_recover_params(request->params).node : NULL,
+                   .parallel = (guint)WIRE_OR(params, parallel, parallel),
+                   .began = g_get_real_time() / G_USEC_PER_SEC,
+                   .peers = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, peer_free),
+                   .guests = g_ptr_array_new_with_free_func(guest_free)};
+}
+
+static void drain_end(Drain *drain)
+{
+    json_decref(drain->arrangement);
+    g_hash_table_unref(drain->peers);
+    g_ptr_array_unref(drain->guests);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Drain, drain_end)
+
+static gboolean ran(const json_t *object)
+{
+    static const char *const states[] = {"running", "starting", "paused", NULL};
+    return g_strv_contains(states, wire_get_string(object, "state", ""));
+}
+
+DrainGuest *drain_add(Drain *drain, const json_t *object, const char *from)
+{
+    DrainGuest *guest = g_new0(DrainGuest, 1);
+    guest->object = json_deep_copy(object);
+    guest->id = wire_get_string(guest->object, "id", "?");
+    guest->from = g_strdup(from);
+    guest->runs = ran(object);
+    g_ptr_array_add(drain->guests, guest);
+    return guest;
+}
+
+const char *drain_doer(const Drain *drain, const DrainGuest *guest)
+{
+    return drain->lost ? guest->to : guest->from;
+}
+
+/* ---- agents ---- */
+
+json_t *drain_call(Drain *drain, const char *node, const char *method, json_t *params,
+                   gboolean *refused, GError **error)
+{
+    DrainPeer *peer = g_hash_table_lookup(drain->peers, node);
+    if (!peer) {
+        peer = g_new0(DrainPeer, 1);
+        if (!move_route_open(&peer->route, drain->request, drain->job, node, error)) {
+            json_decref(params);
+            peer_free(peer);
+            return NULL;
+        }
+        peer->session.to = move_route_target(&peer->route);
+        g_hash_table_insert(drain->peers, g_strdup(node), peer);
+    }
+    return peer_session_call(&peer->session, method, params, refused, error);
+}
+
+static json_t *call_watched(const TaskWatch *watch, const char *method, json_t *params,
+                            GError **error)
+{
+    return drain_call((Drain *)(gintptr)watch->user, watch->node, method, params, NULL, error);
+}
+
+TaskWatch drain_watch(Drain *drain, const char *node, const char *task, guint patience)
+{
+    return (TaskWatch){
+        .call = call_watched, .user = drain, .node = node, .id = task, .patience = patience};
+}
+
+const char *drain_migration_method(const Drain *drain)
+{
+    return drain->aim ? "migration.arrange" : "migration.send";
+}
+
+json_t *drain_migration(const Drain *drain, const DrainGuest *guest, gboolean plan)
+{
+    const NodeDrainParams *params = &drain->params;
+    return migration_send_params_json(&(MigrationSendParams){.guest = guest->id,
+                                                             .node = guest->to,
+                                                             .with_disks = params->with_disks,
+                                                             .storage = params->storage,
+                                                             .bandwidth = params->bandwidth,
+                                                             .link = params->link,
+                                                             .plan = plan,
+                                                             .given.link = params->given.link});
+}
+
+/* ---- what is said of it ---- */
+
+static json_t *plans_json(const Drain *drain)
+{
+    json_t *plans = json_array();
+    for (guint i = 0; i < drain->guests->len; i++)
+        json_array_append(plans, ((const DrainGuest *)drain->guests->pdata[i])->plan);
+    return json_pack("{s:o,s:I,s:O*,s:O*}", "guests", plans, "blocked",
+                     (json_int_t)drain_count_blocked(drain), "nodes",
+                     json_object_get(drain->arrangement, "nodes"), "even",
+                     json_object_get(drain->arrangement, "even"));
+}
+
+static json_t *result_json(const Drain *drain)
+{
+    json_t *rows = json_array();
+    for (guint i = 0; i < drain->guests->len; i++) {
+        const DrainGuest *guest = drain->guests->pdata[i];
+        gboolean moved = guest->state == DRAIN_MOVED || guest->taken;
+        json_t *row =
+            json_pack("{s:o,s:o,s:o,s:b}", "guest", wire_string(guest->id), "name",
+                      wire_string(wire_get_string(guest->object, "name", guest->id)), "node",
+                      wire_string(moved ? guest->to : guest->from), "moved", moved);
+        if (guest->task)
+            json_object_set_new(row, "task", wire_string(guest->task));
+        if (moved && guest->reason)
+            json_object_set_new(row, "reason", wire_string(guest->reason));
+        if (guest->error)
+            json_object_set_new(row, "error", wire_string(guest->error));
+        json_array_append_new(rows, row);
+    }
+    return json_pack("{s:o,s:I}", "guests", rows, "moved",
+                     (json_int_t)drain_count(drain, DRAIN_MOVED));
+}
+
+static void append_named(GString *text, const DrainGuest *guest)
+{
+    g_string_append_printf(text, "; %s %s: %s", guest->id,
+                           wire_get_string(guest->object, "name", ""),
+                           guest->error ? guest->error : "it failed");
+}
+
+/* The guests that did not move, each with why; those that were to be skipped are none. */
+static gboolean tell_failures(const Drain *drain, GError **error)
+{
+    g_autoptr(GString) named = g_string_new(NULL);
+    guint failed = 0;
+    for (guint i = 0; i < drain->guests->len; i++) {
+        const DrainGuest *guest = drain->guests->pdata[i];
+        if (guest->state != DRAIN_FAILED || !guest->tried)
+            continue;
+        if (failed++ < NAMED_MAX)
+            append_named(named, guest);
+    }
+    if (!failed)
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_FAILED, "%u of %u guests %s%s%s", failed,
+                     drain->guests->len, drain->lost ? "were not brought back" : "did not move",
+                     named->str, failed > NAMED_MAX ? "; and more" : "");
+}
+
+static gboolean tell_blocked(const Drain *drain, GError **error)
+{
+    guint blocked = drain_count_blocked(drain);
+    g_autoptr(GString) named = g_string_new(NULL);
+    if (blocked == 0 || drain->lost || drain->params.skip)
+        return TRUE;
+    guint shown = 0;
+    for (guint i = 0; i < drain->guests->len && shown < NAMED_MAX; i++) {
+        const DrainGuest *guest = drain->guests->pdata[i];
+        if (guest->state != DRAIN_FAILED)
+            continue;
+        append_named(named, guest);
+        shown++;
+    }
+    return wire_fail(error, WIRE_ERROR_STATE, "nothing was moved: %u of %u guests can't go%s%s",
+                     blocked, drain->guests->len, drain->aim ? "" : " (skip leaves them here)",
+                     named->str);
+}
+
+/* ---- the tasks ---- */
+
+/* Until the guests are back the node gets none by others. Without a majority that can't be
+ * said, and nobody gives it any either. */
+static void set_maintenance(Drain *drain)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(json_t) done = drain->lost || drain->aim
+                                 ? json_object()
+                                 : drain_call(drain, drain->own, "ha.maintain",
+                                              ha_maintain_params_json(&(HaMaintainParams){
+                                                  .on = !drain->back, .given.on = true}),
+                                              NULL, &failure);
+    if (!done)
+        job_log(drain->job, "the cluster could not be told of the maintenance: %s",
+                failure ? failure->message : "nobody answered");
+}
+
+gboolean drain_run(const TaskRequest *request, const Job *job, json_t **result, GError **error)
+{
+    g_auto(Drain) drain = drain_begin(request, job);
+    if (!drain_plan(&drain, error))
+        return FALSE;
+    if (drain.params.plan) {
+        *result = plans_json(&drain);
+        return TRUE;
+    }
+    if (!tell_blocked(&drain, error))
+        return FALSE;
+    set_maintenance(&drain);
+    if (!drain_move_all(&drain, error) || !tell_failures(&drain, error))
+        return FALSE;
+    *result = result_json(&drain);
+    return TRUE;
+}
+
+/* The moves go on by themselves: it is waited until they have ended. */
+gboolean drain_recover(const TaskRequest *request, const json_t *note, const Job *job,
+                       char **outcome, GError **error)
+{
+    g_auto(Drain) drain = drain_begin(request, job);
+    JSON_EACH (move, json_object_get(note, "moves")) {
+        const char *task = wire_get_string(move, "task", NULL);
+        const char *node = wire_get_string(move, "node", NULL);
+        if (!task || !node)
+            continue;
+        DrainGuest *guest = drain_add(&drain, json_object_get(move, "object"), node);
+        guest->to = drain.lost ? g_strdup(node) : NULL;
+        guest->task = g_strdup(task);
+        guest->state = DRAIN_MOVES;
+        while (!drain_follow(&drain, guest)) {
+            if (!job_continue(job, error))
+                return FALSE;
+            job_progress(job, -1, "waiting for the moves that were begun");
+            g_usleep(LOOK_US);
+        }
+        if (!drain_update_list(&drain, guest, error))
+            return FALSE;
+    }
+    *outcome =
+        g_strdup_printf("of the guests that were on their way %u moved and %u did not",
+                        drain_count(&drain, DRAIN_MOVED), drain_count(&drain, DRAIN_FAILED));
+    return TRUE;
+}

@@ -1,0 +1,8 @@
+agent_sources += files(
+  'arrange.c',
+  'drain.c',
+  'list.c',
+  'moves.c',
+  'plan.c',
+  'tasks.c',
+)

@@ -1,0 +1,282 @@
+/* The moves of a drain: a few at once, each a task of the agent that has the guest. */
+#include "agent/drain/list.h"
+#include "agent/drain/private.h"
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+enum {
+    LOOK_US = 500000,
+    SILENCE_SECONDS = 900, /* until a node that does not answer is given up */
+    CANCEL_SECONDS = 7,    /* for moves to stop; the agent gives this task ten */
+    CLAIM_SECONDS = 60,    /* for the cluster to know a guest that was taken */
+    TASKS_LOOKED_AT = 200
+};
+
+guint drain_count(const Drain *drain, DrainState state)
+{
+    guint count = 0;
+    for (guint i = 0; i < drain->guests->len; i++)
+        count += ((const DrainGuest *)drain->guests->pdata[i])->state == state;
+    return count;
+}
+
+/* ---- what is said ---- */
+
+static gboolean note_moves(const Drain *drain, GError **error)
+{
+    json_t *moves = json_array();
+    for (guint i = 0; i < drain->guests->len; i++) {
+        const DrainGuest *guest = drain->guests->pdata[i];
+        if (guest->state == DRAIN_MOVES && guest->task)
+            json_array_append_new(moves,
+                                  json_pack("{s:O,s:o,s:o}", "object", guest->object, "node",
+                                            wire_string(drain_doer(drain, guest)), "task",
+                                            wire_string(guest->task)));
+    }
+    g_autoptr(json_t) note = json_pack("{s:o}", "moves", moves);
+    return job_note(drain->job, json_array_size(moves) ? note : NULL, error);
+}
+
+/* "3 of 8 guests, 12.0 GiB of 40.0 GiB"; those that stay are not counted. */
+static void say_progress(const Drain *drain)
+{
+    guint64 total = 0, moved = 0;
+    guint count = 0, done = 0;
+    for (guint i = 0; i < drain->guests->len; i++) {
+        const DrainGuest *guest = drain->guests->pdata[i];
+        if (guest->state == DRAIN_FAILED && !guest->tried)
+            continue;
+        count++;
+        total += guest->bytes;
+        if (guest->state == DRAIN_MOVED || guest->state == DRAIN_FAILED) {
+            done++;
+            moved += guest->bytes;
+        } else if (guest->watch.percent > 0) {
+            moved += (guint64)((double)guest->bytes * guest->watch.percent / 100);
+        }
+    }
+    g_autofree char *some = g_format_size_full(moved, G_FORMAT_SIZE_IEC_UNITS);
+    g_autofree char *all = g_format_size_full(total, G_FORMAT_SIZE_IEC_UNITS);
+    g_autofree char *doing =
+        g_strdup_printf("%u of %u guests, %s of %s", done, count, some, all);
+    double part = total ? (double)moved / (double)total : (double)done / (double)MAX(count, 1u);
+    job_progress(drain->job, 100 * part, doing);
+}
+
+static void fail(const Drain *drain, DrainGuest *guest, const char *why)
+{
+    guest->state = DRAIN_FAILED;
+    g_free(guest->error);
+    guest->error = g_strdup(why);
+    job_log(drain->job, "%s %s %s: %s", guest->id, wire_get_string(guest->object, "name", ""),
+            guest->taken ? "did not start" : "did not move", why);
+}
+
+/* TRUE once its node has been silent, or not ready, for so long. */
+static gboolean is_given_up(DrainGuest *guest, guint seconds)
+{
+    gint64 now = g_get_monotonic_time();
+    if (!guest->silent)
+        guest->silent = now;
+    return now - guest->silent > (gint64)seconds * G_USEC_PER_SEC;
+}
+
+/* ---- one move ---- */
+
+/* The guest is where it was to go; a lost node's has yet to be started. */
+static void arrive(Drain *drain, DrainGuest *guest)
+{
+    const char *name = wire_get_string(guest->object, "name", "");
+    gboolean starts = drain->lost && guest->runs && !guest->taken;
+    if (!guest->taken)
+        job_log(drain->job, "%s %s is on %s", guest->id, name,
+                guest->to ? guest->to : "its node");
+    else
+        job_log(drain->job, "%s %s runs", guest->id, name);
+    if (drain->lost)
+        task_pass_warnings(&guest->watch, drain->job, NULL);
+    guest->taken = drain->lost != NULL;
+    guest->state = starts ? DRAIN_WAITS : DRAIN_MOVED;
+    task_watch_clear(&guest->watch);
+    guest->watch = (TaskWatch){0};
+    if (starts) /* else the result names it */
+        g_clear_pointer(&guest->task, g_free);
+}
+
+/* Looks at its task once. TRUE: it has ended. */
+static gboolean look(Drain *drain, DrainGuest *guest)
+{
+    g_autoptr(GError) failure = NULL;
+    if (!guest->watch.id)
+        guest->watch =
+            drain_watch(drain, drain_doer(drain, guest), guest->task, SILENCE_SECONDS);
+    TaskState state = task_poll(&guest->watch, &failure);
+    if (state == TASK_DONE)
+        arrive(drain, guest);
+    else if (failure)
+        fail(drain, guest, failure->message);
+    return task_state_has_ended(state);
+}
+
+/* What the guest needs now: the method that its node's agent is asked for, which starts the
+ * task `work` there. Steals nothing; *params is new. */
+static const char *next_method(const Drain *drain, const DrainGuest *guest, json_t **params,
+                               const char **work)
+{
+    if (!drain->lost) {
+        *params = drain_migration(drain, guest, FALSE);
+        *work = "guest.migrate";
+        return drain_migration_method(drain);
+    }
+    *params = json_pack("{s:o}", "guest", wire_string(guest->id));
+    *work = guest->taken ? "guest.start" : "guest.take";
+    if (guest->taken)
+        return "recovery.start";
+    json_object_set_new(*params, "confirm", wire_string(drain->lost));
+    return "recovery.take";
+}
+
+/* The task that an answer which was lost would have named. */
+static char *find_task(Drain *drain, const DrainGuest *guest, const char *method,
+                       GError **error)
+{
+    g_autoptr(json_t) list =
+        drain_call(drain, drain_doer(drain, guest), "task.list",
+                   json_pack("{s:i}", "limit", TASKS_LOOKED_AT), NULL, error);
+    JSON_EACH (task, json_object_get(list, "tasks"))
+        if (strcmp(wire_get_string(task, "object", ""), guest->id) == 0 &&
+            strcmp(wire_get_string(task, "method", ""), method) == 0 &&
+            wire_get_number(task, "created", 0) >= (double)drain->began)
+            return g_strdup(wire_get_string(task, "id", NULL));
+    return NULL;
+}
+
+static void begin(Drain *drain, DrainGuest *guest)
+{
+    g_autoptr(GError) failure = NULL;
+    gboolean refused = FALSE;
+    json_t *params = NULL;
+    const char *work, *method = next_method(drain, guest, &params, &work);
+    if (!guest->tried && guest->reason)
+        job_log(drain->job, "%s %s: %s", guest->id, wire_get_string(guest->object, "name", ""),
+                guest->reason);
+    guest->tried = TRUE;
+    if (guest->unsure)
+        guest->task = find_task(drain, guest, work, &failure);
+    if (!guest->task && !failure) {
+        g_autoptr(json_t) begun = drain_call(drain, drain_doer(drain, guest), method,
+                                             json_incref(params), &refused, &failure);
+        guest->task = g_strdup(wire_get_string(begun, "task", NULL));
+    }
+    json_decref(params);
+    if (guest->task) {
+        guest->state = DRAIN_MOVES;
+        guest->silent = 0;
+        job_log(drain->job, "%s %s goes to %s by the task %s of %s", guest->id,
+                wire_get_string(guest->object, "name", ""), guest->to, guest->task,
+                drain_doer(drain, guest));
+        return;
+    }
+    guest->unsure = !refused;
+    /* Its number is this node's a moment after the guest is. */
+    if (guest->taken && failure && wire_error_code(failure) == WIRE_ERROR_BUSY)
+        refused = is_given_up(guest, CLAIM_SECONDS);
+    if (refused || is_given_up(guest, SILENCE_SECONDS)) {
+        fail(drain, guest, failure ? failure->message : "it was not begun");
+    }
+}
+
+gboolean drain_follow(Drain *drain, DrainGuest *guest)
+{
+    if (guest->state == DRAIN_WAITS)
+        begin(drain, guest);
+    else if (guest->state == DRAIN_MOVES)
+        (void)look(drain, guest);
+    return guest->state == DRAIN_MOVED || guest->state == DRAIN_FAILED;
+}
+
+/* A move that failed may have handed the guest over already, so it is looked for. */
+static gboolean is_here(Drain *drain, const DrainGuest *guest)
+{
+    if (drain->back)
+        return guest->state == DRAIN_MOVED;
+    if (drain->lost || drain->aim || guest->state != DRAIN_FAILED)
+        return FALSE;
+    g_autoptr(json_t) list =
+        drain_call(drain, drain->own, "guest.list", json_object(), NULL, NULL);
+    return drain_list_find(json_object_get(list, "guests"), guest->object) != NULL;
+}
+
+gboolean drain_update_list(Drain *drain, const DrainGuest *guest, GError **error)
+{
+    return !is_here(drain, guest) || drain_list_remove(drain->state, guest->object, error);
+}
+
+/* ---- all of them ---- */
+
+static gboolean begin_some(Drain *drain, GError **error)
+{
+    guint moving = drain_count(drain, DRAIN_MOVES);
+    for (guint i = 0; i < drain->guests->len && moving < drain->parallel; i++) {
+        DrainGuest *guest = drain->guests->pdata[i];
+        if (guest->state != DRAIN_WAITS)
+            continue;
+        if (!drain->back && !drain->lost && !drain->aim &&
+            !drain_list_add(drain->state, guest->object, error))
+            return FALSE;
+        begin(drain, guest);
+        moving++;
+        if (!note_moves(drain, error) || !drain_update_list(drain, guest, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+static gboolean look_at_all(Drain *drain, GError **error)
+{
+    for (guint i = 0; i < drain->guests->len; i++) {
+        DrainGuest *guest = drain->guests->pdata[i];
+        if (guest->state == DRAIN_MOVES && look(drain, guest) &&
+            (!drain_update_list(drain, guest, error) || !note_moves(drain, error)))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* What moves is cancelled too. Those that do not stop in time are waited for in the recovery.
+ */
+static void cancel_all(Drain *drain)
+{
+    gint64 deadline = g_get_monotonic_time() + (gint64)CANCEL_SECONDS * G_USEC_PER_SEC;
+    for (guint i = 0; i < drain->guests->len; i++) {
+        const DrainGuest *guest = drain->guests->pdata[i];
+        if (guest->state == DRAIN_MOVES)
+            json_decref(drain_call(drain, guest->from, "migration.cancel",
+                                   json_pack("{s:o}", "task", wire_string(guest->task)), NULL,
+                                   NULL));
+    }
+    while (drain_count(drain, DRAIN_MOVES) && g_get_monotonic_time() < deadline) {
+        if (!look_at_all(drain, NULL))
+            return;
+        g_usleep(LOOK_US);
+    }
+}
+
+gboolean drain_move_all(Drain *drain, GError **error)
+{
+    while (drain_count(drain, DRAIN_WAITS) || drain_count(drain, DRAIN_MOVES)) {
+        if (!job_continue(drain->job, NULL)) {
+            cancel_all(drain);
+            return wire_fail(error, WIRE_ERROR_CANCELLED,
+                             "%u of %u guests had moved when it was cancelled",
+                             drain_count(drain, DRAIN_MOVED), drain->guests->len);
+        }
+        if (!begin_some(drain, error) || !look_at_all(drain, error))
+            return FALSE;
+        say_progress(drain);
+        g_usleep(LOOK_US);
+    }
+    return TRUE;
+}

@@ -1,0 +1,419 @@
+/* Which guests a drain moves, from where and where to. */
+#include "agent/drain/list.h"
+#include "agent/drain/private.h"
+#include "backend/base/error.h"
+#include "backend/corosync/conf.h"
+#include "backend/placement/answer.h"
+#include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
+#include "backend/wire/params/recovery.h"
+
+#include <string.h>
+
+enum {
+    LOOK_US = 100000,
+    AGAIN_US = 1000000,
+    PLAN_TRIES = 4,
+    PLAN_SECONDS = 180,
+    SILENCE_SECONDS = 60
+};
+
+/* ---- nodes ---- */
+
+json_t *drain_ask(Drain *drain, const char *node, const char *method, json_t *params,
+                  GError **error)
+{
+    gint64 deadline = g_get_monotonic_time() + (gint64)SILENCE_SECONDS * G_USEC_PER_SEC;
+    g_autoptr(json_t) given = params ? params : json_object();
+    for (;;) {
+        g_autoptr(GError) failure = NULL;
+        gboolean refused = FALSE;
+        json_t *answer =
+            drain_call(drain, node, method, json_incref(given), &refused, &failure);
+        if (answer)
+            return answer;
+        if (!job_continue(drain->job, error))
+            return NULL;
+        if ((refused && wire_error_code(failure) != WIRE_ERROR_BUSY) ||
+            strcmp(node, drain->own) != 0 || g_get_monotonic_time() > deadline)
+            return wire_pass_null(error, &failure);
+        g_usleep(LOOK_US);
+    }
+}
+
+/* The other members, in the file's order. */
+static GPtrArray *other_nodes(const Drain *drain, GError **error)
+{
+    g_autoptr(PeerBook) book = peer_book_read(error);
+    if (!book)
+        return NULL;
+    GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
+    for (guint i = 0; i < book->nodes->len; i++) {
+        const CorosyncNode *node = book->nodes->pdata[i];
+        if (node->name && strcmp(node->name, drain->own) != 0)
+            g_ptr_array_add(names, g_strdup(node->name));
+    }
+    return names;
+}
+
+/* A PlacementAnswer for each guest that waits, in their order: a new array. */
+static json_t *place_all(Drain *drain, const char *from, GError **error)
+{
+    g_autoptr(json_t) ids = json_array();
+    for (guint i = 0; i < drain->guests->len; i++) {
+        const DrainGuest *guest = drain->guests->pdata[i];
+        if (guest->state == DRAIN_WAITS)
+            json_array_append_new(ids, wire_string(guest->id));
+    }
+    if (json_array_size(ids) == 0)
+        return json_array();
+    const GuestPlaceParams params = {.from = from,
+                                     .guests = wire_strings(ids),
+                                     .targets = drain->params.targets,
+                                     .places = drain->params.places};
+    g_autoptr(json_t) answer =
+        drain_ask(drain, drain->own, "guest.place", guest_place_params_json(&params), error);
+    return json_incref(json_object_get(answer, "guests"));
+}
+
+/* ---- one plan ---- */
+
+static json_t *plan_of_failure(const DrainGuest *guest, const char *why)
+{
+    return json_pack("{s:o,s:o,s:o,s:o,s:s,s:[{s:o,s:s}]}", "guest", wire_string(guest->id),
+                     "name", wire_string(wire_get_string(guest->object, "name", guest->id)),
+                     "from", wire_string(guest->from), "node",
+                     wire_string(guest->to ? guest->to : "?"), "mode", "?", "obstacles", "text",
+                     wire_string(why), "fix", "");
+}
+
+/* What guest.plan says of it, or NULL and why it says nothing. */
+static json_t *try_plan(Drain *drain, const DrainGuest *guest, char **why)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(json_t) begun = drain_call(drain, guest->from, drain_migration_method(drain),
+                                         drain_migration(drain, guest, TRUE), NULL, &failure);
+    g_auto(TaskWatch) watch =
+        drain_watch(drain, guest->from, wire_get_string(begun, "task", ""), PLAN_SECONDS);
+    if (begun && task_await(&watch, PLAN_SECONDS, drain->job, &failure) &&
+        json_is_array(json_object_get(watch.result, "obstacles")))
+        return json_deep_copy(watch.result);
+    g_free(*why);
+    *why = g_strdup(failure ? failure->message : "it has no plan");
+    return NULL;
+}
+
+/* guest.plan for the node that it shall go to; that there is none is an obstacle, but not at
+ * once: an agent that has just started opens its door a moment later. FALSE only when the
+ * drain was cancelled. */
+static gboolean plan_one(Drain *drain, DrainGuest *guest, const char *to, GError **error)
+{
+    g_autofree char *why = NULL;
+    json_t *plan = NULL;
+    g_free(guest->to);
+    guest->to = g_strdup(to);
+    for (int i = 0; i < PLAN_TRIES && !plan; i++) {
+        if (i > 0)
+            g_usleep(AGAIN_US);
+        plan = try_plan(drain, guest, &why);
+        if (!job_continue(drain->job, error)) {
+            json_decref(plan);
+            return FALSE;
+        }
+    }
+    json_decref(guest->plan);
+    guest->plan = plan ? plan : plan_of_failure(guest, why);
+    return TRUE;
+}
+
+static gboolean is_blocked(const DrainGuest *guest)
+{
+    return json_array_size(json_object_get(guest->plan, "obstacles")) > 0;
+}
+
+guint drain_count_blocked(const Drain *drain)
+{
+    guint count = 0;
+    for (guint i = 0; i < drain->guests->len; i++)
+        count += is_blocked(drain->guests->pdata[i]);
+    return count;
+}
+
+static const char *first_obstacle(const DrainGuest *guest)
+{
+    return wire_get_string(json_array_get(json_object_get(guest->plan, "obstacles"), 0), "text",
+                           "?");
+}
+
+/* After its last plan. */
+static void settle(DrainGuest *guest)
+{
+    guest->bytes = (guint64)MAX(wire_get_integer(guest->plan, "disk_bytes", 0), 0);
+    if (strcmp(wire_get_string(guest->plan, "mode", ""), "live") == 0)
+        guest->bytes += (guint64)MAX(wire_get_integer(guest->plan, "memory_bytes", 0), 0);
+    if (!is_blocked(guest))
+        return;
+    guest->state = DRAIN_FAILED;
+    g_free(guest->error);
+    guest->error = g_strdup(first_obstacle(guest));
+}
+
+gboolean drain_plan_guest(Drain *drain, DrainGuest *guest, const char *to, const char *reason,
+                          GError **error)
+{
+    if (to && !plan_one(drain, guest, to, error))
+        return FALSE;
+    if (to) {
+        guest->reason = g_strdup(reason);
+        wire_set_text(guest->plan, "reason", reason);
+    } else {
+        json_decref(guest->plan);
+        guest->plan = plan_of_failure(guest, reason);
+    }
+    settle(guest);
+    return TRUE;
+}
+
+/* ---- away ---- */
+
+/* Guests that rules keep together all go to one node, or all stay. */
+static void keep_groups(Drain *drain, const json_t *answers)
+{
+    for (guint i = 0; i < drain->guests->len; i++) {
+        const DrainGuest *guest = drain->guests->pdata[i];
+        gint64 group = placement_answer(json_array_get(answers, i)).group;
+        for (guint k = 0; group && k < drain->guests->len; k++) {
+            DrainGuest *mate = drain->guests->pdata[k];
+            if (placement_answer(json_array_get(answers, k)).group != group ||
+                is_blocked(mate) || (!is_blocked(guest) && g_strcmp0(guest->to, mate->to) == 0))
+                continue;
+            g_autofree char *why =
+                g_strdup_printf("a rule keeps it together with %s, which can't go to %s",
+                                wire_get_string(guest->object, "name", guest->id), mate->to);
+            (void)drain_plan_guest(drain, mate, NULL, why, NULL);
+        }
+    }
+}
+
+/* The best node whose own check finds nothing in the way; else what is in the way at the best.
+ */
+static gboolean plan_best(Drain *drain, DrainGuest *guest, PlacementAnswer placed,
+                          GError **error)
+{
+    g_autoptr(json_t) first = NULL;
+    g_autoptr(GString) passed = g_string_new(NULL);
+    PlacementOption option;
+    for (size_t i = 0; (option = placement_option(json_array_get(placed.nodes, i))).suitable;
+         i++) {
+        if (!plan_one(drain, guest, option.node, error))
+            return FALSE;
+        if (!is_blocked(guest)) {
+            guest->reason =
+                i == 0 ? g_strdup(placed.reason)
+                       : g_strdup_printf("%s is the next best%s", option.node, passed->str);
+            json_object_set_new(guest->plan, "reason", wire_string(guest->reason));
+            return TRUE;
+        }
+        g_string_append_printf(passed, "; not %s: %s", option.node, first_obstacle(guest));
+        first = first ? first : json_incref(guest->plan);
+    }
+    json_decref(guest->plan);
+    guest->plan = first ? json_incref(first) : plan_of_failure(guest, placed.reason);
+    return TRUE;
+}
+
+static gboolean plan_away(Drain *drain, GError **error)
+{
+    g_autoptr(json_t) list = drain_ask(drain, drain->own, "guest.list", NULL, error);
+    const json_t *objects = json_object_get(list, "guests");
+    const WireStrings only = drain->params.guests;
+    JSON_EACH (object, objects)
+        if (!only.count || wire_strings_contain(only, wire_get_string(object, "id", "")))
+            (void)drain_add(drain, object, drain->own);
+    for (gsize i = 0; list && i < only.count; i++) {
+        const char *id = wire_strings_at(only, i);
+        if (wire_array_find(objects, "id", id))
+            continue;
+        if (!drain->params.skip)
+            return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "guests",
+                                   "%s has no guest with the id %s", drain->own, id);
+        job_warn(drain->job, "%s has no guest with the id %s", drain->own, id);
+    }
+    g_autoptr(json_t) answers = list ? place_all(drain, drain->own, error) : NULL;
+    for (guint i = 0; answers && i < drain->guests->len; i++) {
+        g_autofree char *doing =
+            g_strdup_printf("planning, %u of %u guests", i + 1, drain->guests->len);
+        job_progress(drain->job, -1, doing);
+        if (!plan_best(drain, drain->guests->pdata[i],
+                       placement_answer(json_array_get(answers, i)), error))
+            return FALSE;
+        DrainGuest *guest = drain->guests->pdata[i];
+        settle(guest);
+        if (guest->error)
+            job_log(drain->job, "%s can't go: %s", guest->id, guest->error);
+    }
+    keep_groups(drain, answers);
+    return answers != NULL;
+}
+
+/* ---- and back ---- */
+
+/* The guests of each node that answers; *silent: one did not. */
+static json_t *list_cluster(Drain *drain, const GPtrArray *names, gboolean *silent)
+{
+    json_t *lists = json_object();
+    for (guint i = 0; i < names->len; i++) {
+        const char *name = names->pdata[i];
+        g_autoptr(GError) failure = NULL;
+        g_autoptr(json_t) list = drain_ask(drain, name, "guest.list", NULL, &failure);
+        if (list) {
+            json_object_set(lists, name, json_object_get(list, "guests"));
+            continue;
+        }
+        *silent = TRUE;
+        job_log(drain->job, "%s", failure ? failure->message : "no answer");
+    }
+    return lists;
+}
+
+/* One of the list: it is elsewhere, or here again, or nowhere. */
+static gboolean plan_return(Drain *drain, const json_t *entry, json_t *lists, gboolean silent,
+                            GError **error)
+{
+    const char *name = wire_get_string(entry, "name", "?");
+    if (drain_list_find(json_object_get(lists, drain->own), entry)) {
+        job_log(drain->job, "%s is here already", name);
+        return drain_list_remove(drain->state, entry, error);
+    }
+    JSON_MEMBERS (node, guests, lists) {
+        const json_t *object = drain_list_find(guests, entry);
+        if (!object)
+            continue;
+        DrainGuest *guest = drain_add(drain, object, node);
+        if (!plan_one(drain, guest, drain->own, error))
+            return FALSE;
+        settle(guest);
+        return TRUE;
+    }
+    if (!silent) {
+        job_log(drain->job, "%s is on no node any more", name);
+        return drain_list_remove(drain->state, entry, error);
+    }
+    DrainGuest *guest = drain_add(drain, entry, "?");
+    guest->to = g_strdup(drain->own);
+    guest->plan = plan_of_failure(guest, "it is not found, and not all nodes answer");
+    settle(guest);
+    return TRUE;
+}
+
+static gboolean plan_back(Drain *drain, GError **error)
+{
+    gboolean silent = FALSE;
+    g_autoptr(json_t) wanted = drain_list_read(drain->state, error);
+    g_autoptr(GPtrArray) names = wanted ? other_nodes(drain, error) : NULL;
+    if (!names)
+        return FALSE;
+    g_autoptr(json_t) own = drain_ask(drain, drain->own, "guest.list", NULL, error);
+    if (!own)
+        return FALSE;
+    g_autoptr(json_t) lists = list_cluster(drain, names, &silent);
+    json_object_set(lists, drain->own, json_object_get(own, "guests"));
+    JSON_EACH (entry, wanted) {
+        job_progress(drain->job, -1, "planning");
+        if (!plan_return(drain, entry, lists, silent, error))
+            return FALSE;
+    }
+    return job_continue(drain->job, error);
+}
+
+/* ---- of a lost node ---- */
+
+/* Nobody but a person can know that a silent machine is off; that it is on can be seen. */
+static gboolean is_silent(Drain *drain, GError **error)
+{
+    g_autoptr(PeerBook) book = peer_book_read(error);
+    guint port = (guint)wire_get_integer(drain->request->settings, "cluster_port", PEER_PORT);
+    job_progress(drain->job, -1, "looking whether the node is off");
+    if (!book)
+        return FALSE;
+    if (!peer_book_sees(book, drain->lost, port))
+        return TRUE;
+    return wire_fail(
+        error, WIRE_ERROR_STATE,
+        "nothing was recovered: %s is on, as it answers %s, though the cluster does "
+        "not see it. Its guests may run: look there with ssh, or turn it off",
+        drain->lost, drain->own);
+}
+
+static void take_placement(DrainGuest *guest, PlacementAnswer placed)
+{
+    const char *disks = placement_option(json_array_get(placed.nodes, 0)).unreached;
+    gboolean is_all = TRUE; /* else one that reaches them is refused for another reason */
+    for (size_t i = 0; i < json_array_size(placed.nodes); i++) {
+        PlacementOption option = placement_option(json_array_get(placed.nodes, i));
+        /* What is no path is a replica: the placement's reason says what each node lacks. */
+        is_all = is_all && ((option.unreached && *option.unreached == '/') ||
+                            g_str_equal(option.node, guest->from));
+    }
+    guest->to = g_strdup(placed.node);
+    guest->reason = g_strdup(placed.reason);
+    if (placed.node)
+        return;
+    guest->state = DRAIN_FAILED;
+    guest->error =
+        disks && is_all
+            ? g_strdup_printf("no other node reaches its disks, %s: restore a backup, or "
+                              "start %s again",
+                              disks, guest->from)
+            : g_strdup(placed.reason);
+}
+
+static gboolean plan_recovery(Drain *drain, GError **error)
+{
+    const RecoveryLookParams params = {.node = drain->lost};
+    g_autoptr(json_t) list = is_silent(drain, error)
+                                 ? drain_ask(drain, drain->own, "recovery.look",
+                                             recovery_look_params_json(&params), error)
+                                 : NULL;
+    JSON_MEMBERS (id, object, json_object_get(list, "guests")) {
+        DrainGuest *guest = drain_add(drain, object, drain->lost);
+        guest->error = g_strdup(wire_get_string(object, "obstacle", NULL));
+        guest->state = guest->error ? DRAIN_FAILED : DRAIN_WAITS;
+    }
+    g_autoptr(json_t) answers = list ? place_all(drain, drain->lost, error) : NULL;
+    for (guint i = 0, next = 0; answers && i < drain->guests->len; i++) {
+        DrainGuest *guest = drain->guests->pdata[i];
+        if (guest->state == DRAIN_WAITS)
+            take_placement(guest, placement_answer(json_array_get(answers, next++)));
+    }
+    return answers != NULL;
+}
+
+/* ---- the order ---- */
+
+static gint by_size(gconstpointer a, gconstpointer b)
+{
+    const DrainGuest *one = *(DrainGuest *const *)a, *two = *(DrainGuest *const *)b;
+    return one->bytes < two->bytes ? -1 : one->bytes > two->bytes ? 1 : 0;
+}
+
+static gint by_size_down(gconstpointer a, gconstpointer b)
+{
+    return by_size(b, a);
+}
+
+gboolean drain_plan(Drain *drain, GError **error)
+{
+    const char *order = drain->params.order;
+    gboolean planned = drain->aim    ? drain_arrange(drain, error)
+                       : drain->lost ? plan_recovery(drain, error)
+                       : drain->back ? plan_back(drain, error)
+                                     : plan_away(drain, error);
+    if (!planned)
+        return FALSE;
+    if (g_strcmp0(order, "small-first") == 0)
+        g_ptr_array_sort(drain->guests, by_size);
+    else if (g_strcmp0(order, "large-first") == 0)
+        g_ptr_array_sort(drain->guests, by_size_down);
+    return TRUE;
+}

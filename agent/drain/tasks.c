@@ -1,0 +1,81 @@
+/* The tasks that move many guests: draining a node, recovering a lost one, and balancing. */
+#include "agent/agent.h"
+#include "agent/cluster/settings/settings.h"
+#include "agent/drain/drain.h"
+#include "agent/guest/left.h"
+#include "agent/ha/manager/manager.h"
+#include "agent/task/board.h"
+#include "agent/task/kind.h"
+#include "backend/wire/params/node.h"
+
+/* What the person did not say is as set for the cluster. */
+static gboolean check_drain(TaskStart *start, GError **error)
+{
+    g_autoptr(json_t) all = cluster_settings_all(start->agent->store);
+    const NodeDrainParams params = node_drain_params(start->params);
+    const NodeDrainParams filled = {
+        .parallel = WIRE_OR(params, parallel, wire_get_integer(all, "drain_parallel", 1)),
+        .order = WIRE_OR(params, order, wire_get_string(all, "drain_order", NULL))};
+    json_object_update_new(start->params, node_drain_params_json(&filled));
+    return TRUE;
+}
+
+/* One at a time, and beside the node's own tasks. */
+static gboolean check_arrangement(TaskStart *start, GError **error)
+{
+    task_start_set_object(start, node_drain_params(start->params).plan ? "" : HA_PLAN_OBJECT,
+                          "the cluster", "");
+    return TRUE;
+}
+
+static void end_mending(Agent *agent, const TaskInfo *info)
+{
+    ha_manager_note_mending(agent->ha, info);
+}
+
+const TaskKind drain_task_kinds[] = {
+    {.method = "node.drain",
+     .variant = &(const DrainWay){DRAIN_AWAY},
+     .lane = TASK_LANE_FREE,
+     .check = check_drain,
+     .migrates = TRUE,
+     .run = drain_run,
+     .recover = drain_recover},
+    {.method = "guest.recover",
+     .variant = &(const DrainWay){DRAIN_FROM_LOST},
+     .lane = TASK_LANE_FREE,
+     .check = guest_recover_check,
+     .migrates = TRUE,
+     .run = drain_run,
+     .recover = drain_recover},
+    {.method = "node.undrain",
+     .variant = &(const DrainWay){DRAIN_BACK},
+     .lane = TASK_LANE_FREE,
+     .check = check_drain,
+     .migrates = TRUE,
+     .run = drain_run,
+     .recover = drain_recover},
+    {.method = "cluster.balance",
+     .variant = &(const DrainWay){DRAIN_BALANCE},
+     .lane = TASK_LANE_FREE,
+     .check = check_arrangement,
+     .migrates = TRUE,
+     .run = drain_run,
+     .recover = drain_recover},
+    {.method = "rule.mend",
+     .variant = &(const DrainWay){DRAIN_MEND},
+     .lane = TASK_LANE_FREE,
+     .check = check_arrangement,
+     .migrates = TRUE,
+     .run = drain_run,
+     .recover = drain_recover,
+     .ended = end_mending},
+    {.method = "rule.move",
+     .variant = &(const DrainWay){DRAIN_GROUP},
+     .lane = TASK_LANE_FREE,
+     .check = check_arrangement,
+     .migrates = TRUE,
+     .run = drain_run,
+     .recover = drain_recover},
+    {.method = NULL},
+};

@@ -1,0 +1,507 @@
+#include "agent/guest/change/change.h"
+
+#include "agent/guest/change/protection.h"
+#include "agent/guest/change/tenant.h"
+#include "agent/guest/change/vnets.h"
+#include "agent/guest/create/provide.h"
+#include "agent/guest/inventory/marks.h"
+#include "agent/guest/tasks.h"
+#include "agent/task/ask.h"
+#include "backend/base/error.h"
+#include "backend/firewall/apply.h"
+#include "backend/formats/pveconf/config.h"
+#include "backend/guest/spec/check.h"
+#include "backend/guest/spec/cloud_init.h"
+#include "backend/guest/spec/fields.h"
+#include "backend/guest/spec/pending.h"
+#include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
+
+#include <string.h>
+
+/* seed: releases up to 0.1.0 wrote the definition first, and the seed afterwards. */
+#define CHANGE_JOURNAL(X) X(JSON, volumes) X(JSON, spec) X(STRING, definition) X(JSON, seed)
+WIRE_STRUCT(ChangeJournal, change_journal, CHANGE_JOURNAL)
+
+static void change_clear(GuestChange *change)
+{
+    guest_creation_clear(&change->task);
+    guest_spec_free(change->old);
+    guest_spec_free(change->running);
+    guest_spec_free(change->spec);
+    json_decref(change->asked);
+    json_decref(change->result);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(GuestChange, change_clear)
+
+static GuestSpec *read_spec(const GuestCreation *task, gboolean saved, GError **error)
+{
+    GuestSpec *spec = task->driver->spec(&task->settings, task->request->native, saved, error);
+    if (spec)
+        guest_spec_name_volumes(spec, task->volumes.catalog);
+    return spec;
+}
+
+/* ---- before the definition ---- */
+
+void guest_change_renew_seed(GuestSpec *spec, const char *storage)
+{
+    GuestDiskSpec *seed = guest_spec_seed(spec);
+    if (!seed) {
+        seed = guest_spec_add_disk(spec);
+        seed->seed = seed->readonly = true;
+    }
+    const char *colon = seed->volume && *seed->volume != '/' ? strchr(seed->volume, ':') : NULL;
+    if (storage)
+        seed->storage = storage;
+    else if (colon)
+        seed->storage =
+            guest_spec_take(spec, g_strndup(seed->volume, (gsize)(colon - seed->volume)));
+    guest_spec_set_address(spec, seed, NULL);
+}
+
+static void follow_with_seed(const GuestChange *change, const GuestChangeVariant *variant)
+{
+    if (!change->task.driver->seeded)
+        return;
+    const char *native = change->task.request->native;
+    const GuestDiskSpec *seed = guest_spec_seed(change->spec);
+    const GuestSpec old = proxmox_config_named(change->old),
+                    next = proxmox_config_named(change->spec);
+    g_autoptr(json_t) before = cloud_init_files(&old, native);
+    g_autoptr(json_t) after = cloud_init_files(&next, native);
+    g_autoptr(json_t) fields = guest_fields_of(change->spec, FALSE);
+    if (!json_equal(before, after) &&
+        (seed ? seed->source != NULL : variant->adds_seed && guest_fields_tell_inside(fields)))
+        guest_change_renew_seed(change->spec, seed ? seed->storage : NULL);
+}
+
+/* Whether the spec goes on with that disk of old. */
+static gboolean is_kept(const GuestChange *change, const GuestDiskSpec *before)
+{
+    const GuestDiskSpec *disk = change->spec->disks;
+    while (disk && guest_spec_disk_before(change->old, disk) != before)
+        disk = disk->next;
+    return disk != NULL;
+}
+
+static gboolean is_for_operators(const GuestChange *change, const char *field)
+{
+    const char *base = guest_field_base(field);
+    g_autofree char *device = g_strndup(field, (gsize)MAX(base - field - 1, 0));
+    const GuestDiskSpec *drive = guest_spec_disk(change->old, device);
+    return g_str_equal(field, "onboot") || g_str_equal(field, "remembered") ||
+           (drive && drive->cdrom &&
+            g_strv_contains((const char *const[]){"volume", "size", "format", NULL}, base));
+}
+
+/* On another bus, or at another path, it is still there. */
+static gboolean loses_disk(const GuestChange *change)
+{
+    for (const GuestDiskSpec *before = change->old->disks; before; before = before->next) {
+        const GuestDiskSpec *disk = change->spec->disks;
+        while (disk && g_strcmp0(disk->volume, before->volume) != 0)
+            disk = disk->next;
+        if (!disk && !before->cdrom && !before->seed && !before->passthrough)
+            return TRUE;
+    }
+    return FALSE;
+}
+
+static gboolean check_limits(const GuestChange *change, GError **error)
+{
+    const TaskRequest *request = change->task.request;
+    GuestChangeLimits limits = guest_change_limits(request->params);
+    g_autoptr(json_t) changed = guest_fields_diff(change->old, change->spec, TRUE);
+    const char *forbidden = NULL;
+    gboolean disks = FALSE;
+    JSON_MEMBERS (field, unused, changed)
+        forbidden = is_for_operators(change, field) ? forbidden : field;
+    for (const GuestDiskSpec *disk = change->spec->disks; disk; disk = disk->next) {
+        const GuestDiskSpec *before = guest_spec_disk_before(change->old, disk);
+        forbidden = before ? forbidden : "disks";
+        disks |= !disk->seed && !((disk->cdrom || !before) && limits.any_drives) &&
+                 (!before || g_strcmp0(before->volume, disk->volume) != 0);
+    }
+    for (const GuestDiskSpec *disk = change->old->disks; disk; disk = disk->next)
+        disks |= !is_kept(change, disk) && !((disk->cdrom || disk->seed) && limits.any_drives);
+    g_autofree char *next_before = proxmox_config_next_name(change->old),
+                    *next = proxmox_config_next_name(change->spec);
+    forbidden = g_strcmp0(next_before, next) == 0 ? forbidden : "name";
+    if (forbidden && limits.by_operator)
+        return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, forbidden,
+                               "changing %s needs the role admin, %s is operator", forbidden,
+                               request->owner);
+    if (limits.protection && loses_disk(change))
+        return guest_protection_refuse(request->object, "can't lose a disk", error);
+    return !disks || !limits.disks_refusal ||
+           wire_fail(error, WIRE_ERROR_STATE, "%s %s can't be given other disks: it %s",
+                     request->object, request->name, limits.disks_refusal);
+}
+
+/* A VM's NICs move up when one before them is removed, and its rules would not follow. */
+static gboolean check_numbers(const GuestChange *change, GError **error)
+{
+    const TaskRequest *request = change->task.request;
+    guint64 named = (guint64)guest_change_limits(request->params).named_nics;
+    for (const GuestNicSpec *nic = change->spec->nics; nic; nic = nic->next) {
+        const GuestNicSpec *before = guest_spec_nic_before(change->old, change->spec, nic);
+        if (before && before->index != nic->index &&
+            ((named >> before->index | named >> nic->index) & 1))
+            return wire_fail(
+                error, WIRE_ERROR_STATE,
+                "net%d of %s would become net%d, and its firewall has rules for one "
+                "of these: remove those first ('gantry firewall ls %s'), or keep "
+                "the NICs and use --disconnect",
+                (int)before->index, request->name, (int)nic->index, request->name);
+    }
+    return TRUE;
+}
+
+/* The rename comes last, so what would refuse it is asked first. The agent's own check passes a
+ * guest whose state it is not sure of. */
+static gboolean check_rename(const GuestChange *change, GError **error)
+{
+    const GuestCreation *task = &change->task;
+    GuestPresence here = {0};
+    if (g_str_equal(change->spec->name, change->old->name))
+        return TRUE;
+    return task->driver->mover->look(&task->settings, task->request->native, &here, error) &&
+           (!here.active || wire_fail_field(error, WIRE_ERROR_STATE, "name",
+                                            "%s %s can't be renamed: it is running",
+                                            task->request->object, change->old->name));
+}
+
+static gboolean prepare(GuestChange *change, const GuestChangeVariant *variant, GError **error)
+{
+    change->old = read_spec(&change->task, TRUE, error);
+    change->running = change->old ? read_spec(&change->task, FALSE, error) : NULL;
+    if (!change->running)
+        return FALSE;
+    change->spec = guest_spec_copy(change->old);
+    if (!variant->edit(change, error))
+        return FALSE;
+    GuestSpec *spec = change->spec;
+    spec->given.onboot = spec->onboot != change->old->onboot || change->old->given.onboot;
+    guest_spec_complete(spec, change->old);
+    if (!guest_vnets_assign(&change->task, spec, change->old, error))
+        return FALSE;
+    follow_with_seed(change, variant);
+    return check_limits(change, error) && check_rename(change, error) &&
+           guest_creation_check(spec, change->old, error) && check_numbers(change, error) &&
+           guest_creation_check_node(&change->task, spec, change->old, error) &&
+           guest_tenant_check_change(change->task.request, change->old, spec, error) &&
+           guest_provide_volumes(&change->task, spec, change->old, error);
+}
+
+/* ---- the definition ---- */
+
+static gboolean write_journal(GuestChange *change, gboolean with_spec, GError **error)
+{
+    json_t *journal = change->task.volumes.note;
+    json_object_set_new(journal, "spec",
+                        with_spec ? guest_spec_to_json(change->spec) : json_null());
+    json_object_set_new(journal, "definition", wire_string(change->old->definition));
+    return job_note(change->task.job, journal, error);
+}
+
+/* The name changes last, by the driver's own action. */
+static gboolean write_definition(GuestChange *change, GError **error)
+{
+    const GuestCreation *task = &change->task;
+    const char *name = change->spec->name;
+    change->spec->name = change->old->name;
+    gboolean written = task->driver->change(&task->settings, task->request->native, change->old,
+                                            change->spec, task->job, error);
+    change->spec->name = name;
+    return written;
+}
+
+/* ---- after the definition: each step can be done again ---- */
+
+/* A NIC that is plugged in passes nothing before it has the guest's firewall. */
+static gboolean plug(const GuestChange *change, const GuestSpec *from, GError **error)
+{
+    const GuestCreation *task = &change->task;
+    const char *native = task->request->native;
+    gboolean filtered = firewall_place(native, NULL) == FIREWALL_PLANNED_HERE;
+    if (filtered && !firewall_hold(native, error))
+        return FALSE;
+    gboolean plugged =
+        task->driver->hotplug(&task->settings, native, from, change->spec, task->job, error);
+    g_autoptr(GuestSpec) running = filtered ? read_spec(task, FALSE, NULL) : NULL;
+    return (!filtered || firewall_release(native, running, plugged ? error : NULL)) && plugged;
+}
+
+/* A field that was named goes to the running guest even where the saved one had that value. */
+static gboolean hotplug(const GuestChange *change, GError **error)
+{
+    const GuestCreation *task = &change->task;
+    g_autoptr(GuestSpec) from = guest_spec_copy(change->old);
+    g_autoptr(json_t) running = change->asked ? guest_fields_of(change->running, FALSE) : NULL;
+    g_autoptr(GError) failure = NULL;
+    JSON_MEMBERS (field, unused, change->asked) {
+        g_autoptr(json_t) one = json_pack("{s:O?}", field, json_object_get(running, field));
+        if (!g_str_equal(guest_field_base(field), "mac"))
+            guest_fields_overlay(from, one);
+    }
+    if (plug(change, from, &failure))
+        return TRUE;
+    if (guest_change_limits(task->request->params).transient)
+        return wire_pass(error, &failure);
+    job_warn(task->job, "%s; the change holds from the next start on", failure->message);
+    return TRUE;
+}
+
+static gboolean part_with_volumes(const GuestChange *change, const GuestChangeVariant *variant,
+                                  GError **error)
+{
+    const GuestCreation *task = &change->task;
+    g_autoptr(json_t) seeds = json_pack("{s:[]}", "volumes");
+    for (const GuestDiskSpec *before = change->old->disks; before; before = before->next) {
+        const GuestDiskSpec *disk = change->spec->disks;
+        while (disk && g_strcmp0(disk->source, before->source) != 0)
+            disk = disk->next;
+        if (!disk && before->source && before->seed && !variant->keeps_seed)
+            g_free(guest_volumes_name(task->volumes.catalog, &before->address,
+                                      json_object_get(seeds, "volumes")));
+        else if (!disk && before->volume && !before->cdrom && !before->passthrough)
+            guest_creation_keep_unused(task, before->volume);
+    }
+    if (change->detached)
+        guest_creation_keep_unused(task, change->detached);
+    const GuestDiskSpec *seed = guest_spec_seed(change->spec),
+                        *old = guest_spec_seed(change->old);
+    if (seed && (!old || g_strcmp0(old->source, seed->source) != 0))
+        job_log(task->job, "cloud-init sets the system up anew at its next boot");
+    return guest_volumes_release(task->request, seeds, task->job, error);
+}
+
+/* While the journal is there: the agent may die before it hears of the task's end. */
+static void write_marks(const GuestCreation *task)
+{
+    GuestSetParams set = guest_set_params(guest_marks_changes(task->request->params));
+    g_autoptr(GError) failure = NULL;
+    if (!set.given.tags && !set.notes && !set.description && !set.pool && !set.given.protection)
+        return;
+    set.guest = task->request->object;
+    json_decref(task_ask(task->request, "guest.set", guest_set_params_json(&set), &failure));
+    if (failure)
+        job_warn(task->job, "its tags, notes, pool or protection may not be saved: %s",
+                 failure->message);
+}
+
+/* Clones are going to stand on it as on the template's other disks. */
+static gboolean seal_new_disks(const GuestChange *change, GError **error)
+{
+    const GuestDiskSpec *disk = change->spec->disks;
+    while (disk && (disk->cdrom || guest_spec_disk_before(change->old, disk)))
+        disk = disk->next;
+    return !disk || !guest_change_limits(change->task.request->params).any_drives ||
+           guest_marks_seal(&change->task, error);
+}
+
+static gboolean finish(const GuestChange *change, const GuestChangeVariant *variant,
+                       GError **error)
+{
+    const GuestSpec *spec = change->spec;
+    gboolean onboot = guest_field_differs(&(const WireMember)GUEST_FIELD(GuestSpec, onboot),
+                                          change->old, spec);
+    const GuestHooked guest =
+        guest_task_hooked(change->task.request, change->task.driver, &change->task.settings);
+    write_marks(&change->task);
+    if (g_strcmp0(change->old->hookscript, spec->hookscript) != 0)
+        guest_hookscript_follow(&guest, spec->hookscript, change->task.job);
+    return hotplug(change, error) && part_with_volumes(change, variant, error) &&
+           (!onboot || guest_creation_autostart(&change->task, spec->onboot, error)) &&
+           guest_marks_seal_template(&change->task, error) && seal_new_disks(change, error);
+}
+
+static gboolean rename_guest(const GuestCreation *task, const char *name, GError **error)
+{
+    g_autoptr(json_t) params = guest_rename_params_json(&(GuestRenameParams){.name = name});
+    g_autoptr(json_t) unused = NULL;
+    if (task->driver->act(&task->settings, task->request->native, GUEST_ACT_RENAME, params,
+                          task->job, &unused, error))
+        return TRUE;
+    return wire_fail_prefix(error,
+                            "%s is changed, but keeps its name: ", task->request->object);
+}
+
+/* What this change has added to all that waits. */
+static void warn_of_pending(const GuestChange *change, const GuestSpec *running,
+                            const GuestSpec *saved)
+{
+    g_autoptr(json_t) before = guest_pending(change->running, change->old);
+    g_autoptr(json_t) now = guest_pending(running, saved);
+    g_autoptr(GString) items = g_string_new(NULL);
+    JSON_EACH (one, now) {
+        size_t k = 0;
+        while (k < json_array_size(before) && !json_equal(one, json_array_get(before, k)))
+            k++;
+        if (k == json_array_size(before))
+            g_string_append_printf(items, "%s%s", items->len ? ", " : "",
+                                   wire_get_string(one, "item", ""));
+    }
+    if (items->len > 0)
+        job_warn(change->task.job, "pending until %s is shut down and started again: %s",
+                 saved->name, items->str);
+}
+
+static json_t *tell_pending(const GuestChange *change, const GuestSpec *running,
+                            const GuestSpec *saved)
+{
+    g_autoptr(json_t) waiting =
+        running ? guest_fields_diff(running, saved, !change->asked) : NULL;
+    g_autoptr(json_t) changed = change->asked
+                                    ? json_incref(change->asked)
+                                    : guest_fields_diff(change->old, change->spec, TRUE);
+    json_t *pending = json_array();
+    JSON_MEMBERS (field, unused, changed) {
+        gboolean waits = json_object_get(waiting, field) != NULL;
+        if (waits)
+            json_array_append_new(pending, wire_string(field));
+        job_log(change->task.job, "%s: %s", field, waits ? "from the next start on" : "is set");
+    }
+    return json_pack("{s:o}", "pending", pending);
+}
+
+static json_t *make_result(const GuestChange *change)
+{
+    g_autoptr(GuestSpec) saved = read_spec(&change->task, TRUE, NULL);
+    g_autoptr(GuestSpec) running = saved ? read_spec(&change->task, FALSE, NULL) : NULL;
+    if (!change->result && !change->added && !change->added_device)
+        return tell_pending(change, running, saved);
+    if (running)
+        warn_of_pending(change, running, saved);
+    if (change->result)
+        return json_incref(change->result);
+    if (change->added_device)
+        return json_pack("{s:o}", "device", wire_string(change->added_device->name));
+    job_log(change->task.job, "%s has the disk %s", change->task.request->object,
+            change->added->name);
+    return json_pack("{s:o}", change->added->passthrough ? "device" : "disk",
+                     wire_string(change->added->name));
+}
+
+/* ---- the task ---- */
+
+static gboolean run(const TaskRequest *request, const GuestChangeVariant *variant,
+                    const Job *job, json_t **result, GError **error)
+{
+    g_auto(GuestChange) change = {0};
+    if (!guest_creation_begin(&change.task, request, job, error))
+        return FALSE;
+    if (!prepare(&change, variant, error) ||
+        !write_journal(&change, !guest_change_limits(request->params).transient, error) ||
+        !write_definition(&change, error)) {
+        if (change.old && write_journal(&change, FALSE, NULL) &&
+            guest_volumes_release(request, change.task.volumes.note, job, NULL))
+            (void)job_note(job, NULL, NULL);
+        return FALSE;
+    }
+    if (!finish(&change, variant, error))
+        return FALSE;
+    *result = make_result(&change);
+    return (g_str_equal(change.spec->name, change.old->name) ||
+            rename_guest(&change.task, change.spec->name, error)) &&
+           job_note(job, NULL, error);
+}
+
+gboolean guest_change_run(const TaskRequest *request, const Job *job, json_t **result,
+                          GError **error)
+{
+    return run(request, request->variant, job, result, error);
+}
+
+static gboolean edit_seed(GuestChange *change, GError **error)
+{
+    g_autoptr(json_t) fields = guest_fields_of(change->spec, FALSE);
+    if (change->task.driver->seeded &&
+        (guest_spec_seed(change->spec) || guest_fields_tell_inside(fields)))
+        guest_change_renew_seed(change->spec, NULL);
+    return TRUE;
+}
+
+/* Makes change ready for finish(). *done: FALSE when the guest is as it was. */
+static gboolean resume(GuestChange *change, const ChangeJournal *journal, gboolean *done,
+                       GError **error)
+{
+    GuestCreation *task = &change->task;
+    g_autoptr(GuestSpec) now = read_spec(task, TRUE, error);
+    g_autoptr(GuestSpec) wanted =
+        now ? guest_spec_from_json(now->kind, journal->spec, error) : NULL;
+    if (!wanted)
+        return FALSE;
+    g_autoptr(json_t) definition = wire_string(now->definition);
+    g_autoptr(GError) failure = NULL;
+    if (g_strcmp0(json_string_value(definition), journal->definition) == 0) {
+        change->old = g_steal_pointer(&now);
+        change->spec = g_steal_pointer(&wanted);
+        guest_spec_complete(change->spec, change->old);
+        *done = guest_provide_volumes(task, change->spec, change->old, &failure) &&
+                write_definition(change, &failure);
+        if (!*done)
+            job_log(task->job, "the change cannot be finished: %s", failure->message);
+        return *done ||
+               (write_journal(change, FALSE, error) &&
+                guest_volumes_release(task->request, task->volumes.note, task->job, error));
+    }
+    if (!(change->old = task->driver->read_spec(journal->definition, error)))
+        return FALSE;
+    guest_spec_name_volumes(change->old, task->volumes.catalog);
+    change->old->name = guest_spec_keep(change->old, now->name);
+    GUEST_SET(change->old, onboot, now->onboot);
+    GUEST_SET(now, onboot, wanted->onboot);
+    now->name = guest_spec_keep(now, wanted->name);
+    change->spec = g_steal_pointer(&now);
+    *done = TRUE;
+    /* They stay if the definition has them: it may be somebody else's that has replaced the
+     * old. */
+    return guest_volumes_release(task->request, task->volumes.note, task->job, error);
+}
+
+/* The journal is the driver's: everything else is done. */
+static gboolean finish_rename(const GuestCreation *task, const json_t *journal, GError **error)
+{
+    g_autofree char *outcome = NULL;
+    const char *native = task->request->native;
+    if (!task->driver->recover(&task->settings, native, GUEST_ACT_RENAME, journal, task->job,
+                               &outcome, error))
+        return FALSE;
+    g_autofree char *still = task->driver->definition(&task->settings, native, TRUE, NULL);
+    return !still || rename_guest(task, guest_rename_params(task->request->params).name, error);
+}
+
+gboolean guest_change_recover(const TaskRequest *request, const json_t *note, const Job *job,
+                              char **outcome, GError **error)
+{
+    static const GuestChangeVariant reseed = {edit_seed};
+    g_auto(GuestChange) change = {0};
+    g_autoptr(json_t) unused = NULL;
+    g_autoptr(GError) refusal = NULL;
+    ChangeJournal journal = change_journal(note);
+    gboolean done = !journal.volumes || journal.seed;
+    guest_provide_tidy(note);
+    if (!guest_creation_resume(&change.task, request, job, error))
+        return FALSE;
+    (void)json_object_update_new(change.task.volumes.note, json_deep_copy(note));
+    if (!journal.volumes) {
+        if (!finish_rename(&change.task, note, error))
+            return FALSE;
+    } else if (!json_is_object(journal.spec)) {
+        if (!guest_volumes_release(request, note, job, error) ||
+            (journal.seed && !run(request, &reseed, job, &unused, error)))
+            return FALSE;
+    } else if (!resume(&change, &journal, &done, error) ||
+               (done && !finish(&change, request->variant, error))) {
+        return FALSE;
+    } else if (done && !g_str_equal(change.spec->name, change.old->name) &&
+               !rename_guest(&change.task, change.spec->name, &refusal)) {
+        *outcome = g_strdup(refusal->message); /* another attempt would meet the same */
+        return job_note(job, NULL, error);
+    }
+    *outcome = g_strdup_printf(done ? "%s %s has the whole change" : "%s %s is as it was",
+                               request->object, request->name);
+    return job_note(job, NULL, error);
+}

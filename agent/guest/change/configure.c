@@ -1,0 +1,621 @@
+#include "agent/guest/change/configure.h"
+
+#include "agent/guest/change/change.h"
+#include "agent/guest/change/devices.h"
+#include "agent/guest/change/protection.h"
+#include "agent/guest/create/bridge.h"
+#include "agent/guest/create/provide.h"
+#include "agent/guest/inventory/marks.h"
+#include "agent/guest/subject.h"
+#include "agent/guest/supervisor.h"
+#include "agent/guest/tasks.h"
+#include "agent/storage/media.h"
+#include "backend/base/error.h"
+#include "backend/firewall/file.h"
+#include "backend/guest/spec/fields.h"
+#include "backend/guest/spec/pending.h"
+#include "backend/wire/compat.h"
+#include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
+
+#include <crypt.h>
+#include <string.h>
+
+/* ---- parameters, in the agent ---- */
+
+/* Only a hash goes to a disk; SHA-512 is what cloud-init of every release knows. Tools send
+ * back the stars that they have read, and some send a hash already. A new value, or NULL.
+ *
+ * uuid: the guest's, or NULL. It is the salt, so that a tool which sends the password with each
+ * change does not have the guest set up anew each time. */
+static json_t *hash_password(const char *password, const char *uuid, GError **error)
+{
+    if (g_str_equal(password, GUEST_PASSWORD_HIDDEN) ||
+        g_regex_match_simple("^\\$[56y](\\$[./=A-Za-z0-9]+){1,2}\\$[./A-Za-z0-9]{43,86}$",
+                             password, G_REGEX_DOLLAR_ENDONLY, 0))
+        return json_string(password);
+    char salt[CRYPT_GENSALT_OUTPUT_SIZE];
+    g_autofree struct crypt_data *data = g_new0(struct crypt_data, 1);
+    guint8 bytes[32];
+    gsize count = sizeof bytes;
+    g_autoptr(GChecksum) sum = g_checksum_new(G_CHECKSUM_SHA256);
+    g_checksum_update(sum, (const guchar *)(uuid ? uuid : ""), -1);
+    g_checksum_get_digest(sum, bytes, &count);
+    json_t *hash = crypt_gensalt_rn("$6$", 0, uuid ? (const char *)bytes : NULL,
+                                    uuid ? (int)count : 0, salt, sizeof salt)
+                       ? json_string(crypt_rn(password, salt, data, sizeof *data))
+                       : NULL;
+    if (!hash)
+        wire_error_set_field(error, WIRE_ERROR_FAILED, "password",
+                             "the password can't be hashed: %s", g_strerror(errno));
+    explicit_bzero(data, sizeof *data);
+    return hash;
+}
+
+/* A new guest gets the same later, but scripts of 0.1.0 read them from the task's parameters.
+ * Only guest.create has a type. */
+static void fill_in_nic(json_t *params)
+{
+    const GuestCreateParams given = guest_create_params(params);
+    if (!given.type || g_strcmp0(given.bridge, "none") == 0)
+        return;
+    g_autofree char *mac = guest_mac_new();
+    const gboolean dhcp =
+        g_str_equal(given.type, guest_kind_name(GUEST_KIND_CT)) && !given.address6;
+    (void)json_object_update_missing_new(
+        params, guest_create_params_json(
+                    &(GuestCreateParams){.mac = mac, .address = dhcp ? "dhcp" : NULL}));
+}
+
+gboolean guest_configure_prepare(json_t *params, GError **error)
+{
+    if (compat_keeps(COMPAT_CREATE_PARAMS))
+        fill_in_nic(params);
+    const char *password = guest_configure_params(params).password;
+    const char *uuid = wire_get_string(guest_change_params(params).spec, "uuid", NULL);
+    return guest_fields_check(params, error) &&
+           (!password ||
+            json_object_set_new(params, "password", hash_password(password, uuid, error)) == 0);
+}
+
+GuestSpec *guest_configure_prepare_spec(const Agent *agent, const Guest *guest, GuestKind kind,
+                                        json_t *params, GError **error)
+{
+    GuestChangeParams given = guest_change_params(params);
+    g_autoptr(GuestSpec) spec = guest_spec_from_json(kind, given.spec, error);
+    if (!spec || !guest_marks_take(agent, guest, spec, params, error))
+        return NULL;
+    const char *password = given.password ? given.password : spec->password;
+    if (password && !*password)
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "password",
+                                    "the password is empty");
+    if (password && !(spec->password = json_string_value(guest_spec_take_json(
+                          spec, hash_password(password, spec->uuid, error)))))
+        return NULL;
+    json_t *attached = json_array(); /* for guest_spec_locks() */
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (disk->volume && !disk->cdrom && !disk->name)
+            json_array_append_new(attached, wire_string(disk->volume));
+    json_object_set_new(params, "attached", attached);
+    (void)json_object_del(params, "password");
+    json_object_set_new(params, "spec", guest_spec_to_json(spec));
+    return g_steal_pointer(&spec);
+}
+
+char *guest_digest(const Guest *guest)
+{
+    return g_strdup_printf("%016" G_GINT64_MODIFIER "x", guest->summary->definition);
+}
+
+gboolean guest_check_digest(const TaskStart *start, GError **error)
+{
+    const Guest *guest = guest_of_task(start);
+    const char *digest = guest_change_params(start->params).digest;
+    g_autofree char *now = guest_digest(guest);
+    return !digest || g_str_equal(digest, now) ||
+           wire_fail_field(error, WIRE_ERROR_CONFLICT, "digest",
+                           "somebody has changed %s %s since you looked at it: look again, "
+                           "nothing of yours was done",
+                           guest->id, guest->summary->name);
+}
+
+/* ---- a whole spec ---- */
+
+static gboolean edit_whole(GuestChange *change, GError **error)
+{
+    const GuestOwner guest = guest_creation_owner(&change->task);
+    const json_t *params = change->task.request->params;
+    guest_spec_measure(change->old, &guest);
+    guest_spec_free(change->spec);
+    change->spec =
+        guest_spec_from_json(change->old->kind, guest_change_params(params).spec, error);
+    /* An operator has read only a part of these. */
+    if (change->spec && guest_change_limits(params).by_operator) {
+        change->spec->unknown = change->old->unknown;
+        /* Written out, "no nesting" would replace the container's AppArmor profile. */
+        change->spec->given.nesting &= change->spec->nesting || change->old->given.nesting;
+    }
+    return change->spec != NULL;
+}
+
+/* ---- fields and NICs ---- */
+
+static const WireParameter *field_row(const char *name)
+{
+    static const char *const others[] = {"guest", "digest", "revert", "unset", "seed", NULL};
+    const WireParameter *row = wire_parameter_find(wire_method_find("guest.configure"), name);
+    if (!row)
+        row = wire_parameter_find(wire_method_find("guest.nic_add"), name);
+    return g_strv_contains(others, name) ? NULL : row;
+}
+
+json_t *guest_configure_fields(const json_t *params, const char *prefix)
+{
+    json_t *fields = json_object();
+    JSON_MEMBERS (parameter, value, params) {
+        g_autofree char *name = g_strconcat(prefix, parameter, NULL);
+        if (field_row(parameter))
+            json_object_set(fields, name, value);
+    }
+    return fields;
+}
+
+/* Gives a field that is taken away the value that a new guest has. */
+static gboolean unset_field(json_t *changes, const char *name, GError **error)
+{
+    const char *base = guest_field_base(name);
+    const WireParameter *row = field_row(base);
+    if (!row || g_str_equal(base, "mac"))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "unset",
+                               "'%s' is no field that can be taken away", name);
+    gboolean usual = row->initial && !g_str_equal(base, "bridge");
+    json_object_set_new(
+        changes, name, usual ? wire_parameter_from_text(row, row->initial, NULL) : json_null());
+    return TRUE;
+}
+
+/* prefix: "net1." of the device that the parameters are about, or "". bridge may be NULL. */
+static gboolean edit_flat(GuestChange *change, const char *prefix, const char *bridge,
+                          GError **error)
+{
+    const json_t *given = change->task.request->params;
+    GuestConfigureParams params = guest_configure_params(given);
+    g_autoptr(json_t) running = guest_fields_of(change->running, FALSE);
+    g_autofree char *bridge_field = g_strconcat(prefix, "bridge", NULL);
+    json_t *changes = change->asked = json_pack("{s:s*}", bridge_field, bridge);
+    const char *name;
+    for (gsize i = 0; (name = wire_strings_at(params.unset, i)); i++) {
+        g_autofree char *field = g_strconcat(prefix, name, NULL);
+        if (!unset_field(changes, field, error))
+            return FALSE;
+    }
+    (void)json_object_update_new(changes, guest_configure_fields(given, prefix));
+    for (gsize i = 0; (name = wire_strings_at(params.revert, i)); i++)
+        if (json_object_set(changes, name, json_object_get(running, name)) != 0 &&
+            !unset_field(changes, name, error))
+            return FALSE;
+    if (params.seed)
+        guest_change_renew_seed(change->spec, params.seed);
+    return guest_fields_apply(change->spec, changes, error);
+}
+
+static gboolean edit_guest(GuestChange *change, GError **error)
+{
+    return edit_flat(change, "", NULL, error);
+}
+
+static gboolean edit_disk(GuestChange *change, GError **error)
+{
+    g_autofree char *prefix =
+        g_strconcat(guest_disk_set_params(change->task.request->params).disk, ".", NULL);
+    return edit_flat(change, prefix, NULL, error);
+}
+
+static gboolean edit_named_nic(GuestChange *change, const char *bridge, GError **error)
+{
+    const char *name = guest_nic_set_params(change->task.request->params).nic;
+    if (guest_nic_index(name) >= 0)
+        return edit_flat(change, guest_field_of_nic(guest_nic_index(name), ""), bridge, error);
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "nic",
+                           "'%s' is no network card: they are net0 to net%d", name,
+                           GUEST_NICS_MAX - 1);
+}
+
+static gboolean edit_nic(GuestChange *change, GError **error)
+{
+    return edit_named_nic(change, NULL, error);
+}
+
+static gboolean remove_nic(GuestChange *change, GError **error)
+{
+    return edit_named_nic(change, "none", error);
+}
+
+static gboolean add_nic(GuestChange *change, GError **error)
+{
+    int index = 0;
+    while (guest_spec_nic(change->old, index))
+        index++;
+    return index < GUEST_NICS_MAX
+               ? edit_flat(change, guest_field_of_nic(index, ""), field_row("bridge")->initial,
+                           error)
+               : wire_fail(error, WIRE_ERROR_LIMIT, "a guest has at most %d network cards",
+                           GUEST_NICS_MAX);
+}
+
+static gboolean revert(GuestChange *change, GError **error)
+{
+    change->result = json_object();
+    return guest_pending_revert(change->spec, change->running,
+                                guest_revert_params(change->task.request->params).items, error);
+}
+
+/* ---- disks and drives ---- */
+
+/* The parameters of disk_add, disk_import and disk_attach together. */
+#define NEW_DISK(X)                                                                            \
+    X(INTEGER, size)                                                                           \
+    X(STRING, image)                                                                           \
+    X(STRING, volume)                                                                          \
+    X(STRING, storage) X(STRING, format) X(STRING, bus) X(STRING, path) X(STRING, label)
+WIRE_STRUCT(NewDisk, new_disk, NEW_DISK)
+
+static gboolean has_drives(const GuestChange *change, GError **error)
+{
+    const TaskRequest *request = change->task.request;
+    return change->task.driver->volume_format != STORAGE_TREE ||
+           wire_fail(error, WIRE_ERROR_STATE,
+                     "%s %s is a container: only VMs have drives and images", request->object,
+                     request->name);
+}
+
+/* A VM's new disk is set up as its first one is. */
+static gboolean add_disk(GuestChange *change, GError **error)
+{
+    NewDisk params = new_disk(change->task.request->params);
+    const GuestDiskSpec *first = change->old->disks;
+    while (first && (!first->own || first->seed))
+        first = first->next;
+    GuestDiskSpec *disk = guest_spec_add_disk(change->spec);
+    *disk = (GuestDiskSpec){.size = params.size,
+                            .image = params.image,
+                            .volume = params.volume,
+                            .storage = params.storage,
+                            .format = params.format,
+                            .bus = params.bus,
+                            .path = params.path,
+                            .label = params.label,
+                            .cache = first ? first->cache : NULL,
+                            .discard = change->task.driver->volume_format != STORAGE_TREE &&
+                                       (!first || first->discard)};
+    change->added = disk;
+    StoragePlace place;
+    if (compat_keeps(COMPAT_DISK_STORAGE) && !disk->storage && !disk->volume &&
+        guest_volumes_place(change->task.volumes.catalog, NULL,
+                            disk->path ? STORAGE_ROOTDIR : STORAGE_IMAGES, &place, NULL))
+        disk->storage = guest_spec_keep(change->spec, place.name);
+    /* At once, so that a volume which the guest has already is refused as one in use. */
+    return (!disk->image || has_drives(change, error)) &&
+           (!disk->volume ||
+            guest_provide_volume(&change->task, change->spec, disk, change->old, error));
+}
+
+static gboolean add_drive(GuestChange *change, GError **error)
+{
+    GuestDriveAddParams params = guest_drive_add_params(change->task.request->params);
+    if (guest_spec_disk(change->old, params.label))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "label", "%s has a disk %s already",
+                               change->old->name, params.label);
+    *guest_spec_add_disk(change->spec) =
+        (GuestDiskSpec){.cdrom = true, .volume = params.iso, .label = params.label};
+    change->result = json_object();
+    return has_drives(change, error);
+}
+
+/* These methods promise that the running guest has followed, so that comes first. */
+static gboolean hotplug_first(GuestChange *change, const GuestSpec *wanted, GError **error)
+{
+    const GuestCreation *task = &change->task;
+    return task->driver->hotplug(&task->settings, task->request->native, change->running,
+                                 wanted, task->job, error);
+}
+
+static gboolean set_disk_backup(GuestChange *change, GError **error)
+{
+    const GuestDiskBackupParams params = guest_disk_backup_params(change->task.request->params);
+    GuestDiskSpec *disk = guest_spec_disk(change->spec, params.disk);
+    if (!disk)
+        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "disk",
+                               "%s has no disk '%s'; 'gantry guest disks' lists them",
+                               change->old->name, params.disk);
+    /* Backups may include a VM's disk of the node: see backend/guest/kvm/backup/backup.c. */
+    if (!(disk->own || (disk->passthrough && !disk->path && !disk->readonly)) || disk->seed ||
+        g_strcmp0(disk->path, "/") == 0)
+        return wire_fail_field(error, WIRE_ERROR_STATE, "disk", "%s of %s is in %s backup",
+                               disk->name, change->old->name, disk->own ? "every" : "no");
+    disk->given.no_backup = disk->no_backup = g_str_equal(params.state, "off");
+    change->result = json_object();
+    return TRUE;
+}
+
+static gboolean detach_disk(GuestChange *change, GError **error)
+{
+    const char *name = guest_disk_detach_params(change->task.request->params).disk;
+    g_autoptr(GuestSpec) wanted = guest_spec_copy(change->running);
+    const GuestDiskSpec *saved = guest_spec_disk(change->spec, name);
+    const GuestDiskSpec *running = guest_spec_disk(wanted, name),
+                        *disk = saved ? saved : running;
+    if (!disk)
+        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "disk",
+                               "%s has no disk '%s'; 'gantry guest disks' lists them",
+                               change->old->name, name);
+    if (guest_change_limits(change->task.request->params).protection && !disk->cdrom &&
+        !disk->seed && !disk->passthrough)
+        return guest_protection_refuse(change->task.request->object, "can't lose a disk",
+                                       error);
+    change->result = json_pack("{s:o}", "volume",
+                               wire_string(disk->volume ? disk->volume : "an empty drive"));
+    guest_spec_remove(change->spec, saved);
+    guest_spec_remove(wanted, running);
+    if (!hotplug_first(change, wanted, error))
+        return FALSE;
+    if (!saved && disk->volume && !disk->cdrom && !disk->passthrough)
+        change->detached = disk->volume;
+    return TRUE;
+}
+
+static GuestDiskSpec *find_drive(const GuestSpec *spec, const char *name)
+{
+    GuestDiskSpec *drive = name ? guest_spec_disk(spec, name) : spec->disks;
+    while (!name && drive && !drive->cdrom)
+        drive = drive->next;
+    return drive;
+}
+
+/* guest.insert, and guest.eject, which has no ISO. */
+static gboolean change_medium(GuestChange *change, GError **error)
+{
+    GuestInsertParams params = guest_insert_params(change->task.request->params);
+    g_autoptr(GuestSpec) wanted = guest_spec_copy(change->running);
+    GuestDiskSpec *running = find_drive(wanted, params.drive);
+    GuestDiskSpec *saved = find_drive(change->spec, running ? running->name : params.drive);
+    GuestDiskSpec medium = {.cdrom = true, .volume = params.iso};
+    const GuestDiskSpec *drive = running ? running : saved;
+    if (!drive && !params.drive && params.iso) {
+        job_log(change->task.job, "it has no drive yet, and gets one");
+        return add_drive(change, error);
+    }
+    if (!has_drives(change, error))
+        return FALSE;
+    if (drive && drive->seed)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "drive",
+                               "%s is no CD drive: it holds cloud-init's seed", params.drive);
+    if (!drive || !drive->cdrom)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "drive", "vm %s has no CD drive%s%s",
+                               change->old->name, params.drive ? " " : "",
+                               params.drive ? params.drive : "");
+    if (!guest_provide_volume(&change->task, change->spec, &medium, change->old, error))
+        return FALSE;
+    if (running)
+        guest_spec_set_address(wanted, running, &medium.address);
+    if (saved && saved->cdrom)
+        guest_spec_set_address(change->spec, saved, &medium.address);
+    guest_spec_name_volumes(change->spec, change->task.volumes.catalog);
+    change->result = json_object();
+    return hotplug_first(change, wanted, error);
+}
+
+/* ---- renaming ---- */
+
+/* The seed has the host name. */
+static gboolean rename_in_seed(GuestChange *change, GError **error)
+{
+    if (!guest_spec_seed(change->spec))
+        return TRUE;
+    guest_change_renew_seed(change->spec, NULL);
+    return g_regex_match_simple("^[A-Za-z0-9][A-Za-z0-9.-]*$", change->old->name, 0, 0) ||
+           wire_fail(error, WIRE_ERROR_PARAMS, "'%s' is not a host name", change->old->name);
+}
+
+static gboolean run_rename(const TaskRequest *request, const Job *job, json_t **result,
+                           GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(json_t) unused = NULL;
+    if (!guest_task_run(guest_drivers, request, job, result, error))
+        return FALSE;
+    if (guest_driver_of_id(request->object)->seeded &&
+        g_strcmp0(request->name, guest_rename_params(request->params).name) != 0 &&
+        !guest_change_run(request, job, &unused, &failure))
+        job_warn(job, "%s is renamed, but keeps its host name: %s", request->object,
+                 failure->message);
+    return TRUE;
+}
+
+/* A journal of volumes is the seed's: the guest had its new name by then. */
+static gboolean recover_rename(const TaskRequest *request, const json_t *journal,
+                               const Job *job, char **outcome, GError **error)
+{
+    return json_object_get(journal, "volumes")
+               ? guest_change_recover(request, journal, job, outcome, error)
+               : guest_task_recover(guest_drivers, request, journal, job, outcome, error);
+}
+
+/* High availability first. A name that is taken is said where it was typed. */
+static gboolean check_rename(TaskStart *start, GError **error)
+{
+    const Guest *guest = guest_of_task(start);
+    const char *name = guest_rename_params(start->params).name;
+    const Guest *other = guest_table_resolve(start->agent->guests, name, NULL);
+    return start->agent->supervisor->lets_go(start->agent, guest, error) &&
+           guest_permits(guest, GUEST_ACT_RENAME, error) &&
+           (!other || other == guest || other->driver != guest->driver ||
+            wire_fail_field(error, WIRE_ERROR_PARAMS, "name", "the name %s is taken by %s",
+                            name, other->id));
+}
+
+/* The guest keeps its number when a rename changes its native identifier. */
+static void expect_new_name(Agent *agent, const TaskInfo *info)
+{
+    const GuestDriver *driver = guest_driver_of_id(info->object);
+    const char *name = guest_rename_params(info->params).name;
+    if (task_info_ended(info) || !name || !driver->native_renamed)
+        return;
+    g_autofree char *native = driver->native_renamed(info->native, name);
+    guest_table_expect(agent->guests, info->object, native);
+}
+
+static void end_change(Agent *agent, const TaskInfo *info)
+{
+    if (info->state != TASK_DONE && guest_rename_params(info->params).name &&
+        guest_driver_of_id(info->object)->native_renamed)
+        guest_table_expect(agent->guests, info->object, info->native);
+    guest_marks_ended(agent, info);
+}
+
+/* ---- the kinds ---- */
+
+static guint32 bit_of_nic(const char *name)
+{
+    int index = name ? guest_nic_index(name) : -1;
+    return index < 0 ? 0 : 1U << index;
+}
+
+guint32 guest_firewall_nics(const Agent *agent, const Guest *guest)
+{
+    static const char filter[] = "ipfilter-";
+    g_autoptr(json_t) document = guest_table_document(agent->guests, guest);
+    g_autoptr(FirewallFile) file =
+        firewall_file_parse(wire_get_string(document, "firewall", NULL), FIREWALL_GUEST, NULL);
+    guint32 named = 0;
+    for (guint i = 0; i < file->sections->len; i++) {
+        const FirewallSection *section = file->sections->pdata[i];
+        if (section->name && g_ascii_strncasecmp(section->name, filter, strlen(filter)) == 0)
+            named |= bit_of_nic(section->name + strlen(filter));
+        FIREWALL_EACH_LINE (line, section)
+            named |= bit_of_nic(line->iface);
+    }
+    return named;
+}
+
+static void add_limits(TaskStart *start, GuestChangeLimits limits)
+{
+    limits.protection = guest_is_protected(start->agent, guest_of_task(start)->number);
+    (void)json_object_update_new(start->params, guest_change_limits_json(&limits));
+}
+
+static gboolean check_fields(TaskStart *start, GError **error)
+{
+    const Guest *guest = guest_of_task(start);
+    if (!guest_check_digest(start, error) || !guest_permits(guest, GUEST_ACT_CONFIGURE, error))
+        return FALSE;
+    if (!guest->summary->persistent)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s %s has no saved definition that could be changed", guest->id,
+                         guest->summary->name);
+    const GuestChangeLimits limits = {.named_nics = guest_firewall_nics(start->agent, guest)};
+    (void)json_object_update_new(start->params, guest_change_limits_json(&limits));
+    return guest_bridge_accept(guest_nic_set_params(start->params).bridge, error) &&
+           guest_configure_prepare(start->params, error);
+}
+
+static gboolean check_new_nic(TaskStart *start, GError **error)
+{
+    return guest_bridge_resolve(start->params, error) && check_fields(start, error);
+}
+
+static gboolean check_configure(TaskStart *start, GError **error)
+{
+    const Guest *guest = guest_of_task(start);
+    if (json_object_size(start->params) >
+        (guest_configure_params(start->params).digest ? 2U : 1U))
+        return check_fields(start, error);
+    return wire_fail(error, WIRE_ERROR_PARAMS, "%s %s: say what is to change, as --memory=4G",
+                     guest->id, guest->summary->name);
+}
+
+static gboolean check_disk(TaskStart *start, GError **error)
+{
+    add_limits(start,
+               (GuestChangeLimits){.transient = !guest_of_task(start)->summary->persistent});
+    return guest_permits(guest_of_task(start), GUEST_ACT_DISK, error);
+}
+
+/* For an edit that may add or remove a disk, among other things. */
+static gboolean check_parts(TaskStart *start, GError **error)
+{
+    const Guest *guest = guest_of_task(start);
+    add_limits(start, (GuestChangeLimits){
+                          .disks_refusal = guest_act_refusal(
+                              guest->summary->kind, guest_state(guest), GUEST_ACT_DISK)});
+    return check_fields(start, error);
+}
+
+static gboolean check_whole(TaskStart *start, GError **error)
+{
+    const Guest *guest = guest_of_task(start);
+    GuestKind kind = guest->summary->kind;
+    gboolean by_operator = !wire_role_permits(start->request->role, WIRE_ROLE_ADMIN);
+    g_autoptr(GuestSpec) spec =
+        check_fields(start, error)
+            ? guest_configure_prepare_spec(start->agent, guest, kind, start->params, error)
+            : NULL;
+    if (!spec)
+        return FALSE;
+    /* No clone depends on a template's drives, and image builders change them last. */
+    gboolean any_drives = !by_operator && guest_state(guest) == GUEST_STATE_TEMPLATE;
+    add_limits(start, (GuestChangeLimits){.by_operator = by_operator,
+                                          .any_drives = any_drives,
+                                          .disks_refusal = guest_act_refusal(
+                                              kind, guest_state(guest), GUEST_ACT_DISK)});
+    if (!guest_protection_check_change(start->request,
+                                       guest_is_protected(start->agent, guest->number),
+                                       guest_marks_changes(start->params), error))
+        return FALSE;
+    if (by_operator && guest_marks_make_template(start->params))
+        return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "is_template",
+                               "making a template needs the role admin, %s is operator",
+                               start->request->user);
+    if (!spec->name || g_str_equal(spec->name, guest->summary->name))
+        return TRUE;
+    json_object_set_new(start->params, "name", wire_string(spec->name));
+    return guest_check_name(spec->name, error) && check_rename(start, error);
+}
+
+#define CHANGE(name, its_lane, its_check, ...)                                                 \
+    {                                                                                          \
+        .method = "guest." name, .lane = TASK_LANE_##its_lane, .check = (its_check),           \
+        .variant = &(const GuestChangeVariant){__VA_ARGS__}, .locks = guest_spec_locks,        \
+        .run = guest_change_run, .recover = guest_change_recover, .changed = expect_new_name,  \
+        .ended = end_change                                                                    \
+    }
+const TaskKind guest_change_task_kinds[] = {
+    CHANGE("change", PATIENT, check_whole, edit_whole),
+    CHANGE("configure", POWER, check_configure, edit_guest, .adds_seed = TRUE),
+    CHANGE("nic_add", POWER, check_new_nic, add_nic, .adds_seed = TRUE),
+    CHANGE("nic_set", POWER, check_fields, edit_nic, .adds_seed = TRUE),
+    CHANGE("nic_remove", POWER, check_fields, remove_nic, .adds_seed = TRUE),
+    CHANGE("device_add", PATIENT, check_parts, guest_device_add),
+    CHANGE("device_set", PATIENT, check_parts, guest_device_set),
+    CHANGE("device_remove", PATIENT, check_parts, guest_device_remove),
+    CHANGE("revert", POWER, check_parts, revert),
+    CHANGE("disk_set", POWER, check_fields, edit_disk),
+    CHANGE("disk_backup", POWER, check_fields, set_disk_backup),
+    CHANGE("disk_add", POWER, check_disk, add_disk),
+    CHANGE("disk_import", BULK, check_disk, add_disk),
+    CHANGE("disk_attach", POWER, check_disk, add_disk),
+    CHANGE("disk_detach", PATIENT, check_disk, detach_disk, .keeps_seed = TRUE),
+    CHANGE("drive_add", POWER, check_disk, add_drive),
+    CHANGE("insert", POWER, check_disk, change_medium),
+    CHANGE("eject", POWER, check_disk, change_medium),
+    {.method = "guest.rename",
+     .lane = TASK_LANE_POWER,
+     .variant = &(const GuestChangeVariant){rename_in_seed},
+     .check = check_rename,
+     .locks = guest_spec_locks,
+     .run = run_rename,
+     .recover = recover_rename,
+     .changed = expect_new_name,
+     .ended = end_change},
+    {.method = NULL},
+};

@@ -1,0 +1,117 @@
+#include "agent/guest/change/devices.h"
+
+#include "backend/base/error.h"
+#include "backend/guest/passthrough.h"
+#include "backend/wire/params/guest.h"
+
+#include <string.h>
+
+static const char *mapping_in(const char *text)
+{
+    return host_device_is_source(text) ? NULL : text;
+}
+
+static GuestDiskSpec *add_disk(GuestSpec *spec, const GuestDeviceSetParams *params,
+                               const char *source, gboolean is_block)
+{
+    GuestDiskSpec *disk = guest_spec_add_disk(spec);
+    *disk = (GuestDiskSpec){.passthrough = true,
+                            .volume = source,
+                            .mapping = mapping_in(params->source),
+                            .path = params->target,
+                            .readonly = params->readonly};
+    if (is_block) {
+        disk->cache = "none";
+        disk->discard = true;
+    } else if (!disk->path) {
+        disk->path = source;
+    }
+    return disk;
+}
+
+gboolean guest_device_add(GuestChange *change, GError **error)
+{
+    const TaskRequest *request = change->task.request;
+    const GuestDeviceSetParams params = guest_device_set_params(request->params);
+    GuestSpec *spec = change->spec;
+    gboolean blocks = change->task.driver->volume_format != STORAGE_TREE;
+    g_auto(HostDevice) found = {0};
+    if (!guest_passthrough_find(&change->task.settings, params.source,
+                                caller_is_root(request->caller), &found, error))
+        return FALSE;
+    const char *source = guest_spec_keep(spec, found.source);
+    if (g_str_equal(found.kind, blocks ? "disk" : "directory")) {
+        if (params.optional || (blocks && params.target))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS,
+                                   params.optional ? "optional" : "target",
+                                   "%s is a %s, which has no such setting", source, found.kind);
+        change->added = add_disk(spec, &params, source, blocks);
+        return TRUE;
+    }
+    GuestDeviceSpec *device = guest_spec_add_device(spec);
+    *device = (GuestDeviceSpec){.kind = g_str_equal(found.kind, "disk") ? "device" : found.kind,
+                                .source = source,
+                                .mapping = mapping_in(params.source),
+                                .target = params.target,
+                                .readonly = params.readonly,
+                                .optional = params.optional};
+    /* Not the name of one that the running guest still has. */
+    for (int number = 0; !device->name; number++) {
+        g_autofree char *name =
+            g_strdup_printf("%s%d", guest_device_stem(device->kind), number);
+        if (!guest_spec_device(spec, name) && !guest_spec_device(change->running, name))
+            device->name = guest_spec_keep(spec, name);
+    }
+    change->added_device = device;
+    return TRUE;
+}
+
+/* Sets one of the two. */
+static gboolean find(const GuestChange *change, GuestDeviceSpec **device, GuestDiskSpec **disk,
+                     GError **error)
+{
+    const char *name = guest_device_remove_params(change->task.request->params).device;
+    *device = guest_spec_device(change->spec, name);
+    *disk = *device ? NULL : guest_spec_disk(change->spec, name);
+    return *device || (*disk && (*disk)->passthrough) ||
+           wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "device",
+                           "%s has no device '%s': 'gantry guest devices' lists them",
+                           change->old->name, name);
+}
+
+gboolean guest_device_set(GuestChange *change, GError **error)
+{
+    const GuestDeviceSetParams params = guest_device_set_params(change->task.request->params);
+    GuestDeviceSpec *device;
+    GuestDiskSpec *disk;
+    if (!find(change, &device, &disk, error))
+        return FALSE;
+    change->result = json_object();
+    if (!device) {
+        GUEST_SET(disk, readonly, WIRE_OR(params, readonly, disk->readonly));
+        return !(params.source || params.target || params.optional) ||
+               wire_fail(error, WIRE_ERROR_PARAMS,
+                         "of %s only readonly can be changed: remove it, and add it again",
+                         disk->name);
+    }
+    device->target = WIRE_OR(params, target, device->target);
+    device->readonly = WIRE_OR(params, readonly, device->readonly);
+    device->optional = WIRE_OR(params, optional, device->optional);
+    if (params.source) {
+        device->mapping = mapping_in(params.source);
+        device->source = params.source;
+    }
+    device->located = false;
+    return TRUE;
+}
+
+gboolean guest_device_remove(GuestChange *change, GError **error)
+{
+    GuestDeviceSpec *device;
+    GuestDiskSpec *disk;
+    if (!find(change, &device, &disk, error))
+        return FALSE;
+    guest_spec_remove(change->spec, device ? (void *)device : (void *)disk);
+    change->result = json_object();
+    return TRUE;
+}

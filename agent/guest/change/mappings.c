@@ -1,0 +1,213 @@
+#include "agent/guest/change/mappings.h"
+
+#include "agent/rpc/audit.h"
+#include "agent/rpc/handlers.h"
+#include "agent/task/board.h"
+#include "backend/guest/passthrough.h"
+#include "backend/wire/params/mapping.h"
+
+#include <string.h>
+
+#define FOLDER "mapping"
+
+enum { LOOK_DEADLINE = 10000 /* ms */ };
+
+#define MAPPING(X) X(STRING, kind) X(STRING, comment) X(JSON, nodes)
+WIRE_STRUCT(Mapping, mapping_of, MAPPING)
+
+#define PLACE(X) X(STRING, kind) X(STRING, source) X(STRING, id)
+WIRE_STRUCT(Place, place_of, PLACE)
+
+static gboolean add_document(const StoreDocument *document, gpointer all)
+{
+    (void)json_object_set_new(all, document->path + strlen(FOLDER "/"),
+                              document_parse(document->content));
+    return TRUE;
+}
+
+/* By their names: a new object. */
+static json_t *read_all(const Store *store)
+{
+    json_t *all = json_object();
+    if (store)
+        store_each(store, FOLDER, add_document, all);
+    return all;
+}
+
+json_t *mappings_here(const Agent *agent)
+{
+    g_autoptr(json_t) all = read_all(agent->store);
+    json_t *here = json_object();
+    JSON_MEMBERS (name, document, all) {
+        Place place = place_of(json_object_get(mapping_of(document).nodes, agent->node));
+        place.kind = mapping_of(document).kind;
+        json_object_set_new(here, name, place_of_json(&place));
+    }
+    return here;
+}
+
+static void on_changed(const char *path, const StoreDocument *document, guint64 revision,
+                       gpointer agent)
+{
+    task_board_reload(((Agent *)agent)->tasks);
+}
+
+void mappings_follow(Agent *agent)
+{
+    (void)store_watch(agent->store, FOLDER, on_changed, agent, NULL);
+}
+
+static void serve_list(Request *request)
+{
+    g_autoptr(json_t) all = read_all(request->agent->store);
+    json_t *rows = json_array();
+    JSON_MEMBERS (name, document, all) {
+        const Mapping mapping = mapping_of(document);
+        JSON_MEMBERS (node, place, json_object_get(document, "nodes"))
+            json_array_append_new(rows, json_pack("{s:s,s:s,s:s*,s:s*,s:s}", "mapping", name,
+                                                  "node", node, "kind", mapping.kind, "source",
+                                                  place_of(place).source, "comment",
+                                                  WIRE_OR(mapping, comment, "")));
+    }
+    request_answer(request, json_pack("{s:o}", "mappings", rows));
+}
+
+/* ---- adding and removing ---- */
+
+/* on_found() has put the place into the request's parameters. */
+static StoreTransaction *build_add(const Store *store, gpointer user, GError **error)
+{
+    const Request *request = user;
+    const char *node = request->agent->node;
+    const Place found = place_of(request->params);
+    g_autofree char *path = g_strconcat(FOLDER "/", request->object, NULL);
+    g_autoptr(json_t) document = document_read(store, path, NULL);
+    Mapping mapping = mapping_of(document);
+    g_autoptr(json_t) nodes =
+        json_is_object(mapping.nodes) ? json_deep_copy(mapping.nodes) : json_object();
+    json_object_set_new(nodes, node,
+                        place_of_json(&(Place){.source = found.source, .id = found.id}));
+    if (mapping.kind && g_strcmp0(mapping.kind, found.kind) != 0)
+        return wire_fail_field_null(
+            error, WIRE_ERROR_PARAMS, "source",
+            "mapping %s is of the kind %s, and %s of the kind %s: choose "
+            "another name, or remove the mapping first",
+            request->object, mapping.kind, found.source, found.kind);
+    const Mapping changes = {found.kind, mapping_add_params(request->params).comment, nodes};
+    (void)json_object_update_new(document, mapping_of_json(&changes));
+    return document_replace(store, path, document);
+}
+
+static gpointer find_source(gpointer source, GError **error)
+{
+    g_auto(HostDevice) found = {0};
+    return host_device_find("", source, &found, error)
+               ? place_of_json(&(Place){found.kind, found.source, found.id})
+               : NULL;
+}
+
+static void on_found(gpointer place, const GError *error, gpointer user)
+{
+    Request *request = user;
+    if (!place) {
+        request_fail(request, g_error_copy(error));
+        return;
+    }
+    (void)json_object_update_new(request->params, place);
+    audit_change(request, build_add, request_on_stored);
+}
+
+static void serve_add(Request *request)
+{
+    const MappingAddParams params = mapping_add_params(request->params);
+    request->object = g_strdup(params.mapping);
+    if (!request_is_root(request))
+        request_refuse(request, WIRE_ERROR_NOT_ALLOWED, NULL,
+                       "only root may add a mapping, since it gives guests a part of the node");
+    else if (!g_regex_match_simple("^[A-Za-z][A-Za-z0-9_-]*$", params.mapping, 0, 0))
+        request_refuse(
+            request, WIRE_ERROR_PARAMS, "mapping",
+            "a mapping's name begins with a letter, and has letters, digits, '-' and '_'");
+    else
+        worker_submit(request->agent->workers, &(WorkerJob){.key = "the source of a mapping",
+                                                            .deadline = LOOK_DEADLINE,
+                                                            .run = find_source,
+                                                            .data = g_strdup(params.source),
+                                                            .free_data = g_free,
+                                                            .free_result = wire_json_free,
+                                                            .done = on_found,
+                                                            .user = request});
+}
+
+static StoreTransaction *build_remove(const Store *store, gpointer user, GError **error)
+{
+    const Request *request = user;
+    const char *node = mapping_remove_params(request->params).node;
+    g_autofree char *path = g_strconcat(FOLDER "/", request->object, NULL);
+    g_autoptr(json_t) document = document_read(store, path, NULL);
+    json_t *nodes = json_object_get(document, "nodes");
+    if (!nodes || (node && json_object_del(nodes, node) != 0))
+        return wire_fail_field_null(
+            error, WIRE_ERROR_NOT_FOUND, "mapping",
+            "there is no mapping %s%s%s: 'gantry mapping ls' lists them", request->object,
+            node ? " on " : "", node ? node : "");
+    return document_replace(store, path, node && json_object_size(nodes) > 0 ? document : NULL);
+}
+
+static void serve_remove(Request *request)
+{
+    request->object = g_strdup(mapping_remove_params(request->params).mapping);
+    audit_change(request, build_remove, request_on_stored);
+}
+
+/* ---- what there is to map ---- */
+
+static void add_offer(json_t *offers, const char *value, const char *note)
+{
+    json_array_append_new(offers, json_pack("{s:s*,s:s*}", "value", value, "note", note));
+}
+
+static gpointer survey(gpointer data, GError **error)
+{
+    const GuestSettings settings = {.libvirt_uri = wire_get_string(data, "uri", NULL),
+                                    .mappings = json_object_get(data, "mappings")};
+    json_t *devices = guest_passthrough_survey(&settings), *offers = json_array(), *one;
+    const char *name;
+    size_t index;
+    json_object_foreach(json_object_get(data, "mappings"), name, one)
+    {
+        if (place_of(one).source)
+            add_offer(offers, name, place_of(one).source);
+    }
+    json_array_foreach(devices, index, one)
+    {
+        json_object_set(one, "node", json_object_get(data, "node"));
+        if (!json_object_get(one, "used_by"))
+            add_offer(offers, place_of(one).source, wire_get_string(one, "description", NULL));
+    }
+    return json_pack("{s:o,s:{s:o}}", "devices", devices, "offers", "source", offers);
+}
+
+static void serve_devices(Request *request)
+{
+    const Agent *agent = request->agent;
+    worker_submit(agent->workers,
+                  &(WorkerJob){.key = "the node's devices",
+                               .deadline = LOOK_DEADLINE,
+                               .run = survey,
+                               .data = json_pack("{s:s,s:s*,s:o}", "node", agent->node, "uri",
+                                                 agent->config->libvirt_uri, "mappings",
+                                                 mappings_here(agent)),
+                               .free_data = wire_json_free,
+                               .free_result = wire_json_free,
+                               .done = request_on_worked,
+                               .user = request});
+}
+
+const HandlerRow handlers_mapping[] = {
+    {"mapping.list", serve_list},
+    {"mapping.add", serve_add},
+    {"mapping.remove", serve_remove},
+    {"node.devices", serve_devices},
+    {NULL, NULL},
+};

@@ -1,0 +1,248 @@
+#include "agent/guest/change/vnets.h"
+
+#include "agent/task/ask.h"
+#include "backend/base/error.h"
+#include "backend/guest/spec/fields.h"
+#include "backend/net/address.h"
+#include "backend/vnet/config.h"
+#include "backend/vnet/subnet.h"
+#include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
+#include "backend/wire/params/vnet.h"
+
+enum { ETHERNET_MTU = 1500 };
+
+#define ASSIGNED(X) X(STRING, address) X(STRING, address6) X(INTEGER, mtu) X(STRING, problem)
+WIRE_STRUCT(Assigned, assigned_of, ASSIGNED)
+
+/* NULL: the NIC is on none. */
+static const json_t *network_of(const TaskRequest *request, const GuestNicSpec *nic)
+{
+    return nic ? json_object_get(json_object_get(request->settings, "vnets"), nic->bridge)
+               : NULL;
+}
+
+static char *name_of(const GuestNicSpec *nic)
+{
+    return g_strdup_printf("net%d", (int)nic->index);
+}
+
+static const char **address_in(GuestNicSpec *nic, VnetFamily family)
+{
+    return family == VNET_IPV4 ? &nic->address : &nic->address6;
+}
+
+static const char **gateway_in(GuestNicSpec *nic, VnetFamily family)
+{
+    return family == VNET_IPV4 ? &nic->gateway : &nic->gateway6;
+}
+
+/* ---- leaving a network ---- */
+
+/* What the NIC has of its former network, unless the same change sets it. */
+static void drop_addresses(GuestNicSpec *nic, GuestNicSpec *before, const Vnet *vnet)
+{
+    for (VnetFamily family = 0; family < VNET_FAMILIES; family++) {
+        const char **address = address_in(nic, family), **gateway = gateway_in(nic, family);
+        if (g_strcmp0(*address, *address_in(before, family)) == 0 &&
+            subnet_has_host(vnet_subnet(vnet, family), *address))
+            *address = NULL;
+        if (g_strcmp0(*gateway, vnet_gateway(vnet, family)) == 0)
+            *gateway = NULL;
+    }
+}
+
+void guest_vnets_forget(const GuestCreation *task, GuestSpec *spec)
+{
+    for (GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
+        const Vnet vnet = vnet_of(network_of(task->request, nic));
+        drop_addresses(nic, nic, &vnet);
+    }
+}
+
+static const char *name_server_of(const Vnet *vnet)
+{
+    return !vnet_is_served(vnet) ? NULL : vnet->gateway ? vnet->gateway : vnet->gateway6;
+}
+
+static void leave(const GuestCreation *task, GuestSpec *spec, GuestNicSpec *nic,
+                  GuestNicSpec *before)
+{
+    const Vnet vnet = vnet_of(network_of(task->request, before));
+    g_autofree char *domain = g_strconcat(before->bridge, VNET_DOMAIN, NULL);
+    if (g_strcmp0(spec->searchdomain, domain) == 0) {
+        spec->searchdomain = NULL;
+        if (g_strcmp0(spec->nameserver, name_server_of(&vnet)) == 0)
+            spec->nameserver = NULL;
+    }
+    if (!nic)
+        return;
+    drop_addresses(nic, before, &vnet);
+    if (task->driver->seeded && nic->mtu == before->mtu)
+        GUEST_UNSET(nic, mtu);
+    const Vnet next = vnet_of(network_of(task->request, nic));
+    if (!task->driver->seeded && !next.subnet && !next.subnet6 &&
+        guest_nic_defaults_to_dhcp(nic))
+        nic->address = "dhcp";
+}
+
+static void leave_all(const GuestCreation *task, GuestSpec *spec, const GuestSpec *old)
+{
+    for (GuestNicSpec *before = old ? old->nics : NULL; before; before = before->next) {
+        GuestNicSpec *nic = spec->nics;
+        while (nic && guest_spec_nic_before(old, spec, nic) != before)
+            nic = nic->next;
+        if (network_of(task->request, before) &&
+            (!nic || g_strcmp0(nic->bridge, before->bridge) != 0))
+            leave(task, spec, nic, before);
+    }
+}
+
+/* ---- joining one ---- */
+
+static gboolean is_changed(const GuestNicSpec *nic, const GuestNicSpec *before)
+{
+    return !before || g_strcmp0(nic->bridge, before->bridge) != 0 ||
+           g_strcmp0(nic->mac, before->mac) != 0 ||
+           g_strcmp0(nic->address, before->address) != 0 ||
+           g_strcmp0(nic->address6, before->address6) != 0;
+}
+
+/* That is how a guest follows a subnet that was added or widened after it. */
+static gboolean is_plugged_anew(const TaskRequest *request, const GuestNicSpec *nic)
+{
+    const GuestNicSetParams params = guest_nic_set_params(request->params);
+    const Vnet vnet = vnet_of(network_of(request, nic));
+    const VnetNic facts = {.address = nic->address, .address6 = nic->address6};
+    g_autofree char *name = name_of(nic);
+    return params.bridge && !params.address && !params.address6 &&
+           g_strcmp0(params.nic, name) == 0 && vnet_nic_is_behind(&facts, &vnet);
+}
+
+static void describe(json_t *nics, const GuestNicSpec *nic, gboolean changed, gboolean writable)
+{
+    g_autofree char *name = name_of(nic);
+    const VnetNic facts = {nic->bridge,   nic->mac, nic->address,
+                           nic->address6, changed,  writable};
+    json_object_set_new(nics, name, vnet_nic_of_json(&facts));
+}
+
+static json_t *ask(const TaskRequest *request, const json_t *nics, gboolean starts,
+                   GError **error)
+{
+    const VnetAssignParams params = {.guest = request->object, .nics = nics, .starts = starts};
+    g_autoptr(json_t) answer =
+        task_ask(request, "vnet.assign", vnet_assign_params_json(&params), error);
+    return json_incref(json_object_get(answer, "nics"));
+}
+
+/* Only the first NIC gets a default route and the DNS server. A container's NIC has the MTU of
+ * its bridge by itself; a VM's must be told. */
+static void fill(const GuestCreation *task, GuestSpec *spec, GuestNicSpec *nic,
+                 gboolean writable, const Assigned *assigned)
+{
+    const Vnet vnet = vnet_of(network_of(task->request, nic));
+    gboolean is_first = nic == spec->nics, is_static = FALSE;
+    gboolean is_anew = is_plugged_anew(task->request, nic);
+    for (VnetFamily family = 0; family < VNET_FAMILIES; family++) {
+        const char *given = family == VNET_IPV4 ? assigned->address : assigned->address6;
+        const char **address = address_in(nic, family), **gateway = gateway_in(nic, family);
+        if (!given)
+            continue;
+        job_log(task->job, "net%d has the address %s in %s", (int)nic->index, given,
+                nic->bridge);
+        if ((!*address || (is_anew && net_address_equal(*address, given))) && writable)
+            *address = guest_spec_take(
+                spec,
+                g_strdup_printf("%s/%u", given, subnet_prefix(vnet_subnet(&vnet, family))));
+        gboolean is_written = *address && net_address_equal(*address, given);
+        if (is_written && is_first && !*gateway)
+            *gateway = guest_spec_keep(spec, vnet_gateway(&vnet, family));
+        if (!is_written && g_strcmp0(*gateway, vnet_gateway(&vnet, family)) == 0)
+            *gateway = NULL;
+        is_static |= is_written;
+    }
+    if (is_static && is_first && name_server_of(&vnet) && !spec->nameserver) {
+        spec->nameserver = guest_spec_keep(spec, name_server_of(&vnet));
+        if (!spec->searchdomain)
+            spec->searchdomain =
+                guest_spec_take(spec, g_strconcat(nic->bridge, VNET_DOMAIN, NULL));
+    }
+    if (task->driver->seeded && !nic->mtu && assigned->mtu != ETHERNET_MTU)
+        GUEST_SET(nic, mtu, assigned->mtu);
+}
+
+gboolean guest_vnets_assign(const GuestCreation *task, GuestSpec *spec, const GuestSpec *old,
+                            GError **error)
+{
+    gboolean writable = !task->driver->seeded || guest_spec_seed(spec), any = FALSE;
+    g_autoptr(json_t) nics = json_object();
+    leave_all(task, spec, old);
+    for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
+        gboolean changed = is_changed(nic, guest_spec_nic_before(old, spec, nic)) ||
+                           is_plugged_anew(task->request, nic);
+        if (!network_of(task->request, nic))
+            continue;
+        describe(nics, nic, changed, changed && writable);
+        any |= changed;
+    }
+    g_autoptr(json_t) answers = any ? ask(task->request, nics, FALSE, error) : NULL;
+    for (GuestNicSpec *nic = spec->nics; answers && nic; nic = nic->next) {
+        g_autofree char *name = name_of(nic);
+        const Assigned assigned = assigned_of(json_object_get(answers, name));
+        if (assigned.given.mtu && vnet_nic_of(json_object_get(nics, name)).changed)
+            fill(task, spec, nic, writable, &assigned);
+    }
+    return !any || answers;
+}
+
+gboolean guest_vnets_assign_new(const GuestCreation *task, GuestSpec *spec, GError **error)
+{
+    const GuestCreateParams params = guest_create_params(task->request->params);
+    const Vnet vnet = vnet_of(network_of(task->request, spec->nics));
+    if (spec->nics && !params.spec && !params.address && (vnet.subnet || vnet.subnet6))
+        spec->nics->address = NULL;
+    return guest_vnets_assign(task, spec, NULL, error);
+}
+
+/* ---- starting ---- */
+
+static void warn_of(const GuestNicSpec *nic, const Assigned *assigned, const Job *job)
+{
+    if (assigned->problem)
+        job_warn(job, "its network %s does not work on this node: %s", nic->bridge,
+                 assigned->problem);
+    if (assigned->mtu && nic->mtu > assigned->mtu)
+        job_warn(job,
+                 "net%d has an MTU of %d, but %s carries only %d: lower it with 'gantry guest "
+                 "nic-set --mtu'",
+                 (int)nic->index, (int)nic->mtu, nic->bridge, (int)assigned->mtu);
+}
+
+gboolean guest_vnets_prepare_start(const TaskRequest *request, const GuestDriver *driver,
+                                   const GuestSettings *settings, const Job *job,
+                                   GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(json_t) nics = json_object();
+    g_autoptr(GuestSpec) spec = json_object_size(json_object_get(request->settings, "vnets"))
+                                    ? driver->spec(settings, request->native, TRUE, NULL)
+                                    : NULL;
+    const GuestNicSpec *first = spec ? spec->nics : NULL;
+    for (const GuestNicSpec *nic = first; nic; nic = nic->next)
+        if (network_of(request, nic))
+            describe(nics, nic, FALSE, FALSE);
+    g_autoptr(json_t) answers =
+        json_object_size(nics) ? ask(request, nics, TRUE, &failure) : NULL;
+    for (const GuestNicSpec *nic = first; nic; nic = nic->next) {
+        g_autofree char *name = name_of(nic);
+        const Assigned assigned = assigned_of(json_object_get(answers, name));
+        warn_of(nic, &assigned, job);
+    }
+    if (failure && wire_error_code(failure) == WIRE_ERROR_STATE && wire_error_field(failure))
+        return wire_fail(error, WIRE_ERROR_STATE, "%s %s can't be started: %s", request->object,
+                         request->name, failure->message);
+    if (failure)
+        job_warn(job, "it may get no address by DHCP: %s", failure->message);
+    return TRUE;
+}

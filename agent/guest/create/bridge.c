@@ -1,0 +1,116 @@
+#include "agent/guest/create/bridge.h"
+
+#include "backend/base/error.h"
+#include "backend/net/link.h"
+#include "backend/wire/compat.h"
+#include "backend/wire/params/guest.h"
+
+#include <string.h>
+
+static gboolean has_address(const NetLink *link)
+{
+    for (char **address = link->addresses; *address; address++)
+        if (!g_str_has_prefix(*address, "fe80:"))
+            return TRUE;
+    return FALSE;
+}
+
+static gboolean is_nat(const char *name)
+{
+    return g_str_has_prefix(name, "lxcbr") || g_str_has_prefix(name, "virbr");
+}
+
+/* How good a default it is; 0: none. libvirt's and LXC's NAT bridges come last, and Docker's
+ * are not for guests. */
+static int rank_of(const NetLink *link)
+{
+    if (link->type != NET_LINK_BRIDGE ||
+        g_regex_match_simple("^(docker|podman|cni|br-[0-9a-f]{12}$)", link->name, G_REGEX_RAW,
+                             0))
+        return 0;
+    if (strcmp(link->name, "vmbr0") == 0)
+        return 5;
+    if (link->vnet) /* without an address it may be a tenant's */
+        return has_address(link) ? 3 : 0;
+    if (is_nat(link->name))
+        return link->name[0] == 'v' ? 2 : 1;
+    return 3 + has_address(link);
+}
+
+static gboolean refuse(const GPtrArray *links, const char *missing, GError **error)
+{
+    g_autoptr(GString) others = g_string_new(NULL);
+    const char *nic = NULL;
+    for (guint i = 0; i < links->len; i++) {
+        const NetLink *link = links->pdata[i];
+        if (link->type == NET_LINK_BRIDGE)
+            g_string_append_printf(others, "%s%s", others->len ? ", " : "choose ", link->name);
+        else if (!nic && link->type != NET_LINK_LOOPBACK && !link->master && has_address(link))
+            nic = link->name;
+    }
+    return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "bridge",
+                           "this node has no bridge %s: %s%screate one with 'gantry network "
+                           "bridge %s%s%s', or use "
+                           "--bridge none for no network",
+                           missing ? missing : "for guests", others->str,
+                           others->len ? ", " : "", nic && !others->len ? nic : "NIC",
+                           missing ? " --name " : "", missing ? missing : "");
+}
+
+/* The bridge of that name, or for NULL the best one. The caller frees its name. */
+static char *find_bridge(const char *name, GError **error)
+{
+    g_autoptr(GPtrArray) links = net_links_read(error);
+    const char *best = NULL;
+    int best_rank = 0;
+    for (guint i = 0; links && i < links->len; i++) {
+        const NetLink *link = links->pdata[i];
+        int rank = name ? link->type == NET_LINK_BRIDGE && strcmp(link->name, name) == 0
+                        : rank_of(link);
+        if (rank > best_rank) {
+            best = link->name;
+            best_rank = rank;
+        }
+    }
+    if (links && !best)
+        (void)refuse(links, name, error);
+    return g_strdup(best);
+}
+
+gboolean guest_bridge_check(const char *name, GError **error)
+{
+    if (!name || g_str_equal(name, "none"))
+        return TRUE;
+    g_autofree char *found = find_bridge(name, error);
+    return found != NULL;
+}
+
+gboolean guest_bridge_accept(const char *name, GError **error)
+{
+    return compat_keeps(COMPAT_MISSING_BRIDGE) || guest_bridge_check(name, error);
+}
+
+gboolean guest_bridge_resolve(json_t *params, GError **error)
+{
+    const char *name = guest_nic_add_params(params).bridge;
+    if (name)
+        return guest_bridge_accept(name, error);
+    const gboolean may_lack = compat_keeps(COMPAT_MISSING_BRIDGE);
+    g_autofree char *best = find_bridge(NULL, may_lack ? NULL : error);
+    if (!best && may_lack)
+        best = g_strdup("vmbr0");
+    json_object_update_new(params,
+                           guest_nic_add_params_json(&(GuestNicAddParams){.bridge = best}));
+    return best != NULL;
+}
+
+void guest_bridge_warn_of_nat(const char *name, const Job *job)
+{
+    g_autofree char *best = name && is_nat(name) ? find_bridge(NULL, NULL) : NULL;
+    if (best && is_nat(best))
+        job_warn(
+            job,
+            "the guest is on %s, behind NAT, so only this node reaches it: 'gantry network "
+            "bridge NIC' creates a bridge to your network",
+            name);
+}

@@ -1,0 +1,346 @@
+/* guest.clone: volumes are copied, then the driver copies the definition. See create.h.
+ *
+ * A guest that runs is cloned from a temporary snapshot, or, if it is a VM that can have none,
+ * through QEMU. Both are steps with a journal of their own, which stands in the task's. */
+#include "agent/guest/create/creation.h"
+
+#include "agent/guest/change/vnets.h"
+#include "agent/guest/create/provide.h"
+#include "agent/task/ask.h"
+#include "backend/base/error.h"
+#include "backend/formats/pveconf/config.h"
+#include "backend/guest/backup/backup.h"
+#include "backend/guest/disks.h"
+#include "backend/guest/spec/fields.h"
+#include "backend/storage/handle.h"
+#include "backend/wire/message.h"
+#include "backend/wire/params/firewall.h"
+#include "backend/wire/params/guest.h"
+
+#include <string.h>
+#include <sys/stat.h>
+
+/* What the agent adds to the parameters. source: the original's native identifier. live: it
+ * runs, and is to be cloned as it is now. firewall: its rules. */
+#define CLONE_TASK(X) X(STRING, source) X(BOOLEAN, live) X(STRING, firewall)
+WIRE_STRUCT(CloneTask, clone_task, CLONE_TASK)
+
+/* Beside the volumes. snapshot: the temporary one. step: the journal of taking it, of deleting
+ * it, or without one of reading through QEMU. */
+#define JOURNAL(X) X(STRING, snapshot) X(BOOLEAN, deleting) X(JSON, step)
+WIRE_STRUCT(Journal, journal_from, JOURNAL)
+
+typedef struct {
+    GuestCreation creation;
+    GuestCloneParams params;
+    const char *source;
+    const char *snapshot; /* that is being read; or NULL */
+    Job step;             /* the task's job, but its note is the journal's `step` */
+} Clone;
+
+void guest_clone_locks(const TaskInfo *info, GPtrArray *objects)
+{
+    g_ptr_array_add(objects, g_strdup(guest_clone_params(info->params).guest));
+    guest_spec_locks(info, objects);
+}
+
+const char *guest_clone_reads(const TaskInfo *info)
+{
+    return clone_task(info->params).live ? NULL : guest_clone_params(info->params).guest;
+}
+
+/* ---- steps ---- */
+
+static void step_progress(double percent, const char *doing, gpointer creation)
+{
+    job_progress(((GuestCreation *)creation)->job, percent, doing);
+}
+
+static void step_log(const char *line, gpointer creation)
+{
+    job_log(((GuestCreation *)creation)->job, "%s", line);
+}
+
+static gboolean step_cancelled(gpointer creation)
+{
+    return !job_continue(((GuestCreation *)creation)->job, NULL);
+}
+
+static gboolean step_note(const json_t *note, gpointer user, GError **error)
+{
+    const GuestCreation *creation = user;
+    json_object_set_new(creation->volumes.note, "step",
+                        note ? json_deep_copy(note) : json_null());
+    return job_note(creation->job, creation->volumes.note, error);
+}
+
+static gboolean clone_begin(Clone *clone, const TaskRequest *request, const Job *job,
+                            GError **error)
+{
+    static const JobEvents events = {step_progress, step_log, step_cancelled, step_note};
+    clone->params = guest_clone_params(request->params);
+    clone->source = WIRE_OR(clone_task(request->params), source, "");
+    clone->step = (Job){&events, &clone->creation};
+    return guest_creation_begin(&clone->creation, request, job, error);
+}
+
+static void clone_clear(Clone *clone)
+{
+    guest_creation_clear(&clone->creation);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Clone, clone_clear)
+
+/* On the original. Takes params over. */
+static gboolean act(Clone *clone, GuestAct which, json_t *params, GError **error)
+{
+    g_autoptr(json_t) given = params, unused = NULL;
+    return clone->creation.driver->act(&clone->creation.settings, clone->source, which, given,
+                                       &clone->step, &unused, error);
+}
+
+static gboolean delete_snapshot(Clone *clone, const char *name, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    json_object_set_new(clone->creation.volumes.note, "deleting", json_true());
+    if (act(clone, GUEST_ACT_SNAPSHOT_DELETE,
+            guest_snapshot_delete_params_json(&(GuestSnapshotDeleteParams){.snapshot = name}),
+            &failure) ||
+        wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
+        return TRUE;
+    return wire_fail(error, wire_error_code(failure),
+                     "%s keeps the temporary snapshot '%s': %s", clone->params.guest, name,
+                     failure->message);
+}
+
+/* ---- the new guest ---- */
+
+static void choose_addresses(const GuestCreation *creation, GuestSpec *spec)
+{
+    GuestCloneParams params = guest_clone_params(creation->request->params);
+    for (GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
+        const char *fixed6 = guest_nic_ip(nic, GUEST_IPV6).address;
+        if (nic->mac)
+            nic->mac = guest_spec_take(spec, guest_mac_new());
+        if (nic->index == 0 && params.address6)
+            nic->address6 = params.address6;
+        else if (fixed6)
+            job_warn(creation->job,
+                     "the clone has the original's address %s: change it before both run",
+                     fixed6);
+        if (nic->index == 0 && params.address)
+            nic->address = params.address;
+        else if (guest_nic_ip(nic, GUEST_IPV4).address)
+            job_warn(creation->job,
+                     "the copy has the address %s, as the original: change it before both run",
+                     nic->address);
+    }
+    if ((params.address || params.address6) && !guest_spec_nic(spec, 0))
+        job_warn(creation->job, "the clone has no net0, so it does not get the address");
+}
+
+static gboolean check_link(const StorageHandle *base, const char *storage,
+                           StorageFormat *format, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    const char *why = NULL;
+    if (base->adhoc)
+        why = "the template's disk is in no storage of this node";
+    else if (storage && strcmp(storage, base->place.name) != 0)
+        why = "its disks can only be in the storage of the template";
+    else if (!storage_link_check(base, format, &failure))
+        why = *format == STORAGE_TREE ? "containers have them on btrfs and zfs storages"
+                                      : failure->message;
+    return !why || wire_fail_field(error, WIRE_ERROR_PARAMS, "linked",
+                                   "no linked clone is made: %s", why);
+}
+
+static gboolean copy_volume(Clone *clone, const GuestOrigin *origin, StorageAddress *copy,
+                            GError **error)
+{
+    GuestVolumes *volumes = &clone->creation.volumes;
+    const StorageHandle *volume = &origin->volume;
+    const char *storage = clone->params.storage;
+    struct stat status = {0};
+    VolumeSpec spec = {.format = volume->address.format};
+    if (spec.format == STORAGE_TREE)
+        (void)stat(volume->address.path, &status);
+    else
+        (void)storage_format_from_name(WIRE_OR(clone->params, format, ""), &spec.format);
+    spec.uid = status.st_uid;
+    spec.gid = status.st_gid;
+    if (clone->params.linked && !check_link(volume, storage, &spec.format, error))
+        return FALSE;
+    /* A container's snapshot may be a plain copy, which knows no storage. */
+    if (!storage)
+        storage = volume->adhoc ? guest_volumes_home(volumes->catalog, &volume->address)
+                                : volume->place.name;
+    if (origin->frozen.network)
+        return guest_volumes_make(volumes, storage, "disk", spec, &origin->frozen, copy, error);
+    return guest_volumes_copy(volumes, storage, "disk", spec,
+                              &(StorageOrigin){volume, origin->snapshot, clone->params.linked},
+                              copy, error);
+}
+
+static gboolean clone_disk(Clone *clone, const GArray *origins, GuestSpec *spec,
+                           GuestDiskSpec *disk, GError **error)
+{
+    GuestCreation *creation = &clone->creation;
+    g_auto(StorageAddress) copy = {0};
+    const GuestOrigin *origin = NULL;
+    for (guint i = 0; i < origins->len; i++)
+        if (g_strcmp0(g_array_index(origins, GuestOrigin, i).disk, disk->name) == 0)
+            origin = &g_array_index(origins, GuestOrigin, i);
+    if (disk->seed)
+        disk->storage = WIRE_OR(clone->params, storage,
+                                guest_volumes_home(creation->volumes.catalog, &disk->address));
+    else if (!origin)
+        return wire_fail(error, WIRE_ERROR_STATE, "the snapshot has no copy of the disk %s",
+                         disk->name);
+    else if (!copy_volume(clone, origin, &copy, error))
+        return FALSE;
+    guest_spec_set_address(spec, disk, &copy);
+    return guest_provide_volume(creation, spec, disk, NULL, error) &&
+           job_continue(creation->job, error);
+}
+
+/* A GuestOriginsRead. */
+static gboolean make_guest(GuestSpec *spec, const GArray *origins, gpointer user,
+                           GError **error)
+{
+    Clone *clone = user;
+    GuestCreation *creation = &clone->creation;
+    spec->name = creation->request->name;
+    creation->volumes.in_folder = spec->remembered != NULL;
+    if (!creation->driver->seeded)
+        spec->hostname = WIRE_OR(clone->params, hostname, spec->name);
+    proxmox_config_set_next_name(spec, clone->params.hostname);
+    guest_vnets_forget(creation, spec);
+    choose_addresses(creation, spec);
+    if (!guest_vnets_assign(creation, spec, NULL, error))
+        return FALSE;
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (disk->own && !clone_disk(clone, origins, spec, disk, error))
+            return FALSE;
+    job_progress(creation->job, -1, "writing its definition");
+    return creation->driver->clone(&creation->settings, clone->source, clone->snapshot,
+                                   creation->request->native, spec, creation->job, error);
+}
+
+/* ---- the original ---- */
+
+static void add_address(const GuestVolume *volume, gpointer addresses)
+{
+    StorageAddress address = storage_address_copy(volume->address);
+    g_array_append_val((GArray *)addresses, address);
+}
+
+static gboolean from_stopped(Clone *clone, GError **error)
+{
+    const GuestCreation *creation = &clone->creation;
+    g_autoptr(GArray) addresses = g_array_new(FALSE, TRUE, sizeof(StorageAddress));
+    g_autoptr(GArray) origins = guest_origins_new();
+    g_array_set_clear_func(addresses, (GDestroyNotify)storage_address_clear);
+    g_autoptr(GuestSpec) spec =
+        creation->driver->volumes(&creation->settings, clone->source, add_address, addresses,
+                                  error)
+            ? creation->driver->spec(&creation->settings, clone->source, TRUE, error)
+            : NULL;
+    if (!spec)
+        return FALSE;
+    guint next = 0; /* the driver has told of the own disks, in their order */
+    for (GuestDiskSpec *disk = spec->disks; disk && next < addresses->len; disk = disk->next) {
+        const StorageAddress *address =
+            disk->own ? &g_array_index(addresses, StorageAddress, next++) : NULL;
+        if (address && !disk->seed &&
+            !storage_handle_at(creation->volumes.catalog, address,
+                               &guest_origins_add(origins, disk->name)->volume, error))
+            return FALSE;
+    }
+    return make_guest(spec, origins, clone, error);
+}
+
+static gboolean from_snapshot(Clone *clone, const char *snapshot, GError **error)
+{
+    clone->snapshot = snapshot;
+    return clone->creation.driver->disks->read_snapshot(
+        &clone->creation.settings, clone->source, snapshot, make_guest, clone, error);
+}
+
+/* After a failure the recovery deletes the snapshot. */
+static gboolean from_running(Clone *clone, GError **error)
+{
+    GuestCreation *creation = &clone->creation;
+    const GuestDisks *disks = creation->driver->disks;
+    g_autofree char *name = g_strdup_printf("clone-%08x", g_random_int());
+    g_autofree char *why = g_strdup_printf("temporary, for the clone %s", clone->params.name);
+    g_autoptr(GError) failure = NULL;
+    json_object_set_new(creation->volumes.note, "snapshot", json_string(name));
+    if (act(clone, GUEST_ACT_SNAPSHOT,
+            guest_snapshot_params_json(
+                &(GuestSnapshotParams){.name = name, .description = why}),
+            &failure))
+        return from_snapshot(clone, name, error) && delete_snapshot(clone, name, error);
+    /* A refusal comes before the act has a journal. */
+    if (!disks->read_running || json_object_get(creation->volumes.note, "step") ||
+        wire_error_code(failure) != WIRE_ERROR_STATE)
+        return wire_fail(error, wire_error_code(failure),
+                         "%s runs, so it is cloned from a temporary snapshot, but %s",
+                         clone->params.guest, failure->message);
+    (void)json_object_del(creation->volumes.note, "snapshot");
+    return disks->read_running(
+        &creation->settings, clone->source,
+        wire_get_string(creation->request->settings, "state", "/var/tmp"), &clone->step,
+        make_guest, clone, error);
+}
+
+/* Before there is a guest that could start without them. */
+static gboolean copy_firewall(const TaskRequest *request, GError **error)
+{
+    const FirewallImportParams params = {request->object, clone_task(request->params).firewall,
+                                         .partial = true};
+    g_autoptr(json_t) done = params.text ? task_ask(request, "firewall.import",
+                                                    firewall_import_params_json(&params), error)
+                                         : NULL;
+    return done || !params.text;
+}
+
+gboolean guest_clone_run(const TaskRequest *request, const Job *job, json_t **result,
+                         GError **error)
+{
+    g_auto(Clone) clone = {0};
+    return clone_begin(&clone, request, job, error) && copy_firewall(request, error) &&
+           (clone.params.snapshot ? from_snapshot(&clone, clone.params.snapshot, error)
+            : clone_task(request->params).live ? from_running(&clone, error)
+                                               : from_stopped(&clone, error)) &&
+           guest_creation_end(&clone.creation, result, error);
+}
+
+static gboolean recover_step(Clone *clone, const Journal *journal, GError **error)
+{
+    const GuestDriver *driver = clone->creation.driver;
+    const GuestSettings *settings = &clone->creation.settings;
+    g_autofree char *outcome = NULL;
+    if (!json_is_object(journal->step))
+        return TRUE;
+    if (!journal->snapshot)
+        return driver->saver->save_recover(settings, clone->source, journal->step, &clone->step,
+                                           error);
+    return driver->recover(settings, clone->source,
+                           journal->deleting ? GUEST_ACT_SNAPSHOT_DELETE : GUEST_ACT_SNAPSHOT,
+                           journal->step, &clone->step, &outcome, error);
+}
+
+/* First the original goes on. Its snapshot goes last: an unfinished copy may stand on it. */
+gboolean guest_clone_recover(const TaskRequest *request, const json_t *note, const Job *job,
+                             char **outcome, GError **error)
+{
+    g_auto(Clone) clone = {0};
+    const Journal journal = journal_from(note);
+    if (!clone_begin(&clone, request, job, error))
+        return FALSE;
+    json_object_update_new(clone.creation.volumes.note, json_deep_copy(note));
+    return recover_step(&clone, &journal, error) &&
+           guest_create_recover(request, note, &clone.step, outcome, error) &&
+           (!journal.snapshot || delete_snapshot(&clone, journal.snapshot, error)) &&
+           job_note(job, NULL, error);
+}

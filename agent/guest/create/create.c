@@ -1,0 +1,283 @@
+#include "agent/guest/create/creation.h"
+
+#include "agent/guest/change/configure.h"
+#include "agent/guest/change/vnets.h"
+#include "agent/guest/create/bridge.h"
+#include "agent/guest/create/login.h"
+#include "agent/guest/create/provide.h"
+#include "agent/guest/inventory/marks.h"
+#include "agent/guest/tasks.h"
+#include "agent/storage/images.h"
+#include "backend/base/error.h"
+#include "backend/formats/pveconf/config.h"
+#include "backend/guest/spec/check.h"
+#include "backend/guest/spec/fields.h"
+#include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
+
+#define DISK_SIZE (G_GINT64_CONSTANT(32) << 30)
+
+void guest_creation_clear(GuestCreation *creation)
+{
+    g_clear_pointer(&creation->lxc_paths, g_ptr_array_unref);
+    g_clear_pointer(&creation->volumes.note, json_decref);
+}
+
+gboolean guest_creation_begin(GuestCreation *creation, const TaskRequest *request,
+                              const Job *job, GError **error)
+{
+    GuestKind kind;
+    int number;
+    if (!guest_id_parse(request->object, &kind, &number))
+        return wire_fail(error, WIRE_ERROR_INTERNAL, "%s is no guest", request->object);
+    creation->request = request;
+    creation->job = job;
+    creation->driver = guest_driver_of(kind);
+    creation->lxc_paths = guest_task_settings_read(request->settings, &creation->settings);
+    creation->volumes =
+        (GuestVolumes){.catalog = json_object_get(request->settings, "storages"),
+                       .job = job,
+                       .guest = request->object,
+                       .note = json_pack("{s:[]}", "volumes")};
+    return TRUE;
+}
+
+GuestOwner guest_creation_owner(const GuestCreation *creation)
+{
+    return (GuestOwner){creation->driver, &creation->settings, creation->volumes.catalog,
+                        creation->request->object, creation->request->native};
+}
+
+void guest_creation_keep_unused(const GuestCreation *creation, const char *volume)
+{
+    const GuestOwner guest = guest_creation_owner(creation);
+    g_autoptr(GError) failure = NULL;
+    if (!guest_unused_record(&guest, volume, &failure))
+        job_warn(creation->job, "%s", failure->message);
+    job_warn(creation->job,
+             "%s is kept: 'gantry guest disk-attach' attaches it again, 'gantry volume delete' "
+             "deletes it",
+             volume);
+}
+
+static gboolean has_new_bridge(const GuestSpec *spec, const GuestSpec *old,
+                               const GuestNicSpec *nic)
+{
+    const GuestNicSpec *before = guest_spec_nic_before(old, spec, nic);
+    return !before || g_strcmp0(before->bridge, nic->bridge) != 0;
+}
+
+gboolean guest_creation_check(const GuestSpec *spec, const GuestSpec *old, GError **error)
+{
+    if (!guest_spec_check(spec, old, error))
+        return FALSE;
+    for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
+        if (has_new_bridge(spec, old, nic) && !guest_bridge_accept(nic->bridge, error))
+            return FALSE;
+    return TRUE;
+}
+
+/* Takes params over. */
+static gboolean act(const GuestCreation *creation, GuestAct which, json_t *params,
+                    GError **error)
+{
+    g_autoptr(json_t) given = params, unused = NULL;
+    const GuestHooked guest =
+        guest_task_hooked(creation->request, creation->driver, &creation->settings);
+    return guest_hookscript_act(&guest, which, given, creation->job, &unused, error);
+}
+
+/* Proxmox VE has a daemon that calls mknod in the place of an unprivileged container. */
+static gboolean lacks_mknod(const GuestSpec *spec)
+{
+    g_auto(GStrv) idle = spec && spec->unprivileged ? proxmox_config_idle(spec) : NULL;
+    return idle && g_strv_contains((const char *const *)idle, "features: mknod=1");
+}
+
+gboolean guest_creation_check_node(const GuestCreation *creation, const GuestSpec *spec,
+                                   const GuestSpec *old, GError **error)
+{
+    for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
+        if (has_new_bridge(spec, old, nic) && !guest_bridge_check(nic->bridge, NULL))
+            job_warn(creation->job,
+                     "this node has no bridge %s: create it before you start the guest",
+                     nic->bridge);
+    if (lacks_mknod(spec) && !lacks_mknod(old))
+        job_warn(creation->job, "mknod=1 has no effect in an unprivileged container: pass the "
+                                "devices that it needs in with dev0, dev1 and so on");
+    if (!spec->hookscript || (old && g_strcmp0(old->hookscript, spec->hookscript) == 0))
+        return TRUE;
+    g_autofree char *path =
+        guest_hookscript_find(creation->volumes.catalog, spec->hookscript, error);
+    return path != NULL;
+}
+
+gboolean guest_creation_autostart(const GuestCreation *creation, gboolean enable,
+                                  GError **error)
+{
+    return act(creation, GUEST_ACT_AUTOSTART,
+               guest_autostart_params_json(&(GuestAutostartParams){.enable = enable}), error);
+}
+
+/* ---- from parameters to a spec ---- */
+
+/* An image may know cloud-init; a system that is installed from a CD is asked everything. The
+ * network is tried when nothing else can be started from. */
+static void add_vm_disks(GuestSpec *spec, const GuestCreateParams *params,
+                         gboolean tells_inside)
+{
+    json_t *boot = guest_spec_take_json(spec, json_array());
+    if (params->disk || params->image || !params->given.disk) {
+        const char *name = g_strcmp0(params->bus, "virtio") == 0 ? "vda" : "sda";
+        *guest_spec_add_disk(spec) =
+            (GuestDiskSpec){.name = name,
+                            .bus = params->bus,
+                            .image = params->image,
+                            .size = params->disk || params->image ? params->disk : DISK_SIZE};
+        json_array_append_new(boot, json_string(name));
+    }
+    if (params->iso) {
+        const char *name = guest_spec_disk(spec, "sda") ? "sdb" : "sda";
+        *guest_spec_add_disk(spec) =
+            (GuestDiskSpec){.name = name, .cdrom = true, .volume = params->iso};
+        json_array_append_new(boot, json_string(name));
+    }
+    if (params->image || tells_inside)
+        guest_spec_add_disk(spec)->seed = true;
+    if (spec->disks && g_strcmp0(params->bridge, "none") != 0)
+        json_array_append_new(boot, json_string("net0"));
+    spec->boot = wire_strings(boot);
+}
+
+static gboolean add_flat(GuestSpec *spec, const json_t *given, GError **error)
+{
+    GuestCreateParams params = guest_create_params(given);
+    g_autoptr(json_t) fields = guest_configure_fields(given, "");
+    gboolean seeded = guest_driver_of(spec->kind)->seeded;
+    if (seeded) {
+        add_vm_disks(spec, &params, guest_fields_tell_inside(fields));
+    } else {
+        *guest_spec_add_disk(spec) =
+            (GuestDiskSpec){.path = "/", .image = params.template, .size = params.disk};
+        GUEST_SET(spec, unprivileged, WIRE_OR(params, unprivileged, true));
+    }
+    if (!guest_fields_apply(spec, fields, error))
+        return FALSE;
+    /* A VM that is told nothing needs no seed, and asks for an address by itself. */
+    if (!seeded && spec->nics && guest_nic_defaults_to_dhcp(spec->nics))
+        spec->nics->address = "dhcp";
+    return TRUE;
+}
+
+GuestSpec *guest_create_spec(GuestKind kind, const json_t *given, GError **error)
+{
+    GuestCreateParams params = guest_create_params(given);
+    g_autoptr(GuestSpec) spec =
+        params.spec ? guest_spec_from_json(kind, params.spec, error) : guest_spec_new(kind);
+    if (!spec)
+        return NULL;
+    spec->name = params.name;
+    if (!params.spec && !add_flat(spec, given, error))
+        return NULL;
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (!disk->volume && !disk->cdrom && !disk->storage)
+            disk->storage = params.storage;
+    guest_spec_complete(spec, NULL);
+    return guest_creation_check(spec, NULL, error) ? g_steal_pointer(&spec) : NULL;
+}
+
+/* ---- the guest ---- */
+
+/* What a list of images knows of the system on the first disk. */
+static void fit_to_image(GuestSpec *spec, const Job *job)
+{
+    g_autoptr(json_t) needs =
+        json_pack("{s:s*,s:s*,s:s*}", "image",
+                  spec->disks && !spec->disks->path ? spec->disks->image : NULL, "cpu",
+                  spec->cpu, "shell", spec->shell);
+    images_fit_vm(needs, job);
+    (void)json_object_del(needs, "image");
+    guest_fields_overlay(spec, needs);
+}
+
+/* What comes after the definition, and can be done again. */
+static gboolean finish(const GuestCreation *creation, GError **error)
+{
+    return (!guest_create_params(creation->request->params).onboot ||
+            guest_creation_autostart(creation, TRUE, error)) &&
+           guest_marks_seal_template(creation, error) && job_note(creation->job, NULL, error);
+}
+
+gboolean guest_creation_end(const GuestCreation *creation, json_t **result, GError **error)
+{
+    const TaskRequest *request = creation->request;
+    if (!finish(creation, error))
+        return FALSE;
+    job_log(creation->job, "%s %s is made", request->object, request->name);
+    *result = json_pack("{s:s}", "guest", request->object);
+    if (!guest_create_params(request->params).start ||
+        (guest_vnets_prepare_start(request, creation->driver, &creation->settings,
+                                   creation->job, error) &&
+         act(creation, GUEST_ACT_START, json_object(), error)))
+        return TRUE;
+    return wire_fail_prefix(error, "%s %s is made, but not started: ", request->object,
+                            request->name);
+}
+
+gboolean guest_create_run(const TaskRequest *request, const Job *job, json_t **result,
+                          GError **error)
+{
+    g_auto(GuestCreation) creation = {0};
+    g_autoptr(GuestSpec) spec =
+        guest_creation_begin(&creation, request, job, error)
+            ? guest_create_spec(creation.driver->kind, request->params, error)
+            : NULL;
+    if (!spec || !guest_creation_check_node(&creation, spec, NULL, error) ||
+        !guest_vnets_assign_new(&creation, spec, error))
+        return FALSE;
+    fit_to_image(spec, job);
+    g_autoptr(json_t) remarks =
+        guest_login_remarks(creation.driver, spec, guest_create_params(request->params).start);
+    /* Without a volume too: a killed task's definition may still be on its way. */
+    if (!job_note(job, creation.volumes.note, error) ||
+        !guest_provide_volumes(&creation, spec, NULL, error))
+        return FALSE;
+    guest_bridge_warn_of_nat(guest_create_params(request->params).bridge, job);
+    job_progress(job, -1, "writing its definition");
+    if (!creation.driver->create(&creation.settings, request->native, spec, job, error) ||
+        !guest_creation_end(&creation, result, error))
+        return FALSE;
+    for (size_t i = 0; i < json_array_size(remarks); i++)
+        job_log(job, "%s", json_string_value(json_array_get(remarks, i)));
+    json_object_set(*result, "remarks", remarks);
+    return TRUE;
+}
+
+gboolean guest_creation_resume(GuestCreation *creation, const TaskRequest *request,
+                               const Job *job, GError **error)
+{
+    return guest_creation_begin(creation, request, job, error) &&
+           creation->driver->settle(&creation->settings, request->native, error);
+}
+
+gboolean guest_create_recover(const TaskRequest *request, const json_t *note, const Job *job,
+                              char **outcome, GError **error)
+{
+    g_auto(GuestCreation) creation = {0};
+    g_autoptr(GError) failure = NULL;
+    if (!guest_creation_resume(&creation, request, job, error))
+        return FALSE;
+    guest_provide_tidy(note);
+    g_autofree char *definition =
+        creation.driver->definition(&creation.settings, request->native, TRUE, &failure);
+    if (definition) {
+        *outcome = g_strdup_printf("%s %s is made", request->object, request->name);
+        return finish(&creation, error);
+    }
+    if (!g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
+        return wire_pass(error, &failure);
+    if (!guest_volumes_release(request, note, job, error))
+        return FALSE;
+    *outcome = g_strdup_printf("%s was not made, and nothing is left of it", request->name);
+    return job_note(job, NULL, error);
+}

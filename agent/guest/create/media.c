@@ -1,0 +1,45 @@
+/* guest.media: what guests can be made from, for people who choose: images, ISOs and templates
+ * of this node's storages. */
+#include "agent/guest/create/create.h"
+
+#include "agent/storage/ask.h"
+#include "agent/storage/catalog.h"
+#include "agent/storage/images.h"
+#include "backend/wire/message.h"
+
+enum { LIST_SECONDS = 15, LIST_DEADLINE = 20000 /* ms */ };
+
+/* What is on a list only can be named, too: it is downloaded first. */
+static void add_listed(json_t *media, const json_t *images)
+{
+    static const struct {
+        const char *content, *parameter;
+    } kinds[] = {{"import", "image"}, {"iso", "iso"}, {"template", "template"}};
+    JSON_EACH (image, images)
+        for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++)
+            if (g_str_equal(wire_get_string(image, "content", ""), kinds[i].content))
+                json_array_append(json_object_get(media, kinds[i].parameter),
+                                  json_object_get(image, "name"));
+}
+
+static gpointer run_list(gpointer catalog, GError **error)
+{
+    json_t *media = storage_ask("media", "of this node", catalog, LIST_SECONDS, error);
+    if (!media)
+        return NULL;
+    g_autoptr(json_t) images = images_read(NULL);
+    add_listed(media, images);
+    return media;
+}
+
+void guest_media_serve(Request *request)
+{
+    worker_submit(request->agent->workers, &(WorkerJob){.key = "media of all storages",
+                                                        .deadline = LIST_DEADLINE,
+                                                        .run = run_list,
+                                                        .data = storage_catalog(request->agent),
+                                                        .free_data = wire_json_free,
+                                                        .free_result = wire_json_free,
+                                                        .done = request_on_worked,
+                                                        .user = request});
+}

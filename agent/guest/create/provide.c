@@ -1,0 +1,361 @@
+#include "agent/guest/create/provide.h"
+
+#include "agent/guest/change/tenant.h"
+#include "agent/storage/images.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/base/program.h"
+#include "backend/formats/image.h"
+#include "backend/formats/pveconf/config.h"
+#include "backend/guest/nameservers.h"
+#include "backend/guest/passthrough.h"
+#include "backend/guest/spec/check.h"
+#include "backend/guest/spec/cloud_init.h"
+#include "backend/storage/drivers/files.h"
+#include "backend/storage/tree/tree.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glib/gstdio.h>
+#include <string.h>
+
+enum { SEED_SECONDS = 60, SNIPPET_MAX = 1 << 20 };
+
+void guest_spec_name_volumes(GuestSpec *spec, const json_t *catalog)
+{
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        char *volume =
+            disk->source && !disk->passthrough ? guest_volumes_at(catalog, disk->source) : NULL;
+        if (volume)
+            disk->volume = guest_spec_take(spec, volume);
+    }
+}
+
+void guest_spec_measure(GuestSpec *spec, const GuestOwner *guest)
+{
+    g_autoptr(json_t) disks = guest_disks_attached(guest, NULL);
+    JSON_EACH (one, disks) {
+        GuestDiskSpec *disk = guest_spec_disk(spec, wire_get_string(one, "disk", NULL));
+        if (!disk || g_strcmp0(disk->source, wire_get_string(one, "where", NULL)) != 0)
+            continue;
+        disk->size = disk->path ? (gint64)guest_volumes_limit(guest->catalog, disk->source)
+                                : wire_get_integer(one, "size", 0);
+        /* Of a VM that is off, only its storage knows the size of what is no file. */
+        const char *volume = wire_get_string(one, "volume", NULL);
+        if (!disk->size && !disk->path && !disk->cdrom && !disk->seed && volume)
+            disk->size = (gint64)guest_volumes_size(guest->catalog, volume);
+    }
+}
+
+/* ---- what is there ---- */
+
+/* debian-13-ct for debian-13, which is the image for VMs, if a storage or a list has that. The
+ * caller frees it. */
+static char *find_twin_template(const GuestCreation *task, const char *name)
+{
+    g_autofree char *template = g_strconcat(name, "-ct", NULL);
+    g_autoptr(json_t) images = images_read(NULL);
+    g_auto(StorageAddress) stored = {0};
+    return wire_array_find(images, "name", template) ||
+                   guest_volumes_find(task->volumes.catalog, template, STORAGE_TEMPLATE, FALSE,
+                                      &stored, NULL)
+               ? g_steal_pointer(&template)
+               : NULL;
+}
+
+/* field: the parameter of guest.create for such a thing. */
+static gboolean find_medium(const GuestCreation *task, const char *text, const char *field,
+                            StorageContent content, gboolean downloads, StorageAddress *address,
+                            GError **error)
+{
+    gboolean root = caller_is_root(task->request->caller);
+    g_autoptr(GError) missing = NULL, unlisted = NULL;
+    if (guest_volumes_find(task->volumes.catalog, text, content, root, address, &missing))
+        return guest_tenant_check_medium(task->request, task->volumes.catalog, address, content,
+                                         field, error);
+    gboolean is_unknown =
+        wire_error_code(missing) == WIRE_ERROR_NOT_FOUND && !strpbrk(text, ":/");
+    g_autofree char *template =
+        is_unknown && content == STORAGE_TEMPLATE ? find_twin_template(task, text) : NULL;
+    if (template)
+        return find_medium(task, template, field, content, downloads, address, error);
+    if (downloads && is_unknown && images_fetch(task->request, text, task->job, &unlisted))
+        return find_medium(task, text, field, content, FALSE, address, error);
+    const GError *why =
+        unlisted && wire_error_code(unlisted) != WIRE_ERROR_NOT_FOUND ? unlisted : missing;
+    return wire_fail_field(error, wire_error_code(why), field, "%s: %s", field, why->message);
+}
+
+/* Whether the change takes the volume from where it is, to put it on another bus or path. */
+static gboolean is_released(const GuestSpec *spec, const GuestSpec *old, const char *volume)
+{
+    const GuestDiskSpec *before = old->disks, *disk = spec->disks;
+    while (before && g_strcmp0(before->volume, volume) != 0)
+        before = before->next;
+    while (disk && guest_spec_disk_before(old, disk) != before)
+        disk = disk->next;
+    return before && !disk;
+}
+
+/* Its snapshots may name a disk that a guest had: that does not keep it from having it again.
+ */
+static gboolean find_volume(const GuestCreation *task, const GuestSpec *spec, const char *text,
+                            const GuestSpec *old, StorageAddress *address, GError **error)
+{
+    const GuestOwner guest = guest_creation_owner(task);
+    g_autoptr(json_t) disks = old ? guest_disks_attached(&guest, error) : json_array();
+    g_autoptr(json_t) unused =
+        old && g_str_has_prefix(text, "unused") ? guest_unused_recorded(&guest, NULL) : NULL;
+    if (!disks || !guest_volumes_find_disk(guest.catalog, wire_get_string(unused, text, text),
+                                           address, error))
+        return FALSE;
+    if ((address->format == STORAGE_TREE) != (task->driver->volume_format == STORAGE_TREE))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "volume", "%s is %s", text,
+                               address->format == STORAGE_TREE
+                                   ? "a directory for containers: a VM is given a disk image"
+                                   : "a disk for VMs: a container is given a directory");
+    g_autofree char *name = guest_volumes_at(
+        guest.catalog,
+        address->path ? address->path : wire_get_string(address->network, "name", ""));
+    gboolean is_free =
+        old && name && !guest_volumes_is_of_snapshot(name) &&
+        (!guest_disks_use(guest.catalog, disks, name) || is_released(spec, old, name));
+    return (is_free ? guest_volumes_allow_own : guest_volumes_allow)(task->request, address,
+                                                                     error);
+}
+
+/* ---- what is new ---- */
+
+/* The one that was asked for, or that of the guest's first disk; NULL: the node's default. The
+ * caller frees it. */
+static char *choose_storage(const GuestCreation *task, const GuestSpec *spec,
+                            const GuestDiskSpec *disk)
+{
+    StoragePlace place;
+    for (const GuestDiskSpec *one = spec->disks; one && !disk->storage; one = one->next) {
+        char *storage = one->source && !one->cdrom && !one->seed
+                            ? guest_volumes_at(task->volumes.catalog, one->source)
+                            : NULL;
+        if (storage &&
+            guest_volumes_place(task->volumes.catalog, g_strdelimit(storage, ":", '\0'),
+                                one->path ? STORAGE_ROOTDIR : STORAGE_IMAGES, &place, NULL))
+            return storage;
+        g_free(storage);
+    }
+    return g_strdup(disk->storage);
+}
+
+/* A directory for a container belongs to its root user. */
+static gboolean find_owner(const GuestCreation *task, const GuestSpec *spec,
+                           const GuestSpec *old, VolumeSpec *volume, GError **error)
+{
+    const GuestDiskSpec *root = guest_spec_disk(old, "/");
+    struct stat status = {0};
+    if (old && (!root || stat(root->source, &status) < 0))
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "container '%s' gets no new disk: its root file system is no directory", old->name);
+    if (!old && spec->unprivileged &&
+        !task->driver->root_user(task->job, &status.st_uid, error))
+        return FALSE;
+    volume->uid = status.st_uid;
+    volume->gid = old ? status.st_gid : status.st_uid;
+    return TRUE;
+}
+
+/* For an image on its way: the disk's storage if it holds files, else one that does. */
+static char *scratch_directory(const GuestCreation *task, const char *storage)
+{
+    const json_t *catalog = task->volumes.catalog;
+    StoragePlace place;
+    const StorageDriver *driver =
+        guest_volumes_place(catalog, storage, STORAGE_IMAGES, &place, NULL);
+    return (driver && (driver->contents & STORAGE_ISO) && driver->activate(&place, NULL)) ||
+                   storage_files_choose(catalog, FALSE, &place)
+               ? storage_files_path(&place)
+               : g_strdup("/var/tmp");
+}
+
+/* A disk is never smaller than its image. takes_cd: as Proxmox VE, where a CD is a raw image.
+ */
+static gboolean import_disk(GuestCreation *task, const char *storage, VolumeSpec volume,
+                            const StorageAddress *from, gboolean takes_cd,
+                            StorageAddress *address, GError **error)
+{
+    g_autofree char *scratch = scratch_directory(task, storage);
+    g_autoptr(ImportImage) image = NULL;
+    if (from->kind == STORAGE_AT_FILE &&
+        !(image = import_image_open(from->path, scratch, takes_cd, task->job, error)))
+        return FALSE;
+    if (image && volume.size && volume.size < image->size) {
+        g_autofree char *size = g_format_size_full(image->size, G_FORMAT_SIZE_IEC_UNITS);
+        job_warn(task->job,
+                 "the disk has %s, more than was asked for, as its image is that large", size);
+        volume.size = 0;
+    }
+    return guest_volumes_make(&task->volumes, storage, "disk", volume,
+                              image ? &image->address : from, address, error);
+}
+
+static gboolean make_disk(GuestCreation *task, GuestSpec *spec, GuestDiskSpec *disk,
+                          const GuestSpec *old, StorageAddress *address, GError **error)
+{
+    VolumeSpec volume = {.format = task->driver->volume_format, .size = (guint64)disk->size};
+    gboolean tree = volume.format == STORAGE_TREE;
+    g_auto(StorageAddress) image = {0};
+    g_autofree char *storage = choose_storage(task, spec, disk);
+    task->volumes.in_folder = spec->remembered != NULL;
+    if (disk->format)
+        (void)storage_format_from_name(disk->format, &volume.format);
+    if ((tree && !find_owner(task, spec, old, &volume, error)) ||
+        (disk->image &&
+         !find_medium(task, disk->image, tree ? "template" : "image",
+                      tree ? STORAGE_TEMPLATE : STORAGE_IMPORT, !old, &image, error)) ||
+        !(disk->image && !tree ? import_disk(task, storage, volume, &image,
+                                             spec->remembered != NULL, address, error)
+                               : guest_volumes_make(&task->volumes, storage, "disk", volume,
+                                                    NULL, address, error)))
+        return FALSE;
+    if (tree)
+        disk->archive = guest_spec_keep(spec, image.path);
+    if (disk->format && address->format != volume.format)
+        job_warn(task->job, "the disk is %s, not %s: its storage has no other format",
+                 storage_format_name(address->format), disk->format);
+    return TRUE;
+}
+
+static gboolean write_files(const char *directory, json_t *files, GError **error)
+{
+    JSON_MEMBERS (name, text, files) {
+        g_autofree char *path = g_build_filename(directory, name, NULL);
+        g_autofree char *folder = g_path_get_dirname(path);
+        (void)g_mkdir_with_parents(folder, 0700); /* writing tells what is wrong */
+        if (!g_file_set_contents(path, json_string_value(text), -1, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+void guest_provide_tidy(const json_t *journal)
+{
+    const char *directory = wire_get_string(journal, "temporary", "");
+    g_autoptr(GError) error = NULL;
+    if (strstr(directory, "/gantry-seed-") && !tree_remove(directory, &error))
+        g_warning("a cloud-init seed's files are left: %s", error->message);
+}
+
+static gboolean make_private(const char *directory, GError **error)
+{
+    return g_mkdir(directory, 0700) == 0 ||
+           wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", directory,
+                     g_strerror(errno));
+}
+
+/* volume: STORAGE:snippets/FILE. A new string, or NULL. */
+static json_t *read_snippet(const json_t *catalog, const char *volume, GError **error)
+{
+    g_auto(GStrv) names = g_strsplit(volume, ":snippets/", 2);
+    StoragePlace place;
+    /* A definition may come from anywhere. */
+    if (g_strv_length(names) != 2 || strchr(names[1], '/'))
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "%s is no snippet", volume);
+    const StorageDriver *driver = storage_place_find(catalog, names[0], &place, error);
+    if (!driver || !driver->activate(&place, error))
+        return NULL;
+    if (!(driver->contents & STORAGE_ISO))
+        return wire_fail_null(error, WIRE_ERROR_PARAMS,
+                              "storage %s has no files, and so no snippets", names[0]);
+    g_autofree char *root = storage_files_path(&place);
+    g_autofree char *path = g_build_filename(root, "snippets", names[1], NULL);
+    g_autoptr(GString) text = io_read_file(AT_FDCWD, path, SNIPPET_MAX);
+    if (text && g_utf8_validate_len(text->str, text->len, NULL))
+        return json_string(text->str);
+    return wire_fail_null(error, WIRE_ERROR_STORAGE,
+                          "the snippet %s can't be used: %s: %s. It must be a file of text, "
+                          "of at most 1 MiB",
+                          volume, path, text ? "it is not UTF-8" : g_strerror(errno));
+}
+
+static json_t *seed_files(const GuestCreation *task, const GuestSpec *spec, GError **error)
+{
+    g_autoptr(json_t) snippets = cloud_init_snippets(spec), texts = json_object();
+    JSON_MEMBERS (name, volume, snippets)
+        if (json_object_set_new(
+                texts, name,
+                read_snippet(task->volumes.catalog, json_string_value(volume), error)) < 0)
+            return NULL;
+    g_autofree char *inherited = guest_inherit_nameservers(spec, task->job);
+    GuestSpec told = proxmox_config_named(spec);
+    /* Only the seed has the node's servers, not the definition. */
+    told.nameserver = inherited ? inherited : spec->nameserver;
+    return cloud_init_arrange(&told,
+                              cloud_init_files_with(&told, task->request->native, texts));
+}
+
+/* The directory has a password's hash, so it is in the journal before it exists. */
+static gboolean make_seed(GuestCreation *task, const GuestSpec *spec, const GuestDiskSpec *disk,
+                          StorageAddress *address, GError **error)
+{
+    g_autoptr(json_t) files = seed_files(task, spec, error);
+    if (!files)
+        return FALSE;
+    g_autofree char *storage = choose_storage(task, spec, disk);
+    g_autofree char *unique = g_uuid_string_random();
+    g_autofree char *directory = g_strconcat(g_get_tmp_dir(), "/gantry-seed-", unique, NULL);
+    g_autofree char *image = g_build_filename(directory, "seed.iso", NULL);
+    const char *argv[] = {
+        "xorriso", "-as", "mkisofs", "-quiet", "-V",      cloud_init_label(spec),
+        "-J",      "-r",  "-o",      image,    directory, NULL};
+    const StorageAddress from = {STORAGE_AT_FILE, image, NULL, STORAGE_RAW};
+    json_object_set_new(task->volumes.note, "temporary", wire_string(directory));
+    gboolean made =
+        job_note(task->job, task->volumes.note, error) && make_private(directory, error) &&
+        write_files(directory, files, error) && program_run(argv, SEED_SECONDS, NULL, error) &&
+        guest_volumes_make(&task->volumes, storage, "cloudinit",
+                           (VolumeSpec){.format = STORAGE_RAW}, &from, address, error);
+    guest_provide_tidy(task->volumes.note);
+    return made;
+}
+
+gboolean guest_provide_volume(GuestCreation *task, GuestSpec *spec, GuestDiskSpec *disk,
+                              const GuestSpec *old, GError **error)
+{
+    g_auto(StorageAddress) address = {0};
+    if (disk->source ||
+        (!disk->volume && !disk->seed && (disk->cdrom || guest_spec_disk_before(old, disk))))
+        return TRUE;
+    if (!(disk->cdrom
+              ? find_medium(task, disk->volume, "iso", STORAGE_ISO, !old, &address, error)
+          : disk->volume ? find_volume(task, spec, disk->volume, old, &address, error)
+          : disk->seed   ? make_seed(task, spec, disk, &address, error)
+                         : make_disk(task, spec, disk, old, &address, error)))
+        return FALSE;
+    guest_spec_set_address(spec, disk, &address);
+    guest_spec_name_volumes(spec, task->volumes.catalog);
+    disk->image = disk->storage = NULL;
+    return job_continue(task->job, error);
+}
+
+gboolean guest_provide_volumes(GuestCreation *task, GuestSpec *spec, const GuestSpec *old,
+                               GError **error)
+{
+    if (!guest_passthrough_provide(&task->settings, spec, old,
+                                   caller_is_root(task->request->caller), task->job, error))
+        return FALSE;
+    for (int pass = 0; pass < 3; pass++)
+        for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+            if (pass == (disk->volume ? 0
+                         : disk->seed ? 2
+                                      : 1) &&
+                !guest_provide_volume(task, spec, disk, old, error))
+                return FALSE;
+    /* Two names may have meant one volume. */
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        for (const GuestDiskSpec *other = disk->next; other; other = other->next)
+            if (!disk->cdrom && disk->source && g_strcmp0(disk->source, other->source) == 0 &&
+                !guest_spec_disk_before(old, disk))
+                return wire_fail_field(error, WIRE_ERROR_PARAMS, "disks", "two disks are %s",
+                                       disk->volume);
+    return TRUE;
+}

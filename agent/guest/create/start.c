@@ -1,0 +1,296 @@
+/* What a guest gets before the task that makes it: see create.h. */
+#include "agent/guest/create/create.h"
+
+#include "agent/guest/change/configure.h"
+#include "agent/guest/create/bridge.h"
+#include "agent/guest/inventory/guests.h"
+#include "agent/guest/inventory/marks.h"
+#include "agent/guest/pools.h"
+#include "agent/task/board.h"
+#include "agent/task/start.h"
+#include "backend/base/error.h"
+#include "backend/guest/driver.h"
+#include "backend/guest/spec/fields.h"
+#include "backend/wire/params/guest.h"
+
+#include <string.h>
+
+/* What guest_create_serve_as() and guest_configure_prepare_spec() add to the parameters. */
+#define ADDED(X) X(STRING, native) X(INTEGER, preferred_number) X(STRINGS, attached)
+WIRE_STRUCT(Added, added, ADDED)
+
+typedef struct {
+    Request *request;
+    GuestKind kind;
+    json_t *params; /* with all defaults */
+    int number;     /* that it shall have; 0: any */
+    char *name, *native, *object;
+} Beginning;
+
+static void beginning_free(Beginning *beginning)
+{
+    json_decref(beginning->params);
+    g_free(beginning->name);
+    g_free(beginning->native);
+    g_free(beginning->object);
+    g_free(beginning);
+}
+
+static void fail(Beginning *beginning, GError *error)
+{
+    request_fail(beginning->request, error);
+    beginning_free(beginning);
+}
+
+/* ---- what is checked and decided at once ---- */
+
+gboolean guest_check_name(const char *name, GError **error)
+{
+    if (g_regex_match_simple("^(?=.*[A-Za-z])[A-Za-z0-9]([A-Za-z0-9.-]*[A-Za-z0-9])?$", name, 0,
+                             0))
+        return TRUE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
+                           "'%s' can't be a guest's name: it is its host name too, of letters, "
+                           "digits, '-' and '.', with a letter in it",
+                           name);
+}
+
+static gboolean check_source(GuestKind kind, GuestCreateParams params, GError **error)
+{
+    if (params.disk > 0 && params.disk < 1 << 20)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "disk",
+                               "a disk of %d bytes is too small: give its unit, as in %dG",
+                               (int)params.disk, (int)params.disk);
+    return guest_driver_of(kind)->volume_format != STORAGE_TREE || params.template ||
+           wire_fail_field(error, WIRE_ERROR_PARAMS, "template",
+                           "a %s is made from a template: name one, as STORAGE:VOLUME",
+                           guest_driver_of(kind)->noun);
+}
+
+/* Who has a role only on a pool has been given that one already. */
+static gboolean take_pool(Beginning *beginning, GError **error)
+{
+    const char *pool = guest_create_params(beginning->params).pool;
+    const char *own = guest_set_params(guest_marks_changes(beginning->params)).pool;
+    if (!pool)
+        return TRUE;
+    if (own && strcmp(own, pool) != 0)
+        return wire_fail_field(
+            error, WIRE_ERROR_NOT_ALLOWED, "pool",
+            "this guest goes into the pool %s, not %s: the pool is that of its network", own,
+            pool);
+    if (!pools_check(beginning->request->agent->store, pool, error))
+        return FALSE;
+    guest_marks_put_pool(beginning->params, pool);
+    return TRUE;
+}
+
+static gboolean prepare_flat(Beginning *beginning, GError **error)
+{
+    json_t *params = beginning->params;
+    if (!guest_bridge_resolve(params, error) || !take_pool(beginning, error))
+        return FALSE;
+    wire_method_fill(beginning->request->method, params);
+    return check_source(beginning->kind, guest_create_params(params), error) &&
+           guest_configure_prepare(params, error);
+}
+
+/* A VM's UUID is its native identifier, so no guest of the cluster may have it. */
+static gboolean take_uuid(Beginning *beginning, const char *uuid, GError **error)
+{
+    g_autoptr(json_t) all = guest_table_all(beginning->request->agent->guests, NULL);
+    beginning->native = g_ascii_strdown(uuid, -1);
+    gboolean taken =
+        guest_table_find_native(beginning->request->agent->guests, beginning->native) != NULL;
+    for (size_t i = 0; i < json_array_size(all); i++)
+        taken |= g_strcmp0(added(json_array_get(all, i)).native, beginning->native) == 0;
+    if (taken || !guest_driver_of(beginning->kind)->native_is_unique)
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "uuid", "uuid: %s; leave it out to get a new one",
+            taken ? "another guest has it" : "that of a container cannot be chosen");
+    return TRUE;
+}
+
+static gboolean prepare_spec(Beginning *beginning, GError **error)
+{
+    static const char *const beside[] = {"type",    "name",     "number", "start",
+                                         "storage", "password", "spec",   NULL};
+    JSON_MEMBERS (key, unused, beginning->params)
+        if (!g_strv_contains(beside, key))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, key,
+                                   "'%s' cannot be given beside a spec: put it into the spec",
+                                   key);
+    g_autoptr(GuestSpec) spec = guest_configure_prepare_spec(
+        beginning->request->agent, NULL, beginning->kind, beginning->params, error);
+    if (!spec)
+        return FALSE;
+    if (guest_marks_make_template(beginning->params) &&
+        guest_create_params(beginning->params).start)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "start",
+                               "a template cannot be started");
+    json_object_set_new(beginning->params, "onboot", json_boolean(spec->onboot));
+    return !spec->uuid || take_uuid(beginning, spec->uuid, error);
+}
+
+static char *choose_native(const Agent *agent, GuestKind kind, const char *name, GError **error)
+{
+    const GuestSettings settings = {.lxc_paths = (const char *const *)agent->config->lxc_paths};
+    return guest_driver_of(kind)->native_new(&settings, name, error);
+}
+
+/* ---- the steps ---- */
+
+static void on_submitted(const char *id, const GError *error, gpointer user)
+{
+    Beginning *beginning = user;
+    if (error)
+        guest_table_forget(beginning->request->agent->guests, beginning->object);
+    task_start_answer(id, error, beginning->request);
+    beginning_free(beginning);
+}
+
+static void on_claimed(int number, const GError *error, gpointer user)
+{
+    Beginning *beginning = user;
+    Request *request = beginning->request;
+    if (error) {
+        fail(beginning, g_error_copy(error));
+        return;
+    }
+    beginning->object = g_strdup_printf("%s/%d", guest_kind_name(beginning->kind), number);
+    if (beginning->number && beginning->number != number) {
+        GError *taken = NULL;
+        guest_table_set_taken(beginning->number, &taken);
+        guest_table_forget(request->agent->guests, beginning->object);
+        fail(beginning, taken);
+        return;
+    }
+    request->object = g_strdup(beginning->object);
+    task_engine_submit(task_board_engine(request->agent->tasks),
+                       &(TaskSubmission){.method = request->method->name,
+                                         .object = beginning->object,
+                                         .name = beginning->name,
+                                         .native = beginning->native,
+                                         .params = beginning->params,
+                                         .caller = request->caller},
+                       on_submitted, beginning);
+}
+
+static gboolean decide_create(Beginning *beginning, GError **error)
+{
+    GuestCreateParams params = guest_create_params(beginning->request->params);
+    (void)guest_kind_from_name(params.type, &beginning->kind);
+    g_autoptr(GuestSpec) spec =
+        guest_check_name(beginning->name, error) &&
+                (params.spec ? prepare_spec : prepare_flat)(beginning, error)
+            ? guest_create_spec(beginning->kind, beginning->params, error)
+            : NULL;
+    if (spec && !beginning->native)
+        beginning->native =
+            choose_native(beginning->request->agent, beginning->kind, beginning->name, error);
+    return spec && beginning->native;
+}
+
+/* Takes params over. */
+static void begin(Request *request, json_t *params, gboolean (*decide)(Beginning *, GError **))
+{
+    GError *error = NULL;
+    Beginning *beginning = g_new0(Beginning, 1);
+    beginning->request = request;
+    beginning->params = params;
+    beginning->name = g_strdup(WIRE_OR(guest_create_params(params), name, ""));
+    beginning->number = (int)guest_create_params(request->params).number;
+    int first = beginning->number ? beginning->number : (int)added(params).preferred_number;
+    if (!decide(beginning, &error) ||
+        !guest_table_claim(request->agent->guests, beginning->kind, first, beginning->native,
+                           beginning->name, on_claimed, beginning, &error))
+        fail(beginning, error);
+}
+
+void guest_create_serve(Request *request)
+{
+    begin(request, json_copy(request->params), decide_create);
+}
+
+/* Guests that others have made may have names that are no host names. */
+static gboolean decide_as_said(Beginning *beginning, GError **error)
+{
+    (void)guest_kind_from_name(guest_create_params(beginning->params).type, &beginning->kind);
+    if (!g_regex_match_simple("^\\w[\\w .+-]{0,127}$", beginning->name, G_REGEX_DOLLAR_ENDONLY,
+                              0))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
+                               "'%s' can't be a guest's name: say another", beginning->name);
+    const char *native = added(beginning->params).native;
+    beginning->native = native ? g_strdup(native)
+                               : choose_native(beginning->request->agent, beginning->kind,
+                                               beginning->name, error);
+    return beginning->native != NULL;
+}
+
+void guest_create_serve_as(Request *request, json_t *params)
+{
+    begin(request, params, decide_as_said);
+}
+
+/* The task is about the new guest, and holds the other one. */
+static gboolean decide_clone(Beginning *beginning, GError **error)
+{
+    const Request *request = beginning->request;
+    GuestCloneParams params = guest_clone_params(request->params);
+    const Guest *source = guest_table_resolve(request->agent->guests, params.guest, error);
+    if (!source || !guest_permits(source, GUEST_ACT_CLONE, error) ||
+        !guest_check_name(beginning->name, error) ||
+        (params.hostname && !guest_check_name(params.hostname, error)) ||
+        !guest_fields_check(request->params, error))
+        return FALSE;
+    if (params.linked && !source->template)
+        return wire_fail_field(
+            error, WIRE_ERROR_STATE, "linked",
+            "%s %s is no template, and could write below a linked clone: make "
+            "it one with 'gantry guest template', or copy it whole",
+            source->id, source->summary->name);
+    if (params.linked && params.snapshot)
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "linked",
+            "a linked clone is of the template as it is now: clone a snapshot whole");
+    beginning->kind = source->summary->kind;
+    json_object_set_new(
+        beginning->params, "live",
+        json_boolean(!params.snapshot && guest_state_is_active(source->summary->state)));
+    json_object_set_new(beginning->params, "guest", json_string(source->id));
+    g_autoptr(json_t) document = guest_table_document(request->agent->guests, source);
+    (void)json_object_set(beginning->params, "firewall", json_object_get(document, "firewall"));
+    json_object_set_new(beginning->params, "source", wire_string(source->summary->native));
+    beginning->native = choose_native(request->agent, beginning->kind, beginning->name, error);
+    return beginning->native != NULL;
+}
+
+void guest_clone_serve(Request *request)
+{
+    const char *target = guest_clone_params(request->params).target;
+    if (target && !g_str_equal(target, request->agent->node))
+        task_start_serve_as(request, "guest.clone_to");
+    else
+        begin(request, json_copy(request->params), decide_clone);
+}
+
+/* libvirt and LXC know the name only when the task is nearly over. */
+void guest_spec_locks(const TaskInfo *info, GPtrArray *objects)
+{
+    const char *name = guest_create_params(info->params).name;
+    const char *volume = guest_disk_attach_params(info->params).volume;
+    WireStrings attached = added(info->params).attached;
+    if (name)
+        g_ptr_array_add(objects, g_strdup_printf("the name %s", name));
+    if (volume)
+        g_ptr_array_add(objects, g_strdup(volume));
+    for (gsize i = 0; i < attached.count; i++)
+        g_ptr_array_add(objects, g_strdup(wire_strings_at(attached, i)));
+}
+
+void guest_create_ended(Agent *agent, const TaskInfo *info)
+{
+    if (info->state != TASK_DONE && !guest_table_find(agent->guests, info->object))
+        guest_table_forget(agent->guests, info->object);
+    guest_marks_ended(agent, info);
+}

@@ -1,0 +1,296 @@
+#include "agent/guest/create/volumes.h"
+
+#include "agent/guest/disks/task_needs.h"
+#include "agent/guest/tasks.h"
+#include "agent/storage/catalog.h"
+#include "backend/base/error.h"
+#include "backend/storage/handle.h"
+#include "backend/wire/compat.h"
+#include "backend/wire/message.h"
+#include "backend/wire/struct.h"
+#include "backend/wire/values/volume_name.h"
+
+#include <string.h>
+
+enum { VOLUMES_MAX = 1000 /* of one use, of one guest */ };
+
+/* One of a note's "volumes". */
+#define ENTRY(X)                                                                               \
+    X(STRING, storage)                                                                         \
+    X(STRING, volume)                                                                          \
+    X(STRING, name) X(STRING, origin_storage) X(STRING, origin_volume) X(BOOLEAN, history)
+WIRE_STRUCT(Entry, entry_of, ENTRY)
+
+/* ---- storages ---- */
+
+const char *guest_volumes_home(const json_t *catalog, const StorageAddress *address)
+{
+    g_auto(StorageHandle) volume = {0};
+    return storage_handle_find(catalog, address, &volume, NULL) && !volume.adhoc
+               ? volume.place.name
+               : NULL;
+}
+
+guint64 guest_volumes_limit(const json_t *catalog, const char *path)
+{
+    g_auto(StorageHandle) volume = {0};
+    const StorageAddress address = {STORAGE_AT_FILE, (char *)(gintptr)path, NULL, STORAGE_TREE};
+    return storage_handle_find(catalog, &address, &volume, NULL) ? volume.size : 0;
+}
+
+guint64 guest_volumes_size(const json_t *catalog, const char *name)
+{
+    g_auto(GStrv) names = g_strsplit(name, ":", 2);
+    StoragePlace place;
+    StorageListing listing = {0};
+    guint64 size = 0;
+    const StorageDriver *driver = storage_place_find(catalog, names[0], &place, NULL);
+    if (driver && driver->size && names[1])
+        return driver->size(&place, names[1]);
+    if (!driver || !driver->list(&place, &listing, NULL))
+        return 0;
+    for (guint i = 0; i < listing.volumes->len; i++) {
+        const StorageVolume *volume = listing.volumes->pdata[i];
+        if (g_strcmp0(volume->name, names[1]) == 0)
+            size = volume->size;
+    }
+    storage_listing_clear(&listing);
+    return size;
+}
+
+char *guest_volumes_name(const json_t *catalog, const StorageAddress *address, json_t *note)
+{
+    g_auto(StorageHandle) volume = {0};
+    if (!storage_handle_find(catalog, address, &volume, NULL))
+        storage_handle_adhoc(address, &volume);
+    if (note && !volume.adhoc &&
+        storage_driver_permits(volume.driver, address->format, STORAGE_CAN_DELETE, FALSE, NULL))
+        json_array_append_new(note, json_pack("{s:s,s:s}", "storage", volume.place.name,
+                                              "volume", volume.volume));
+    return storage_handle_name(&volume);
+}
+
+/* ---- making and releasing ---- */
+
+/* The first number of that use whose name is free. A guest that was deleted and left its disks
+ * may have had the same. */
+static char *free_name(const StorageDriver *driver, const StoragePlace *place,
+                       const char *guest, const char *use, VolumeSpec *spec, GError **error)
+{
+    g_autofree char *owner = g_strdelimit(g_strdup(guest), "/", '-');
+    for (int number = 0; number < VOLUMES_MAX; number++) {
+        g_autoptr(GError) failure = NULL;
+        g_autofree char *name = g_strdup_printf("%s-%s-%d", owner, use, number);
+        spec->name = name;
+        gboolean is_free = storage_spec_is_free(driver, place, spec, &failure);
+        spec->name = NULL;
+        if (is_free)
+            return g_steal_pointer(&name);
+        if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_STATE))
+            continue;
+        return wire_pass_null(error, &failure);
+    }
+    return wire_fail_null(error, WIRE_ERROR_LIMIT, "storage %s has %d volumes %s-%s already",
+                          place->name, VOLUMES_MAX, owner, use);
+}
+
+/* The entry of a copy also names its origin, where a kill may leave something behind. */
+static gboolean note_volume(GuestVolumes *volumes, const StoragePlace *place,
+                            const char *volume, const char *name, const StorageOrigin *from,
+                            GError **error)
+{
+    const StorageHandle *origin = from ? from->volume : NULL;
+    Entry entry = {.storage = place->name, .volume = volume, .history = from && from->history};
+    if (origin && origin->driver->link) {
+        entry.name = name;
+        entry.origin_storage = origin->place.name;
+        entry.origin_volume = origin->volume;
+    }
+    json_array_append_new(json_object_get(volumes->note, "volumes"), entry_of_json(&entry));
+    return job_note(volumes->job, volumes->note, error);
+}
+
+void guest_volumes_warn_unlimited(const Job *job, const StorageDriver *driver,
+                                  const StoragePlace *place, const char *volume, guint64 size)
+{
+    g_autofree char *text = g_format_size_full(size, G_FORMAT_SIZE_IEC_UNITS);
+    if (size && !storage_driver_permits(driver, STORAGE_TREE, STORAGE_CAN_RESIZE, FALSE, NULL))
+        job_warn(job,
+                 "%s:%s is not limited to %s: on a %s storage a container can fill all free "
+                 "space; btrfs and zfs storages have limits",
+                 place->name, volume, text, driver->kind);
+}
+
+gboolean guest_volumes_copy(GuestVolumes *volumes, const char *storage, const char *use,
+                            VolumeSpec spec, const StorageOrigin *origin,
+                            StorageAddress *address, GError **error)
+{
+    StoragePlace place;
+    StorageContent content = spec.format == STORAGE_TREE ? STORAGE_ROOTDIR : STORAGE_IMAGES;
+    const StorageDriver *driver =
+        guest_volumes_place(volumes->catalog, storage, content, &place, error);
+    if (!driver || !driver->activate(&place, error))
+        return FALSE;
+    if (!storage_driver_ability(driver, spec.format))
+        spec.format = driver->abilities[0].format;
+    const StorageHandle *from = origin ? origin->volume : NULL;
+    if (from && spec.format == STORAGE_TREE && !spec.size)
+        spec.size = from->adhoc ? guest_volumes_limit(volumes->catalog, from->address.path)
+                                : from->size;
+    GuestKind kind;
+    if (volumes->in_folder && g_str_equal(use, "disk") && !compat_keeps(COMPAT_DISK_PATHS))
+        (void)guest_id_parse(volumes->guest, &kind, &spec.folder);
+    g_autofree char *name = free_name(driver, &place, volumes->guest, use, &spec, error);
+    if (!name)
+        return FALSE;
+    spec.name = name;
+    g_autofree char *volume = driver->name(&spec);
+    if (!note_volume(volumes, &place, volume, name, origin, error))
+        return FALSE;
+    job_log(volumes->job, "making %s:%s", place.name, volume);
+    g_autoptr(GError) failure = NULL;
+    if (storage_make(driver, &place, &spec, origin, volumes->job, &failure)) {
+        if (spec.format == STORAGE_TREE)
+            guest_volumes_warn_unlimited(volumes->job, driver, &place, volume, spec.size);
+        return driver->locate(&place, volume, address, error);
+    }
+    /* Somebody was faster with that name: it is not this guest's to remove. */
+    json_t *list = json_object_get(volumes->note, "volumes");
+    if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_STATE) &&
+        json_array_remove(list, json_array_size(list) - 1) == 0)
+        (void)job_note(volumes->job, volumes->note, NULL);
+    return wire_pass(error, &failure);
+}
+
+gboolean guest_volumes_make(GuestVolumes *volumes, const char *storage, const char *use,
+                            VolumeSpec spec, const StorageAddress *from,
+                            StorageAddress *address, GError **error)
+{
+    g_auto(StorageHandle) image = {0};
+    const StorageOrigin origin = {&image};
+    if (from)
+        storage_handle_adhoc(from, &image);
+    return guest_volumes_copy(volumes, storage, use, spec, from ? &origin : NULL, address,
+                              error);
+}
+
+void guest_volumes_sweep_origin(const json_t *catalog, const char *storage, const char *volume,
+                                const char *name, const Job *job)
+{
+    g_auto(StorageHandle) origin = {0};
+    g_autoptr(GError) failure = NULL;
+    if ((!storage_handle_open(catalog, storage, volume, &origin, &failure) ||
+         !storage_make_sweep(&origin, name, &failure)) &&
+        wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
+        job_warn(job, "%s:%s may keep a temporary snapshot: %s", storage, volume,
+                 failure->message);
+}
+
+/* Whether somebody has begun to use it since. An error when that is not known. */
+static gboolean is_used(const TaskRequest *request, const StorageDriver *driver,
+                        const StoragePlace *place, const char *volume, GError **error)
+{
+    g_auto(StorageAddress) address = {0};
+    return driver->locate(place, volume, &address, NULL) &&
+           !guest_volumes_allow(request, &address, error);
+}
+
+/* Those of a tree in a directory storage do not go with it, and may be there without it. */
+static gboolean release_history(const StorageDriver *driver, const StoragePlace *place,
+                                const char *volume, GError **error)
+{
+    if (driver != &storage_driver_dir || !g_str_has_prefix(volume, "rootdir/"))
+        return TRUE;
+    g_auto(StorageHandle) tree = {
+        driver,
+        *place,
+        g_strdup(volume),
+        {STORAGE_AT_FILE, driver->where(place, volume, STORAGE_TREE), NULL, STORAGE_TREE}};
+    g_autoptr(GPtrArray) names = driver->snapshots(&tree, error);
+    for (guint i = 0; names && i < names->len; i++)
+        if (!driver->snapshot_release(&tree, names->pdata[i], error))
+            return FALSE;
+    return names != NULL;
+}
+
+gboolean guest_volumes_release(const TaskRequest *request, const json_t *note, const Job *job,
+                               GError **error)
+{
+    const json_t *catalog = json_object_get(request->settings, "storages");
+    JSON_EACH (json, json_object_get(note, "volumes")) {
+        const Entry entry = entry_of(json);
+        StoragePlace place;
+        g_autoptr(GError) user = NULL;
+        const char *volume = WIRE_OR(entry, volume, "");
+        const StorageDriver *driver =
+            storage_place_find(catalog, WIRE_OR(entry, storage, ""), &place, error);
+        if (!driver)
+            return FALSE;
+        if (entry.origin_storage && entry.origin_volume && entry.name)
+            guest_volumes_sweep_origin(catalog, entry.origin_storage, entry.origin_volume,
+                                       entry.name, job);
+        if (is_used(request, driver, &place, volume, &user)) {
+            if (!g_error_matches(user, WIRE_ERROR, WIRE_ERROR_BUSY))
+                return wire_pass(error, &user);
+            job_warn(job, "%s:%s stays: %s", place.name, volume, user->message);
+            continue;
+        }
+        if ((entry.history && !release_history(driver, &place, volume, error)) ||
+            !driver->release(&place, volume, error))
+            return FALSE;
+        job_log(job, "removed %s:%s", place.name, volume);
+    }
+    return TRUE;
+}
+
+gboolean guest_volumes_is_owned(const char *volume, const char *guest)
+{
+    GuestKind kind, owner;
+    int number;
+    return guest_id_parse(guest, &kind, &number) && number > 0 &&
+           volume_name_owner(volume, &owner) == number && owner == kind;
+}
+
+gboolean guest_volumes_is_of_snapshot(const char *volume)
+{
+    return g_regex_match_simple(
+        ":rootdir/.*[.]|[:/]ct-[0-9]+-disk-[0-9]+[.]|@|[.](memory|nvram)$", volume, G_REGEX_RAW,
+        0);
+}
+
+static gboolean allow(const TaskRequest *request, const StorageAddress *address,
+                      GuestNeedsQuestion question, GError **error)
+{
+    GuestSettings settings = {0};
+    GuestNeedsDoor door = task_needs_door(request);
+    g_autoptr(GPtrArray) lxc_paths = guest_task_settings_read(request->settings, &settings);
+    g_autoptr(GPtrArray) paths = g_ptr_array_new_with_free_func(g_free);
+    settings.needs = &door;
+    g_ptr_array_add(paths, storage_address_needed(address));
+    question.paths = paths;
+    return guest_needs_allow(&settings, &question, error);
+}
+
+gboolean guest_volumes_allow(const TaskRequest *request, const StorageAddress *address,
+                             GError **error)
+{
+    return allow(request, address, (GuestNeedsQuestion){0}, error);
+}
+
+gboolean guest_volumes_allow_own(const TaskRequest *request, const StorageAddress *address,
+                                 GError **error)
+{
+    return allow(request, address,
+                 (GuestNeedsQuestion){.kind = guest_driver_of_id(request->object)->kind,
+                                      .native = request->native},
+                 error);
+}
+
+/* ---- by their paths ---- */
+
+char *guest_volumes_at(const json_t *catalog, const char *where)
+{
+    g_autofree char *volume = NULL;
+    const char *storage = storage_name_at(catalog, where, &volume);
+    return storage ? g_strdup_printf("%s:%s", storage, volume) : NULL;
+}

@@ -1,0 +1,189 @@
+/* guest.disks and guest.unused: what disks a guest has, from its driver, and what could be
+ * given to it, from the storages. */
+#include "agent/guest/disks/disks.h"
+
+#include "agent/guest/create/volumes.h"
+#include "agent/guest/disks/unused.h"
+#include "agent/guest/inventory/guests.h"
+#include "agent/storage/catalog.h"
+#include "backend/base/error.h"
+#include "backend/formats/pveconf/config.h"
+#include "backend/wire/message.h"
+#include "backend/wire/object.h"
+#include "backend/wire/params/guest.h"
+
+#include <string.h>
+#include <sys/statvfs.h>
+
+enum { LIST_DEADLINE = 5000, MEASURE_DEADLINE = 2000 /* ms */ };
+
+typedef struct {
+    const GuestDriver *driver;
+    char *uri, *native, *id;
+    GStrv paths;
+    json_t *catalog;
+    gboolean runs;
+} Listing;
+
+static void listing_free(gpointer data)
+{
+    Listing *listing = data;
+    json_decref(listing->catalog);
+    g_strfreev(listing->paths);
+    g_free(listing->uri);
+    g_free(listing->native);
+    g_free(listing->id);
+    g_free(listing);
+}
+
+/* The names of the disks that one may change, and of drives. */
+static json_t *names_of(const json_t *disks, gboolean drives)
+{
+    json_t *names = json_array();
+    JSON_EACH (disk, disks)
+        if (drives == (strcmp(wire_get_string(disk, "kind", ""), "cd") == 0))
+            json_array_append(names, json_object_get(disk, "disk"));
+    return names;
+}
+
+/* The size of a container's volume is its storage's to know, and so is that of a Ceph image
+ * that no QEMU has open. */
+static void add_sizes(const json_t *catalog, json_t *disks)
+{
+    JSON_EACH (disk, disks) {
+        const char *volume = wire_get_string(disk, "volume", NULL);
+        if (!volume || wire_get_integer(disk, "size", 0))
+            continue;
+        guint64 size = strcmp(wire_get_string(disk, "format", ""), "tree") == 0
+                           ? guest_volumes_limit(catalog, wire_get_string(disk, "where", ""))
+                           : guest_volumes_size(catalog, volume);
+        if (size)
+            json_object_set_new(disk, "size", json_integer((json_int_t)size));
+    }
+}
+
+static GuestOwner owner_of(const Listing *listing, GuestSettings *settings)
+{
+    *settings = (GuestSettings){listing->uri, (const char *const *)listing->paths};
+    return (GuestOwner){listing->driver, settings, listing->catalog, listing->id,
+                        listing->native};
+}
+
+static gpointer run_list(gpointer data, GError **error)
+{
+    GuestSettings settings;
+    const GuestOwner guest = owner_of(data, &settings);
+    json_t *disks = guest_disks_attached(&guest, error);
+    if (!disks)
+        return NULL;
+    g_autoptr(json_t) unused = guest_unused_list(&guest, disks);
+    json_t *offers = guest_volumes_media(guest.catalog), *volumes = json_array();
+    for (size_t i = 0; i < json_array_size(unused); i++)
+        json_array_append(volumes, json_object_get(json_array_get(unused, i), "volume"));
+    json_object_set_new(offers, "disk", names_of(disks, FALSE));
+    json_object_set_new(offers, "drive", names_of(disks, TRUE));
+    json_object_set_new(offers, "volume", volumes);
+    add_sizes(guest.catalog, disks);
+    json_array_extend(disks, unused);
+    return json_pack("{s:o,s:o}", "disks", disks, "offers", offers);
+}
+
+static gpointer run_unused(gpointer data, GError **error)
+{
+    GuestSettings settings;
+    const GuestOwner guest = owner_of(data, &settings);
+    json_t *unused = guest_unused_recorded(&guest, error);
+    return unused ? json_pack("{s:o}", "unused", unused) : NULL;
+}
+
+/* Its name in `qm config` or `pct config`, if that is not its own: libvirt and LXC rename no
+ * guest that runs, and have each name once. NULL otherwise. */
+static json_t *other_name(const GuestOwner *guest)
+{
+    g_autoptr(GuestSpec) spec = guest->driver->spec(guest->settings, guest->native, TRUE, NULL);
+    g_autoptr(json_t) config = spec && spec->remembered ? proxmox_config_write(spec) : NULL;
+    const char *name =
+        wire_get_string(config, "name", wire_get_string(config, "hostname", NULL));
+    return config && name && g_strcmp0(name, spec->name) != 0 ? json_string(name) : NULL;
+}
+
+/* A container's root is as df in it shows it. Only while it runs is that certain to be mounted,
+ * and a file system larger than the limit is not the container's own. */
+static gpointer run_measure(gpointer data, GError **error)
+{
+    const Listing *listing = data;
+    GuestSettings settings;
+    const GuestOwner guest = owner_of(listing, &settings);
+    g_autoptr(json_t) disks = guest_disks_attached(&guest, error), first = json_array();
+    if (!disks)
+        return NULL;
+    json_t *disk = object_boot_disk(disks, "kind");
+    if (!disk)
+        return json_pack("{s:i,s:o*}", "size", -1, "name", other_name(&guest));
+    const char *where = wire_get_string(disk, "where", NULL);
+    if (where && guest_needs_avoids(where))
+        return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "%s does not answer", where);
+    (void)json_array_append(first, disk);
+    add_sizes(guest.catalog, first);
+    json_int_t size = wire_get_integer(disk, "size", 0), used = 0;
+    struct statvfs root;
+    if (where && listing->runs && g_str_equal(wire_get_string(disk, "format", ""), "tree") &&
+        statvfs(where, &root) == 0) {
+        json_int_t total = (json_int_t)root.f_blocks * (json_int_t)root.f_frsize;
+        size = size ? size : total;
+        used = total <= size ? total - (json_int_t)root.f_bfree * (json_int_t)root.f_frsize : 0;
+    }
+    return json_pack("{s:I,s:I,s:o*}", "size", size, "used", used, "name", other_name(&guest));
+}
+
+/* job: all but its key and what concerns its data and its result. */
+static void submit(const Agent *agent, const Guest *guest, const char *method, WorkerJob job)
+{
+    Listing *listing = g_new(Listing, 1);
+    *listing = (Listing){.driver = guest->driver,
+                         .uri = g_strdup(agent->config->libvirt_uri),
+                         .native = g_strdup(guest->summary->native),
+                         .id = g_strdup(guest->id),
+                         .paths = g_strdupv(agent->config->lxc_paths),
+                         .catalog = storage_catalog(agent),
+                         .runs = guest_state_is_active(guest->summary->state)};
+    g_autofree char *key = g_strdup_printf("%s of %s", method, guest->id);
+    job.key = key;
+    job.data = listing;
+    job.free_data = listing_free;
+    job.free_result = wire_json_free;
+    worker_submit(agent->workers, &job);
+}
+
+void guest_disks_measure(const Agent *agent, const Guest *guest, WorkerDone done, gpointer user)
+{
+    submit(agent, guest, "guest.sizes",
+           (WorkerJob){
+               .deadline = MEASURE_DEADLINE, .run = run_measure, .done = done, .user = user});
+}
+
+static void serve(Request *request, WorkerFunction run)
+{
+    const Agent *agent = request->agent;
+    GError *error = NULL;
+    const Guest *guest =
+        guest_table_resolve(agent->guests, guest_disks_params(request->params).guest, &error);
+    if (!guest || !guest_answers(guest, &error)) {
+        request_fail(request, error);
+        return;
+    }
+    submit(
+        agent, guest, request->method->name,
+        (WorkerJob){
+            .deadline = LIST_DEADLINE, .run = run, .done = request_on_worked, .user = request});
+}
+
+void guest_disks_serve(Request *request)
+{
+    serve(request, run_list);
+}
+
+void guest_unused_serve(Request *request)
+{
+    serve(request, run_unused);
+}

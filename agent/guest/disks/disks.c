@@ -1,0 +1,300 @@
+#include "agent/guest/disks/disks.h"
+#include "agent/guest/subject.h"
+#include "backend/wire/params/guest.h"
+
+#include "agent/guest/create/creation.h"
+#include "agent/guest/disks/unused.h"
+#include "backend/base/error.h"
+#include "backend/guest/disks.h"
+#include "backend/storage/drivers/files.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/transfer.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+#include <sys/stat.h>
+
+/* Of create/creation.h: the guest's driver, its settings and the volumes on the task's note. */
+typedef GuestCreation Work;
+
+static gboolean find_disk(const Work *work, const char *name, GuestDisk *disk, GError **error)
+{
+    return work->driver->disks->find(&work->settings, work->request->native, name, disk, error);
+}
+
+/* ---- larger ---- */
+
+/* QEMU grows a file or a Ceph image that it has open by itself. A block device grows first, and
+ * then QEMU is told. */
+static gboolean resize(const Work *work, const GuestDisk *disk, guint64 size, GError **error)
+{
+    g_auto(StorageHandle) volume = {0};
+    gboolean tree = disk->address.format == STORAGE_TREE, open = disk->runs && !tree;
+    if (!storage_handle_at(work->volumes.catalog, &disk->address, &volume, error))
+        return FALSE;
+    if (volume.adhoc && tree)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s has all the room of its file system: it is of no storage that "
+                         "could limit it",
+                         disk->address.path);
+    gboolean by_qemu = open && (volume.adhoc || disk->address.kind != STORAGE_AT_BLOCK);
+    if (!storage_driver_permits(volume.driver, disk->address.format, STORAGE_CAN_RESIZE,
+                                disk->runs, error) ||
+        (!by_qemu && !volume.driver->resize(&volume, size, error)) ||
+        (open && !work->driver->disks->resize(&work->settings, work->request->native, disk,
+                                              size, error)))
+        return FALSE;
+    storage_warn_grown(&volume, disk->size, size, work->job);
+    return TRUE;
+}
+
+static gboolean run_resize(Work *work, json_t **result, GError **error)
+{
+    g_auto(GuestDisk) disk = {0};
+    const GuestDiskResizeParams params = guest_disk_resize_params(work->request->params);
+    guint64 size = (guint64)params.size;
+    if (!find_disk(work, params.disk, &disk, error))
+        return FALSE;
+    /* libvirt knows the size of a Ceph image or an inactive LVM volume only while a QEMU has it
+     * open. */
+    g_autofree char *volume =
+        disk.size || disk.address.format == STORAGE_TREE ||
+                !storage_address_where(&disk.address)
+            ? NULL
+            : guest_volumes_at(work->volumes.catalog, storage_address_where(&disk.address));
+    if (volume)
+        disk.size = guest_volumes_size(work->volumes.catalog, volume);
+    if (params.grow) {
+        guint64 now = disk.address.format == STORAGE_TREE
+                          ? guest_volumes_limit(work->volumes.catalog, disk.address.path)
+                          : disk.size;
+        if (!now)
+            return wire_fail(error, WIRE_ERROR_STATE,
+                             "the disk %s has no size to add to: give its new total size",
+                             disk.name);
+        size += now;
+    }
+    if (size < disk.size) {
+        g_autofree char *now = g_format_size_full(disk.size, G_FORMAT_SIZE_IEC_UNITS);
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "size",
+            "the disk %s has %s already, and can't be made smaller: what is at "
+            "its end would be lost",
+            disk.name, now);
+    }
+    return resize(work, &disk, size, error);
+}
+
+/* ---- elsewhere ---- */
+
+/* Whether the disk's snapshots come along, as the guest's must. It is said before anything is
+ * copied why they can't, or that those of other programs stay behind. */
+static gboolean plan_history(const Work *work, const GuestDiskMoveParams *params,
+                             const GuestDisk *disk, const StorageSendOptions *options,
+                             StorageOrigin *origin, GError **error)
+{
+    const StorageHandle *volume = origin->volume;
+    gboolean needed = origin->history;
+    g_autoptr(GError) failure = NULL;
+    /* Snapshots that are directories can be rolled back to wherever they are. */
+    if (disk->address.format == STORAGE_TREE && volume->driver->snapshot_locate) {
+        origin->history =
+            needed && !volume->adhoc && storage_send_check(volume, options, &failure);
+        if (needed && !origin->history)
+            job_warn(work->job, "the snapshots of the disk %s stay where they are: %s",
+                     disk->name, failure ? failure->message : "they are in no storage");
+        return TRUE;
+    }
+    g_autoptr(GPtrArray) snapshots = storage_history(volume, error);
+    if (!snapshots)
+        return FALSE;
+    origin->history =
+        snapshots->len && !disk->runs && storage_send_check(volume, options, &failure);
+    if (!snapshots->len || origin->history || (!needed && params->keep))
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_STATE, "the disk %s can't move: %s. %s", disk->name,
+                     failure ? failure->message
+                             : "its snapshots come along only while the VM is shut down",
+                     needed ? "Delete them first: 'gantry guest snapshots' lists them"
+                            : "Delete them first, or leave them in the old volume with --keep");
+}
+
+/* QEMU neither sees the holes of these, nor can it skip them when it writes. */
+static gboolean has_thin_devices(const StorageDriver *driver)
+{
+    return driver->extents && !driver->shared;
+}
+
+/* An overlay needs space of its own, so a move has one only where QEMU's copy would store the
+ * holes, or take minutes for them. *data: the bytes that are no holes. */
+static gboolean plan_overlay(const GuestDisk *disk, const StorageHandle *volume,
+                             const StorageDriver *target, gboolean *wanted, guint64 *data,
+                             GError **error)
+{
+    const guint64 large = (guint64)32 << 30;
+    gboolean slow =
+        disk->size > large && (has_thin_devices(volume->driver) || has_thin_devices(target));
+    *wanted = disk->runs && disk->lasts && (target->stores_zeros || slow);
+    if (*wanted && !storage_data_size(volume, data, error))
+        return FALSE;
+    *data = MIN(*data, disk->size);
+    *wanted = *wanted && (target->stores_zeros || *data < disk->size / 2);
+    return TRUE;
+}
+
+/* Named after the new volume; hidden, as what is not whole. NULL: no storage holds files. */
+static char *overlay_path(const json_t *catalog, const StorageHandle *volume,
+                          const StorageAddress *to)
+{
+    StoragePlace place;
+    g_autofree char *new = g_path_get_basename(storage_address_where(to));
+    g_autofree char *name = g_strdup_printf("images/.%s.%08x.overlay", new, g_random_int());
+    if (!storage_files_choose(catalog, storage_place_is_shared(volume->driver, &volume->place),
+                              &place))
+        return NULL;
+    g_autofree char *path = storage_files_where(&place, name, STORAGE_RAW);
+    return storage_files_make_parent(path, &(VolumeSpec){.format = STORAGE_RAW}, NULL)
+               ? g_steal_pointer(&path)
+               : NULL;
+}
+
+/* Empty and as large for one that runs, whose content the driver copies; else with it. */
+static gboolean make_target(Work *work, const GuestDiskMoveParams *params, GuestDisk *disk,
+                            gboolean history, StorageAddress *to, GError **error)
+{
+    const char *format = params->format;
+    gboolean tree = disk->address.format == STORAGE_TREE;
+    g_auto(StorageHandle) volume = {0};
+    StorageOrigin origin = {.volume = &volume, .history = history};
+    struct stat status = {0};
+    StoragePlace place;
+    VolumeSpec spec = {.format = disk->address.format, .size = disk->runs ? disk->size : 0};
+    const StorageDriver *driver =
+        guest_volumes_place(work->volumes.catalog, params->storage,
+                            tree ? STORAGE_ROOTDIR : STORAGE_IMAGES, &place, error);
+    if (!driver || !storage_handle_at(work->volumes.catalog, &disk->address, &volume, error))
+        return FALSE;
+    if (format && !tree)
+        (void)storage_format_from_name(format, &spec.format);
+    if (tree && stat(disk->address.path, &status) == 0) {
+        spec.uid = status.st_uid;
+        spec.gid = status.st_gid;
+    }
+    const StorageSendOptions options = {.kind = driver->kind,
+                                        .format = storage_driver_ability(driver, spec.format)
+                                                      ? spec.format
+                                                      : driver->abilities[0].format,
+                                        .history = TRUE};
+    gboolean overlay = FALSE;
+    disk->limit = storage_place_limit(&place);
+    if (!plan_history(work, params, disk, &options, &origin, error) ||
+        !plan_overlay(disk, &volume, driver, &overlay, &spec.reserve, error) ||
+        !guest_volumes_copy(&work->volumes, params->storage,
+                            disk->role == GUEST_VOLUME_SEED ? "cloudinit" : "disk", spec,
+                            disk->runs ? NULL : &origin, to, error))
+        return FALSE;
+    if (overlay && !to->stale_block)
+        disk->overlay = overlay_path(work->volumes.catalog, &volume, to);
+    if (disk->runs && driver->stores_zeros && !disk->overlay) {
+        if (!storage_check_room(driver, &place, disk->size, error))
+            return FALSE;
+        job_warn(work->job,
+                 "the disk %s takes its full size in storage %s, as the VM runs: run fstrim in "
+                 "the guest to make it thin again",
+                 disk->name, place.name);
+    }
+    if (format && to->format != spec.format)
+        job_warn(work->job, "the disk is %s, not %s: its storage has no other format",
+                 storage_format_name(to->format), format);
+    return TRUE;
+}
+
+/* What nobody uses any more of the old volume and the new one goes. */
+static gboolean run_move(Work *work, json_t **result, GError **error)
+{
+    g_auto(GuestDisk) disk = {0};
+    g_auto(StorageAddress) to = {0};
+    const GuestDisks *disks = work->driver->disks;
+    const GuestDiskMoveParams params = guest_disk_move_params(work->request->params);
+    const char *native = work->request->native;
+    gboolean history = FALSE;
+    if (!find_disk(work, params.disk, &disk, error) ||
+        !disks->movable(&work->settings, native, &disk, &history, error))
+        return FALSE;
+    g_autoptr(GuestSpec) spec = work->driver->spec(&work->settings, native, TRUE, NULL);
+    work->volumes.in_folder = spec && spec->remembered;
+    json_object_set_new(work->volumes.note, "disk", wire_string(disk.name));
+    if (!make_target(work, &params, &disk, history, &to, error))
+        return FALSE;
+    if (disk.overlay)
+        json_object_set_new(work->volumes.note, "overlay", wire_string(disk.overlay));
+    json_t *list = json_object_get(work->volumes.note, "volumes");
+    g_autofree char *old =
+        guest_volumes_name(work->volumes.catalog, &disk.address, params.keep ? NULL : list);
+    if (!job_note(work->job, work->volumes.note, error) ||
+        !disks->move(&work->settings, native, &disk, &to, work->job, error))
+        return FALSE;
+    json_array_remove(list, 0); /* the new one, which is in use */
+    g_autofree char *new = guest_volumes_name(work->volumes.catalog, &to, NULL);
+    job_log(work->job, "the disk %s is %s now, until now it was %s", disk.name, new, old);
+    if (!params.keep && !json_array_size(list))
+        job_log(work->job, "%s stays: it is not Gantry's to delete", old);
+    if (params.keep)
+        guest_creation_keep_unused(work, old);
+    *result = json_pack("{s:o}", "volume", wire_string(new));
+    return job_note(work->job, work->volumes.note, error) &&
+           guest_volumes_release(work->request, work->volumes.note, work->job, error);
+}
+
+/* ---- the tasks ---- */
+
+typedef struct {
+    gboolean (*run)(Work *work, json_t **result, GError **error);
+} Variant;
+
+static gboolean check(TaskStart *start, GError **error)
+{
+    return guest_permits(guest_of_task(start), GUEST_ACT_DISK, error);
+}
+
+/* A linked clone has a size of its own, and sees nothing of what its template gains. */
+static gboolean check_resize(TaskStart *start, GError **error)
+{
+    return (guest_state(guest_of_task(start)) == GUEST_STATE_TEMPLATE &&
+            wire_role_permits(start->request->role, WIRE_ROLE_ADMIN)) ||
+           check(start, error);
+}
+
+static gboolean run(const TaskRequest *request, const Job *job, json_t **result, GError **error)
+{
+    g_auto(GuestCreation) work = {0};
+    const Variant *variant = request->variant;
+    return guest_creation_begin(&work, request, job, error) &&
+           variant->run(&work, result, error) && job_note(job, NULL, error);
+}
+
+static gboolean recover(const TaskRequest *request, const json_t *note, const Job *job,
+                        char **outcome, GError **error)
+{
+    g_auto(GuestCreation) work = {0};
+    const char *disk = wire_get_string(note, "disk", NULL);
+    if (!guest_creation_resume(&work, request, job, error) ||
+        (disk && !work.driver->disks->settle(&work.settings, request->native, disk,
+                                             wire_get_string(note, "overlay", NULL), error)) ||
+        !guest_volumes_release(request, note, job, error))
+        return FALSE;
+    *outcome = g_strdup_printf("%s uses the disks that it has, and nothing else is left",
+                               request->object);
+    return job_note(job, NULL, error);
+}
+
+#define KIND(name, its_lane, its_check, its_run)                                               \
+    {                                                                                          \
+        .method = (name), .lane = TASK_LANE_##its_lane, .variant = &(const Variant){its_run},  \
+        .check = (its_check), .run = run, .recover = recover                                   \
+    }
+const TaskKind guest_disk_task_kinds[] = {
+    KIND("guest.disk_resize", POWER, check_resize, run_resize),
+    KIND("guest.disk_move", BULK, check, run_move),
+    {.method = NULL},
+};

@@ -1,0 +1,315 @@
+#include "agent/guest/disks/needs.h"
+
+#include "agent/cluster/cluster.h"
+#include "agent/cluster/nodes.h"
+#include "agent/guest/inventory/guests.h"
+#include "agent/peer/purpose.h"
+#include "agent/peer/session.h"
+#include "agent/storage/catalog.h"
+#include "backend/base/error.h"
+#include "backend/guest/driver.h"
+#include "backend/peer/book.h"
+#include "backend/storage/device.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define PROBE ".gantry-probe-"
+
+struct ClusterNeeds {
+    char *node, *person, *uri;
+    GStrv paths;
+    guint port;
+    char *unknown;      /* why nothing can be said of some node; or NULL */
+    GPtrArray *members; /* names of the other nodes that are seen */
+    json_t *stored;     /* guests of all others: {type, name, native, node, definition} */
+    json_t *storages;   /* of this node, see storage_catalog() */
+    GuestNeedsDoor door;
+    GuestSettings settings;
+};
+
+/* ---- in the main loop ---- */
+
+/* Every other node of corosync.conf is seen, or off for sure. */
+static void look_at_members(ClusterNeeds *needs, const Agent *agent)
+{
+    const CorosyncText *conf = agent->cluster ? cluster_part_conf(agent->cluster) : NULL;
+    const char *trouble = agent->cluster ? cluster_part_trouble(agent->cluster) : NULL;
+    if (trouble)
+        needs->unknown = g_strdup_printf("corosync.conf can't be used: %s", trouble);
+    if (!conf || trouble)
+        return;
+    const Membership *membership = cluster_part_membership(agent->cluster);
+    const MembershipView *view = membership_view(membership);
+    gboolean up = view && membership_state(membership, NULL) == MEMBERSHIP_UP;
+    g_autoptr(GPtrArray) nodes = corosync_conf_nodes(conf);
+    for (guint i = 0; i < nodes->len && !needs->unknown; i++) {
+        const char *name = ((const CorosyncNode *)nodes->pdata[i])->name;
+        const MembershipNode *seen = up && name ? membership_view_named(view, name) : NULL;
+        if (!name || g_str_equal(name, needs->node))
+            continue;
+        if (seen && seen->member && cluster_nodes_is_preview(agent->store, name))
+            continue; /* it can't be asked: the store speaks for it */
+        if (seen && seen->member)
+            g_ptr_array_add(needs->members, g_strdup(name));
+        else if (!up || !view->quorate)
+            needs->unknown = g_strdup_printf("%s is not seen, and %s", name,
+                                             up ? "this side of the cluster has no majority"
+                                                : "corosync does not answer on this node");
+    }
+}
+
+static gboolean is_member(const ClusterNeeds *needs, const char *node)
+{
+    return g_ptr_array_find_with_equal_func(needs->members, node, g_str_equal, NULL);
+}
+
+static void look_at_stored(ClusterNeeds *needs, const Agent *agent)
+{
+    g_autoptr(json_t) guests = guest_table_all(agent->guests, NULL);
+    JSON_EACH (guest, guests) {
+        const char *node = wire_get_string(guest, "node", ""), *id;
+        if (g_str_equal(node, needs->node) || is_member(needs, node) || needs->unknown)
+            continue;
+        id = wire_get_string(guest, "id", "");
+        g_autofree char *where = NULL;
+        g_autofree char *text = guest_table_definition(agent->guests, id, &where);
+        if (!text) {
+            needs->unknown = g_strdup_printf("the definition of %s %s on %s is not known", id,
+                                             wire_get_string(guest, "name", ""), node);
+            return;
+        }
+        GuestKind kind;
+        int number;
+        g_autofree char *files = guest_id_parse(id, &kind, &number)
+                                     ? guest_table_files(agent->guests, number)
+                                     : NULL;
+        json_object_set_new(guest, "definition", wire_string(text));
+        json_object_set_new(guest, "files", wire_string(files ? files : ""));
+        json_array_append(needs->stored, guest);
+    }
+}
+
+static GPtrArray *ask_cluster(const GuestNeedsQuestion *question, gconstpointer user,
+                              GError **error);
+
+ClusterNeeds *cluster_needs_new(const Agent *agent, const char *person)
+{
+    const AgentConfig *config = agent->config;
+    ClusterNeeds *needs = g_new0(ClusterNeeds, 1);
+    needs->node = g_strdup(agent->node);
+    needs->person = g_strdup(person);
+    needs->uri = g_strdup(config->libvirt_uri);
+    needs->paths = g_strdupv(config->lxc_paths);
+    needs->port = config->cluster_port;
+    needs->members = g_ptr_array_new_with_free_func(g_free);
+    needs->stored = json_array();
+    needs->storages = storage_catalog(agent);
+    needs->door = (GuestNeedsDoor){ask_cluster, needs};
+    needs->settings =
+        (GuestSettings){needs->uri, (const char *const *)needs->paths, &needs->door};
+    look_at_members(needs, agent);
+    if (agent->guests)
+        look_at_stored(needs, agent);
+    else if (!needs->unknown)
+        needs->unknown = g_strdup("the store is not read yet");
+    return needs;
+}
+
+void cluster_needs_free(ClusterNeeds *needs)
+{
+    if (!needs)
+        return;
+    g_ptr_array_unref(needs->members);
+    json_decref(needs->stored);
+    json_decref(needs->storages);
+    g_strfreev(needs->paths);
+    g_free(needs->node);
+    g_free(needs->person);
+    g_free(needs->uri);
+    g_free(needs->unknown);
+    g_free(needs);
+}
+
+const GuestSettings *cluster_needs_settings(const ClusterNeeds *needs)
+{
+    return &needs->settings;
+}
+
+/* ---- in a worker ---- */
+
+/* One answer for each path; more than one source may know somebody. */
+static void add_users(GPtrArray *users, guint index, const char *whom)
+{
+    char *before = users->pdata[index];
+    if (!whom)
+        return;
+    users->pdata[index] = before ? g_strdup_printf("%s, %s", before, whom) : g_strdup(whom);
+    g_free(before);
+}
+
+static void find_all(GPtrArray *users, const GuestNeeds *needs, const GPtrArray *paths)
+{
+    for (guint i = 0; i < paths->len; i++) {
+        g_autofree char *whom = guest_needs_find(needs, paths->pdata[i]);
+        add_users(users, i, whom);
+    }
+}
+
+/* A guest may lie in a storage, but no storage goes with a guest that it lies in. */
+static void add_storages(GuestNeeds *needs, const json_t *storages)
+{
+    JSON_MEMBERS (name, storage, storages) {
+        const char *path =
+            wire_get_string(json_object_get(storage, "parameters"), "path", NULL);
+        g_autofree char *whom = g_strdup_printf("storage %s", name);
+        if (!path || *path != '/')
+            continue;
+        guest_needs_begin_other(needs, whom);
+        guest_needs_add(needs, path);
+    }
+}
+
+static gboolean ask_here(const ClusterNeeds *self, const GuestNeedsQuestion *question,
+                         GPtrArray *users, GError **error)
+{
+    g_autoptr(GuestNeeds) here =
+        guest_needs_here(&self->settings, NULL, question->kind, question->native, error);
+    if (!here)
+        return FALSE;
+    add_storages(here, self->storages);
+    guest_needs_add_images(here, question->paths);
+    find_all(users, here, question->paths);
+    return TRUE;
+}
+
+/* Of nodes that are off, or too old. Their paths are taken for the same as those here: nobody
+ * can be asked. */
+static gboolean ask_store(const ClusterNeeds *self, const GuestNeedsQuestion *question,
+                          GPtrArray *users, GError **error)
+{
+    JSON_EACH (guest, self->stored) {
+        const char *node = wire_get_string(guest, "node", "");
+        const char *native = wire_get_string(guest, "native", "");
+        GuestKind kind = GUEST_KIND_VM;
+        (void)guest_kind_from_name(wire_get_string(guest, "type", ""), &kind);
+        g_autoptr(GuestNeeds) needs = guest_needs_new(node);
+        if (g_strcmp0(question->beside, node) == 0)
+            guest_needs_except(needs, question->kind, question->native);
+        if (!guest_needs_begin(needs, kind, native, wire_get_string(guest, "name", "")))
+            continue;
+        if (!guest_driver_of(kind)->definition_needs(wire_get_string(guest, "definition", ""),
+                                                     needs, error))
+            return FALSE;
+        guest_needs_add_text(needs, wire_get_string(guest, "files", ""));
+        find_all(users, needs, question->paths);
+    }
+    return TRUE;
+}
+
+/* ---- other nodes ---- */
+
+/* A file to find the path by, in it or beside it. Where none can be made (a file system that is
+ * read-only, or dead; a shared device) both words are empty, and the other node takes the path
+ * for its own. */
+static void probe_make(const char *path, json_t *directories, json_t *probes)
+{
+    g_autofree char *one = peer_id_new(), *two = peer_id_new();
+    g_autofree char *probe = g_strconcat(PROBE, one, two, NULL);
+    gboolean avoided = guest_needs_avoids(path) || storage_device_is_shared(path);
+    g_autofree char *directory = !avoided && g_file_test(path, G_FILE_TEST_IS_DIR)
+                                     ? g_strdup(path)
+                                     : g_path_get_dirname(path);
+    int place = avoided ? -1 : open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int file = place < 0 ? -1
+                         : openat(place, probe,
+                                  O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
+    json_array_append_new(directories, wire_string(file >= 0 ? directory : ""));
+    json_array_append_new(probes, wire_string(file >= 0 ? probe : ""));
+    if (file >= 0)
+        (void)close(file);
+    if (place >= 0)
+        (void)close(place);
+}
+
+static void probes_remove(const json_t *directories, const json_t *probes)
+{
+    for (size_t i = 0; i < json_array_size(probes); i++) {
+        const char *name = json_string_value(json_array_get(probes, i));
+        g_autofree char *path =
+            g_build_filename(json_string_value(json_array_get(directories, i)), name, NULL);
+        if (*name)
+            (void)unlink(path);
+    }
+}
+
+static gboolean ask_node(const ClusterNeeds *self, const PeerBook *book, const char *node,
+                         const GuestNeedsQuestion *question, const json_t *asked,
+                         GPtrArray *users, GError **error)
+{
+    const PeerTarget to = {.book = book,
+                           .own = self->node,
+                           .node = node,
+                           .port = self->port,
+                           .person = self->person};
+    json_t *params = json_copy((json_t *)(gintptr)asked);
+    if (question->native && g_strcmp0(question->beside, node) == 0) {
+        json_object_set_new(params, "kind", json_string(guest_kind_name(question->kind)));
+        json_object_set_new(params, "native", wire_string(question->native));
+    }
+    g_autoptr(json_t) answer = peer_call(to, "migration.needs", params, error);
+    const json_t *theirs = json_object_get(answer, "users");
+    if (!answer)
+        return FALSE;
+    if (json_array_size(theirs) != question->paths->len)
+        return wire_fail(error, WIRE_ERROR_PARSE, "%s does not answer what was asked", node);
+    for (guint i = 0; i < question->paths->len; i++)
+        add_users(users, i, json_string_value(json_array_get(theirs, i)));
+    return TRUE;
+}
+
+static gboolean ask_members(const ClusterNeeds *self, const GuestNeedsQuestion *question,
+                            GPtrArray *users, GError **error)
+{
+    if (self->members->len == 0)
+        return TRUE;
+    g_autoptr(PeerBook) book = peer_book_read(error);
+    if (!book)
+        return FALSE;
+    json_t *paths = json_array(), *directories = json_array(), *probes = json_array();
+    g_autoptr(json_t) asked = json_pack("{s:o,s:o,s:o}", "paths", paths, "directories",
+                                        directories, "probes", probes);
+    gboolean good = TRUE;
+    for (guint i = 0; i < question->paths->len; i++) {
+        json_array_append_new(paths, wire_string(question->paths->pdata[i]));
+        probe_make(question->paths->pdata[i], directories, probes);
+    }
+    for (guint i = 0; i < self->members->len && good; i++)
+        good = ask_node(self, book, self->members->pdata[i], question, asked, users, error);
+    probes_remove(directories, probes);
+    return good;
+}
+
+static GPtrArray *ask_cluster(const GuestNeedsQuestion *question, gconstpointer user,
+                              GError **error)
+{
+    const ClusterNeeds *self = user;
+    g_autoptr(GError) failure = NULL;
+    GPtrArray *users = g_ptr_array_new_with_free_func(g_free);
+    g_ptr_array_set_size(users, (int)question->paths->len);
+    if (self->unknown)
+        wire_error_set(&failure, WIRE_ERROR_UNAVAILABLE, "%s", self->unknown);
+    if (!failure && ask_here(self, question, users, &failure) &&
+        ask_store(self, question, users, &failure) &&
+        ask_members(self, question, users, &failure))
+        return users;
+    g_ptr_array_unref(users);
+    return wire_fail_null(
+        error, WIRE_ERROR_UNAVAILABLE,
+        "no file is removed while it is not known whether other guests need it: %s",
+        failure->message);
+}

@@ -1,0 +1,190 @@
+/* cluster.needs, migration.needs, guest.removal and guest.rollback_plan: who needs a path, and
+ * what would go with a guest or a rollback. Asked in a worker. */
+#include "agent/guest/disks/disks.h"
+#include "agent/guest/disks/needs.h"
+#include "agent/guest/disks/removal.h"
+#include "agent/guest/inventory/guests.h"
+#include "agent/rpc/handlers.h"
+#include "agent/storage/catalog.h"
+#include "backend/base/error.h"
+#include "backend/guest/disks.h"
+#include "backend/wire/message.h"
+#include "backend/wire/params/cluster.h"
+#include "backend/wire/params/guest.h"
+#include "backend/wire/params/migration.h"
+
+#include <string.h>
+
+typedef struct {
+    ClusterNeeds *needs;
+    char *node;
+    json_t *params;
+    const GuestDriver *driver; /* of a question about a guest */
+    char *native, *id;
+    json_t *catalog;
+} Question;
+
+static void question_free(gpointer data)
+{
+    Question *question = data;
+    cluster_needs_free(question->needs);
+    json_decref(question->params);
+    g_free(question->node);
+    g_free(question->native);
+    g_free(question->id);
+    json_decref(question->catalog);
+    g_free(question);
+}
+
+static void ask(Request *request, const Guest *guest, WorkerFunction run)
+{
+    Question *question = g_new0(Question, 1);
+    question->needs = cluster_needs_new(request->agent, request->user);
+    question->node = g_strdup(request->agent->node);
+    question->params = json_incref(request->params);
+    question->driver = guest ? guest->driver : NULL;
+    question->native = guest ? g_strdup(guest->summary->native) : NULL;
+    question->id = guest ? g_strdup(guest->id) : NULL;
+    question->catalog = guest ? storage_catalog(request->agent) : NULL;
+    /* Two nodes may ask each other at once: what others ask has threads of its own. */
+    worker_submit(request->agent->workers,
+                  &(WorkerJob){.key = request->peer ? "needs of other nodes" : "needs",
+                               .deadline = GUEST_NEEDS_DEADLINE,
+                               .run = run,
+                               .data = question,
+                               .free_data = question_free,
+                               .free_result = wire_json_free,
+                               .done = request_on_worked,
+                               .user = request});
+}
+
+static json_t *users_json(const char *whom)
+{
+    return whom ? wire_string(whom) : json_null();
+}
+
+/* ---- of all nodes ---- */
+
+static gpointer run_needs(gpointer data, GError **error)
+{
+    const Question *question = data;
+    const ClusterNeedsParams params = cluster_needs_params(question->params);
+    g_autoptr(GPtrArray) paths = g_ptr_array_new();
+    GuestNeedsQuestion about = {
+        .paths = paths, .native = params.native, .beside = params.beside};
+    (void)guest_kind_from_name(WIRE_OR(params, kind, "vm"), &about.kind);
+    for (size_t i = 0; i < params.paths.count; i++)
+        g_ptr_array_add(paths, (gpointer)(gintptr)wire_strings_at(params.paths, i));
+    g_autoptr(GPtrArray) users =
+        guest_needs_ask(cluster_needs_settings(question->needs), &about, error);
+    if (!users)
+        return NULL;
+    json_t *list = json_array();
+    for (guint i = 0; i < paths->len; i++)
+        json_array_append_new(list, json_pack("{s:o,s:o}", "path", wire_string(paths->pdata[i]),
+                                              "users", users_json(users->pdata[i])));
+    return json_pack("{s:o}", "needs", list);
+}
+
+static void serve_needs(Request *request)
+{
+    ask(request, NULL, run_needs);
+}
+
+/* ---- of this one, for another ---- */
+
+/* The path as it is here: nothing of the other node's directory may be needed, or there. */
+static char *translate(const GuestNeeds *here, const char *path, const char *directory,
+                       const char *probe)
+{
+    if (!*probe)
+        return g_strdup(path);
+    g_autofree char *found = strchr(probe, '/') || !g_str_has_prefix(path, directory)
+                                 ? NULL
+                                 : guest_needs_locate(here, directory, probe);
+    return found ? g_build_filename(found, path + strlen(directory), NULL) : NULL;
+}
+
+static gpointer run_here(gpointer data, GError **error)
+{
+    const Question *question = data;
+    const MigrationNeedsParams params = migration_needs_params(question->params);
+    GuestKind kind = GUEST_KIND_VM;
+    (void)guest_kind_from_name(WIRE_OR(params, kind, "vm"), &kind);
+    if (params.paths.count != params.directories.count ||
+        params.paths.count != params.probes.count)
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "probes",
+                                    "there is not one for each");
+    g_autoptr(GuestNeeds) here = guest_needs_here(cluster_needs_settings(question->needs),
+                                                  question->node, kind, params.native, error);
+    if (!here)
+        return NULL;
+    json_t *users = json_array();
+    for (size_t i = 0; i < params.paths.count; i++) {
+        g_autofree char *path = translate(here, wire_strings_at(params.paths, i),
+                                          wire_strings_at(params.directories, i),
+                                          wire_strings_at(params.probes, i));
+        g_autofree char *whom = path ? guest_needs_find(here, path) : NULL;
+        json_array_append_new(users, users_json(whom));
+    }
+    return json_pack("{s:o}", "users", users);
+}
+
+static void serve_needs_here(Request *request)
+{
+    ask(request, NULL, run_here);
+}
+
+/* ---- what goes with a guest ---- */
+
+static gpointer run_removal(gpointer data, GError **error)
+{
+    const Question *question = data;
+    const GuestOwner guest = {question->driver, cluster_needs_settings(question->needs),
+                              question->catalog, question->id, question->native};
+    json_t *plan = guest_removal_plan(&guest, question->params, error);
+    (void)json_object_del(plan, "params");
+    (void)json_object_del(plan, "volumes");
+    return plan;
+}
+
+static gpointer run_rollback_plan(gpointer data, GError **error)
+{
+    const Question *question = data;
+    GuestSettings settings = *cluster_needs_settings(question->needs);
+    settings.storages = question->catalog;
+    return question->driver->disks->rollback_plan(
+        &settings, question->native, guest_rollback_plan_params(question->params).snapshot,
+        error);
+}
+
+static void ask_of_guest(Request *request, WorkerFunction run)
+{
+    GError *error = NULL;
+    const Guest *guest = guest_table_resolve(
+        request->agent->guests, guest_removal_params(request->params).guest, &error);
+    if (guest)
+        ask(request, guest, run);
+    else
+        request_fail(request, error);
+}
+
+static void serve_removal(Request *request)
+{
+    ask_of_guest(request, run_removal);
+}
+
+static void serve_rollback_plan(Request *request)
+{
+    ask_of_guest(request, run_rollback_plan);
+}
+
+const HandlerRow handlers_needs[] = {
+    {"cluster.needs", serve_needs},
+    {"migration.needs", serve_needs_here},
+    {"guest.removal", serve_removal},
+    {"guest.rollback_plan", serve_rollback_plan},
+    {"guest.unused", guest_unused_serve},
+    {"guest.sizes", guest_sizes_serve},
+    {NULL, NULL},
+};

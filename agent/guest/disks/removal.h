@@ -1,0 +1,21 @@
+/* disks/removal - what goes with a guest when it is deleted, and what stays.
+ *
+ * guest.removal shows this plan and guest.delete carries it out, so both have the same list.
+ * The guest's driver plans for files; this adds the volumes that their storages remove.
+ *
+ * A disk that is named goes. all_disks takes the guest's own volumes, and a VM's files that no
+ * guest owns (unless owned_only); never a volume with another guest's number in its name.
+ * `unused` takes its unused volumes (unused.h).
+ */
+#pragma once
+
+#include "agent/guest/disks/unused.h"
+
+/* params are those of guest.delete. A new object:
+ *
+ *   files, kept   [{path, why, bytes}], as in GuestDriver.removal
+ *   volumes       [{storage, volume}] to release when the guest is gone
+ *   params        for the guest's driver: "leave" has the disks that it must not delete
+ *
+ * An error when the deletion would be refused. Blocks. */
+json_t *guest_removal_plan(const GuestOwner *guest, const json_t *params, GError **error);

@@ -1,0 +1,127 @@
+/* guest.sizes: how large each guest's boot disk is, for dashboards that ask every second.
+ *
+ * Measuring may be slow or hang, so what was measured is kept with the guest. A request
+ * measures some that are due, one after another and the oldest first, and answers with all that
+ * is known.
+ */
+#include "agent/guest/disks/disks.h"
+
+#include "agent/guest/inventory/guests_private.h"
+#include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
+
+/* Microseconds. A request takes longer for sizes that are unknown or that a task may have
+ * changed than for those that are only old. */
+enum {
+    GOOD_FOR = 60 * G_USEC_PER_SEC,
+    TIME_FOR_NEW = G_USEC_PER_SEC,
+    TIME_FOR_OLD = G_USEC_PER_SEC / 20
+};
+
+typedef struct {
+    Request *request;
+    char *only;    /* a guest's id; NULL: all */
+    char *current; /* the one that is being measured */
+    gint64 begun;
+} Round;
+
+static gboolean is_asked(const Round *round, const Guest *guest)
+{
+    return !round->only || g_str_equal(round->only, guest->id);
+}
+
+static gint64 measured_at(const Guest *guest)
+{
+    return guest->acted > guest->measured ? 0 : guest->measured;
+}
+
+static Guest *find_due(const Round *round)
+{
+    const GuestTable *table = round->request->agent->guests;
+    gint64 now = g_get_monotonic_time();
+    Guest *oldest = NULL;
+    GHashTableIter iterator;
+    gpointer value;
+    g_hash_table_iter_init(&iterator, table->by_native);
+    while (g_hash_table_iter_next(&iterator, NULL, &value)) {
+        Guest *guest = value;
+        if (is_asked(round, guest) && !guest->stale_since &&
+            !guest_table_is_busy(table, guest->id) &&
+            (!oldest || measured_at(guest) < measured_at(oldest)))
+            oldest = guest;
+    }
+    gint64 at = oldest ? measured_at(oldest) : 0;
+    if (at && now - at < GOOD_FOR)
+        return NULL;
+    return now - round->begun < (at ? TIME_FOR_OLD : TIME_FOR_NEW) ? oldest : NULL;
+}
+
+static json_t *known(gint64 value)
+{
+    return value > 0 ? json_integer(value) : NULL;
+}
+
+static json_t *make_answer(const Round *round)
+{
+    json_t *sizes = json_object();
+    GHashTableIter iterator;
+    gpointer value;
+    g_hash_table_iter_init(&iterator, round->request->agent->guests->by_native);
+    while (g_hash_table_iter_next(&iterator, NULL, &value)) {
+        const Guest *guest = value;
+        if (is_asked(round, guest))
+            json_object_set_new(
+                sizes, guest->id,
+                json_pack("{s:s*,s:o*,s:o*,s:o*}", "name", guest->called, "size",
+                          guest->disk_size < 0 ? json_integer(0) : known(guest->disk_size),
+                          "used", known(guest->disk_used), "pid", known(guest->summary->pid)));
+    }
+    return json_pack("{s:o}", "sizes", sizes);
+}
+
+static void go_on(Round *round);
+
+/* After a failure the last figures stay. */
+static void on_measured(gpointer result, const GError *error, gpointer user)
+{
+    Round *round = user;
+    Guest *guest = guest_table_find(round->request->agent->guests, round->current);
+    if (guest && result) {
+        guest->disk_size = wire_get_integer(result, "size", 0);
+        guest->disk_used = wire_get_integer(result, "used", 0);
+        g_free(guest->called);
+        guest->called = g_strdup(wire_get_string(result, "name", NULL));
+    }
+    json_decref(result);
+    g_clear_pointer(&round->current, g_free);
+    go_on(round);
+}
+
+static void go_on(Round *round)
+{
+    Guest *guest = find_due(round);
+    if (guest) {
+        guest->measured = g_get_monotonic_time();
+        round->current = g_strdup(guest->id);
+        guest_disks_measure(round->request->agent, guest, on_measured, round);
+        return;
+    }
+    request_answer(round->request, make_answer(round));
+    g_free(round->only);
+    g_free(round);
+}
+
+void guest_sizes_serve(Request *request)
+{
+    GError *error = NULL;
+    const char *name = guest_sizes_params(request->params).guest;
+    const Guest *guest =
+        name ? guest_table_resolve(request->agent->guests, name, &error) : NULL;
+    if (error) {
+        request_fail(request, error);
+        return;
+    }
+    Round *round = g_new(Round, 1);
+    *round = (Round){request, guest ? g_strdup(guest->id) : NULL, NULL, g_get_monotonic_time()};
+    go_on(round);
+}

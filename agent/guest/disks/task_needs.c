@@ -1,0 +1,35 @@
+#include "agent/guest/disks/task_needs.h"
+#include "backend/wire/params/cluster.h"
+
+#include "agent/task/ask.h"
+#include "backend/wire/message.h"
+
+static GPtrArray *ask_agent(const GuestNeedsQuestion *question, gconstpointer user,
+                            GError **error)
+{
+    const TaskRequest *request = user;
+    g_autoptr(json_t) paths = json_array();
+    for (guint i = 0; i < question->paths->len; i++)
+        json_array_append_new(paths, wire_string(question->paths->pdata[i]));
+    const ClusterNeedsParams params = {
+        .paths = wire_strings(paths),
+        .given.paths = true,
+        .kind = question->native ? guest_kind_name(question->kind) : NULL,
+        .native = question->native,
+        .beside = question->beside};
+    g_autoptr(json_t) answer =
+        task_ask(request, "cluster.needs", cluster_needs_params_json(&params), error);
+    const json_t *found = json_object_get(answer, "needs");
+    if (!answer)
+        return NULL;
+    GPtrArray *users = g_ptr_array_new_with_free_func(g_free);
+    for (guint i = 0; i < question->paths->len; i++)
+        g_ptr_array_add(users,
+                        g_strdup(wire_get_string(json_array_get(found, i), "users", NULL)));
+    return users;
+}
+
+GuestNeedsDoor task_needs_door(const TaskRequest *request)
+{
+    return (GuestNeedsDoor){ask_agent, request};
+}

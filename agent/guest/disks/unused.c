@@ -1,0 +1,183 @@
+#include "agent/guest/disks/unused.h"
+
+#include "agent/guest/create/volumes.h"
+#include "backend/guest/disks.h"
+#include "backend/storage/handle.h"
+#include "backend/wire/message.h"
+#include "backend/wire/values/volume_name.h"
+
+#include <string.h>
+
+json_t *guest_disks_attached(const GuestOwner *guest, GError **error)
+{
+    json_t *disks = guest->driver->disks->list(guest->settings, guest->native, error);
+    JSON_EACH (disk, disks) {
+        g_autofree char *volume =
+            guest_volumes_at(guest->catalog, wire_get_string(disk, "where", ""));
+        json_object_set_new(disk, "volume", wire_string(volume));
+        json_object_set_new(disk, "owned",
+                            json_boolean(guest_volumes_is_owned(volume, guest->id)));
+    }
+    return disks;
+}
+
+gboolean guest_disks_use(const json_t *catalog, const json_t *disks, const char *volume)
+{
+    JSON_EACH (disk, disks) {
+        const json_t *chain = json_object_get(disk, "backing");
+        if (g_strcmp0(wire_get_string(disk, "volume", NULL), volume) == 0)
+            return TRUE;
+        for (size_t i = 0; i < json_array_size(chain); i++) {
+            g_autofree char *below = guest_volumes_at(
+                catalog, wire_get_string(json_array_get(chain, i), "source", ""));
+            if (g_strcmp0(below, volume) == 0)
+                return TRUE;
+        }
+    }
+    return FALSE;
+}
+
+/* ---- the record: a JSON array of volumes by number, escaped to one word ---- */
+
+static json_t *read_record(const GuestOwner *guest)
+{
+    g_autofree char *word = guest->driver->disks->read_unused(guest->settings, guest->native);
+    g_autofree char *text = g_uri_unescape_string(word, NULL);
+    g_autoptr(json_t) record = text ? json_loads(text, 0, NULL) : NULL;
+    return json_is_array(record) ? json_incref(record) : json_array();
+}
+
+static json_t *name_on_record(const json_t *record, const char *volume)
+{
+    for (size_t i = 0; i < json_array_size(record); i++)
+        if (g_strcmp0(json_string_value(json_array_get(record, i)), volume) == 0)
+            return json_sprintf("unused%zu", i);
+    return json_null();
+}
+
+/* ---- listing ---- */
+
+/* When that is not known it is shown: whatever removes or attaches it asks again. */
+static gboolean has_other_user(const GuestOwner *guest, const char *path)
+{
+    GuestSettings here = *guest->settings;
+    g_autoptr(GPtrArray) paths = g_ptr_array_new();
+    here.needs = NULL;
+    g_ptr_array_add(paths, (gpointer)(gintptr)path);
+    const GuestNeedsQuestion question = {paths, guest->driver->kind, guest->native};
+    g_autoptr(GPtrArray) users = guest_needs_ask(&here, &question, NULL);
+    return users && users->pdata[0];
+}
+
+/* A CD or a foreign image that a script has downloaded into the VM's folder, whose name does
+ * not tell. A guest can write any header into a disk that is named as one. */
+static gboolean is_download(const StorageVolume *volume)
+{
+    StorageFormat format;
+    return volume_name_folder(volume->name) && volume->format &&
+           !storage_format_from_name(volume->format, &format) &&
+           !g_str_has_suffix(volume->name, ".raw") && !g_str_has_suffix(volume->name, ".qcow2");
+}
+
+static void list_storage(const GuestOwner *guest, const char *storage, const json_t *disks,
+                         const json_t *record, json_t *unused)
+{
+    StoragePlace place;
+    StorageListing listing = {0};
+    const StorageDriver *driver = storage_place_find(guest->catalog, storage, &place, NULL);
+    if (!driver || !driver->activate(&place, NULL) || !driver->list(&place, &listing, NULL))
+        return;
+    for (guint i = 0; i < listing.volumes->len; i++) {
+        const StorageVolume *one = listing.volumes->pdata[i];
+        StorageFormat format = STORAGE_RAW;
+        g_autofree char *volume = g_strdup_printf("%s:%s", storage, one->name);
+        if (!guest_volumes_is_owned(volume, guest->id) ||
+            guest_volumes_is_of_snapshot(volume) || is_download(one))
+            continue;
+        (void)storage_format_from_name(one->format ? one->format : "", &format);
+        g_autofree char *where = driver->where(&place, one->name, format);
+        /* Of storages within each other only the inner one has it. */
+        g_autofree char *inner = guest_volumes_at(guest->catalog, where);
+        if ((inner && strcmp(inner, volume) != 0) ||
+            guest_disks_use(guest->catalog, disks, volume) || has_other_user(guest, where))
+            continue;
+        json_array_append_new(
+            unused, json_pack("{s:o,s:s,s:o,s:s,s:o,s:n,s:o,s:b}", "disk",
+                              name_on_record(record, volume), "kind", "unused", "where",
+                              wire_string(where), "format", storage_format_name(format), "size",
+                              one->size ? json_integer((json_int_t)one->size) : json_null(),
+                              "bus", "volume", wire_string(volume), "owned", TRUE));
+    }
+    storage_listing_clear(&listing);
+}
+
+static gboolean names_storage(const json_t *record, const char *storage)
+{
+    g_autofree char *prefix = g_strconcat(storage, ":", NULL);
+    for (size_t i = 0; i < json_array_size(record); i++) {
+        const char *volume = json_string_value(json_array_get(record, i));
+        if (volume && g_str_has_prefix(volume, prefix))
+            return TRUE;
+    }
+    return FALSE;
+}
+
+static json_t *list(const GuestOwner *guest, const json_t *disks, const json_t *record,
+                    gboolean everywhere)
+{
+    json_t *unused = json_array();
+    g_autoptr(GPtrArray) storages = storage_names(guest->catalog);
+    for (guint i = 0; i < storages->len; i++)
+        if (everywhere || names_storage(record, storages->pdata[i]))
+            list_storage(guest, storages->pdata[i], disks, record, unused);
+    return unused;
+}
+
+json_t *guest_unused_list(const GuestOwner *guest, const json_t *disks)
+{
+    g_autoptr(json_t) record = read_record(guest);
+    return list(guest, disks, record, TRUE);
+}
+
+static json_t *find_recorded(const GuestOwner *guest, const json_t *record, GError **error)
+{
+    if (!json_array_size(record))
+        return json_object();
+    g_autoptr(json_t) disks = guest_disks_attached(guest, error);
+    g_autoptr(json_t) unused = disks ? list(guest, disks, record, FALSE) : NULL;
+    json_t *names = disks ? json_object() : NULL;
+    JSON_EACH (one, unused)
+        if (wire_get_string(one, "disk", NULL))
+            json_object_set(names, wire_get_string(one, "disk", ""),
+                            json_object_get(one, "volume"));
+    return names;
+}
+
+json_t *guest_unused_recorded(const GuestOwner *guest, GError **error)
+{
+    g_autoptr(json_t) record = read_record(guest);
+    return find_recorded(guest, record, error);
+}
+
+/* It takes the first number whose volume is attached again or gone. */
+gboolean guest_unused_record(const GuestOwner *guest, const char *volume, GError **error)
+{
+    if (!guest_volumes_is_owned(volume, guest->id))
+        return TRUE;
+    g_autoptr(json_t) record = read_record(guest), names = find_recorded(guest, record, error);
+    gboolean placed = FALSE;
+    if (!names)
+        return FALSE;
+    for (size_t i = 0; i < json_array_size(record); i++) {
+        g_autofree char *name = g_strdup_printf("unused%zu", i);
+        if (strcmp(wire_get_string(names, name, volume), volume) != 0)
+            continue;
+        json_array_set_new(record, i, placed ? json_null() : wire_string(volume));
+        placed = TRUE;
+    }
+    if (!placed)
+        json_array_append_new(record, wire_string(volume));
+    g_autofree char *text = json_dumps(record, JSON_COMPACT);
+    g_autofree char *word = g_uri_escape_string(text, NULL, FALSE);
+    return guest->driver->disks->write_unused(guest->settings, guest->native, word, error);
+}

@@ -1,0 +1,232 @@
+#include "agent/guest/inventory/copies.h"
+#include "agent/store/paths.h"
+
+#include "agent/cluster/cluster.h"
+#include "agent/core/alarms.h"
+#include "agent/guest/inventory/guests_private.h"
+#include "agent/store/document.h"
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+
+struct GuestCopies {
+    GuestTable *table;
+    guint watch, idle;
+    GHashTable *elsewhere; /* native -> number of another node's guest */
+    GHashTable *natives;   /* the other way round */
+    GHashTable *due;       /* natives to be looked at */
+    GHashTable *alarms;    /* natives of those that have one */
+};
+
+/* ---- what the store says of the others ---- */
+
+static void forget(GuestCopies *copies, int number)
+{
+    const char *native = g_hash_table_lookup(copies->natives, GINT_TO_POINTER(number));
+    if (!native)
+        return;
+    guest_copies_note(copies, native);
+    g_hash_table_remove(copies->elsewhere, native);
+    g_hash_table_remove(copies->natives, GINT_TO_POINTER(number));
+}
+
+/* Containers of different nodes may well have one path: those count that were taken from here.
+ */
+static gboolean may_be_ours(const GuestCopies *copies, const json_t *object)
+{
+    const char *own = copies->table->agent->node;
+    if (!object || g_strcmp0(wire_get_string(object, "node", own), own) == 0)
+        return FALSE;
+    GuestKind kind;
+    return (guest_kind_from_name(wire_get_string(object, "kind", ""), &kind) &&
+            guest_driver_of(kind)->native_is_unique) ||
+           g_strcmp0(wire_get_string(object, "from", ""), own) == 0;
+}
+
+static void take(GuestCopies *copies, int number, const StoreDocument *document)
+{
+    g_autoptr(json_t) object = document ? document_parse(document->content) : NULL;
+    const char *native = wire_get_string(object, "native", NULL);
+    forget(copies, number);
+    if (!native)
+        return;
+    if (may_be_ours(copies, object)) {
+        g_hash_table_insert(copies->elsewhere, g_strdup(native), GINT_TO_POINTER(number));
+        g_hash_table_insert(copies->natives, GINT_TO_POINTER(number), g_strdup(native));
+    }
+    guest_copies_note(copies, native);
+}
+
+/* The definition of one of them may be another now. */
+static void on_changed(const char *path, const StoreDocument *document, guint64 revision,
+                       gpointer user)
+{
+    GuestCopies *copies = user;
+    int number = guest_documents_number_of(path);
+    g_autofree char *own = g_strdup_printf(GUEST_DOCUMENTS_FOLDER "/%d", number);
+    if (number)
+        take(copies, number, store_get(copies->table->agent->store, own));
+}
+
+static gboolean load(const StoreDocument *document, gpointer user)
+{
+    int number = guest_documents_number_of(document->path);
+    g_autofree char *own = g_strdup_printf(GUEST_DOCUMENTS_FOLDER "/%d", number);
+    if (number && g_str_equal(document->path, own))
+        take(user, number, document);
+    return TRUE;
+}
+
+/* ---- the judgement ---- */
+
+static gboolean is_one(const GuestTable *table, const Guest *guest, int number)
+{
+    if (guest->driver->native_is_unique)
+        return TRUE;
+    g_autoptr(GBytes) here = guest_documents_definition(table->documents, guest->number);
+    g_autoptr(GBytes) there = guest_documents_definition(table->documents, number);
+    return here && there && g_bytes_equal(here, there);
+}
+
+/* As guest_documents_find(); NULL: it is nowhere else. */
+static json_t *find_copy(const GuestCopies *copies, const Guest *guest)
+{
+    const GuestTable *table = copies->table;
+    int number =
+        GPOINTER_TO_INT(g_hash_table_lookup(copies->elsewhere, guest->summary->native));
+    g_autofree char *managed = ha_guest_path(number);
+    if (!number || number == guest->number || store_get(table->agent->store, managed) ||
+        !is_one(table, guest, number))
+        return NULL;
+    g_autoptr(json_t) other = guest_documents_find(table->documents, number);
+    const char *node = wire_get_string(other, "node", "");
+    return other && !cluster_part_has_left(table->agent->cluster, node)
+               ? g_steal_pointer(&other)
+               : NULL;
+}
+
+static gboolean runs(const json_t *other)
+{
+    GuestState state;
+    return guest_state_from_name(wire_get_string(other, "state", ""), &state) &&
+           guest_state_is_active(state);
+}
+
+gboolean guest_copies_permit(const GuestCopies *copies, const Guest *guest, GError **error)
+{
+    g_autoptr(json_t) other = find_copy(copies, guest);
+    if (!other || !runs(other))
+        return TRUE;
+    const char *node = wire_get_string(other, "node", ""),
+               *id = wire_get_string(other, "id", "");
+    gboolean lost =
+        g_hash_table_contains(cluster_part_lost(copies->table->agent->cluster), node);
+    return wire_fail(
+        error, WIRE_ERROR_STATE,
+        "%s %s runs on %s already, as %s%s: two at once would destroy what is on its "
+        "disks. %s",
+        guest->id, guest->summary->name, node, id,
+        lost ? ", as far as is known while that node is not seen" : "",
+        lost ? "If that node is off for good, remove it from the cluster first"
+             : "Delete the one that is not needed");
+}
+
+gboolean guest_table_may_have_copy(const GuestTable *table, const char *native)
+{
+    return g_hash_table_contains(table->copies->elsewhere, native) &&
+           (!guest_table_is_complete(table) || guest_table_find_native(table, native));
+}
+
+static void judge(GuestCopies *copies, const char *native)
+{
+    const GuestTable *table = copies->table;
+    AlarmTable *alarms = table->agent->alarms;
+    const Guest *guest = guest_table_find_native(table, native);
+    g_autoptr(json_t) other = guest ? find_copy(copies, guest) : NULL;
+    g_autofree char *key = g_strdup_printf("guest/copy/%s", native);
+    if (!other) {
+        if (g_hash_table_remove(copies->alarms, native))
+            alarms_clear(alarms, key);
+        return;
+    }
+    const char *node = wire_get_string(other, "node", ""),
+               *id = wire_get_string(other, "id", "");
+    const char *name = guest->summary->name, *own = table->agent->node;
+    g_hash_table_add(copies->alarms, g_strdup(native));
+    if (guest_state_is_active(guest->summary->state) && runs(other))
+        alarms_raise(
+            alarms, EVENT_ERROR, key, guest->id,
+            "%s runs twice, here on %s as %s and on %s as %s, and both write to its disks: "
+            "stop one of them at once",
+            name, own, guest->id, node, id);
+    else
+        alarms_raise(
+            alarms, EVENT_WARNING, key, guest->id,
+            "%s is there twice, here on %s as %s and on %s as %s: delete the one that is "
+            "not needed, without disks that both use",
+            name, own, guest->id, node, id);
+}
+
+/* The store gave its number to another node while this one was off, and it is still here: it
+ * gets one of its own. One that a task is at work on is about to go. */
+static void renumber(GuestTable *table, const char *native)
+{
+    const Guest *guest = guest_table_find_native(table, native);
+    g_autoptr(json_t) owner =
+        guest ? guest_documents_find(table->documents, guest->number) : NULL;
+    g_autofree char *managed = ha_guest_path(guest ? guest->number : 0);
+    if (owner && !g_str_equal(wire_get_string(owner, "node", ""), table->agent->node) &&
+        !g_hash_table_contains(table->works, guest->id) &&
+        !store_get(table->agent->store, managed))
+        guest_documents_renew(table->documents, guest->summary->kind, guest->number, native,
+                              guest->summary->name);
+}
+
+static gboolean on_idle(gpointer user)
+{
+    GuestCopies *copies = user;
+    g_autoptr(GHashTable) due = g_steal_pointer(&copies->due);
+    copies->due = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    copies->idle = 0;
+    GHashTableIter iterator;
+    gpointer native;
+    g_hash_table_iter_init(&iterator, due);
+    while (g_hash_table_iter_next(&iterator, &native, NULL)) {
+        renumber(copies->table, native);
+        judge(copies, native);
+    }
+    return G_SOURCE_REMOVE;
+}
+
+void guest_copies_note(GuestCopies *copies, const char *native)
+{
+    g_hash_table_add(copies->due, g_strdup(native));
+    if (!copies->idle)
+        copies->idle = g_idle_add(on_idle, copies);
+}
+
+GuestCopies *guest_copies_new(GuestTable *table)
+{
+    GuestCopies *copies = g_new0(GuestCopies, 1);
+    copies->table = table;
+    copies->elsewhere = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    copies->natives = g_hash_table_new_full(NULL, NULL, NULL, g_free);
+    copies->due = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    copies->alarms = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    store_each(table->agent->store, GUEST_DOCUMENTS_FOLDER, load, copies);
+    copies->watch =
+        store_watch(table->agent->store, GUEST_DOCUMENTS_FOLDER, on_changed, copies, NULL);
+    return copies;
+}
+
+void guest_copies_free(GuestCopies *copies)
+{
+    if (!copies)
+        return;
+    g_clear_handle_id(&copies->idle, g_source_remove);
+    store_unwatch(copies->table->agent->store, copies->watch);
+    g_hash_table_unref(copies->elsewhere);
+    g_hash_table_unref(copies->natives);
+    g_hash_table_unref(copies->due);
+    g_hash_table_unref(copies->alarms);
+    g_free(copies);
+}

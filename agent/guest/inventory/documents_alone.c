@@ -1,0 +1,127 @@
+/* What was said of guests while this node was alone, for when it has joined a cluster. */
+#include "agent/guest/inventory/documents_private.h"
+
+#include "agent/store/audit.h"
+#include "agent/store/document.h"
+#include "backend/guest/driver.h"
+#include "backend/store/documents.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+/* The documents below an owner's path come after it. */
+static void read_words_alone(GuestDocuments *documents, const GArray *alone)
+{
+    g_autofree char *native = NULL;
+    int owner = 0;
+    g_clear_pointer(&documents->words_alone, g_hash_table_unref);
+    g_clear_pointer(&documents->alone_definitions, g_hash_table_unref);
+    documents->words_alone = g_hash_table_new_full(g_str_hash, g_str_equal, g_free,
+                                                   (GDestroyNotify)store_content_unref);
+    documents->alone_definitions = g_hash_table_new_full(g_str_hash, g_str_equal, g_free,
+                                                         (GDestroyNotify)store_content_unref);
+    documents->alone = alone;
+    for (guint i = 0; i < alone->len; i++) {
+        const StoreWrite *write = &g_array_index(alone, StoreWrite, i);
+        const char *rest;
+        int number = guest_path_number(write->path, &rest);
+        if (number && !*rest) {
+            g_autoptr(json_t) object = document_parse(write->content);
+            g_free(native);
+            native = g_strdup(wire_get_string(object, "native", NULL));
+            owner = number;
+        } else if (number && number == owner && native &&
+                   (g_str_equal(rest, "/gantry") || g_str_equal(rest, "/definition"))) {
+            g_hash_table_insert(rest[1] == 'g' ? documents->words_alone
+                                               : documents->alone_definitions,
+                                g_strdup(native), store_content_ref(write->content));
+        }
+    }
+}
+
+/* What was said of the guest when this node was alone. */
+static StoreContent *find_words_alone(GuestDocuments *documents, const char *native)
+{
+    const GArray *alone = store_documents_alone(documents->store);
+    if (alone && alone != documents->alone)
+        read_words_alone(documents, alone);
+    documents->alone = alone;
+    if (!alone)
+        return NULL;
+    return g_hash_table_lookup(documents->words_alone, native);
+}
+
+gboolean guest_documents_alone_knows(GuestDocuments *documents, const GuestOwner *owner)
+{
+    (void)find_words_alone(documents, owner->native);
+    StoreContent *alone = documents->alone_definitions
+                              ? g_hash_table_lookup(documents->alone_definitions, owner->native)
+                              : NULL;
+    g_autoptr(GBytes) there = guest_documents_definition(documents, owner->number);
+    g_autoptr(GBytes) here = alone ? store_content_bytes(alone) : NULL;
+    return guest_driver_of(owner->kind)->native_is_unique ||
+           (here && there && g_bytes_equal(here, there));
+}
+
+gboolean guest_documents_alone_has(GuestDocuments *documents, const GuestOwner *owner)
+{
+    return !store_is_alone(documents->store) && find_words_alone(documents, owner->native);
+}
+
+void guest_documents_alone_forget(GuestDocuments *documents, const char *native)
+{
+    if (documents->words_alone)
+        g_hash_table_remove(documents->words_alone, native);
+}
+
+static gboolean say_the_same(const json_t *a, const json_t *b)
+{
+    static const char *const fields[] = {"tags", "notes", "description", "pool", "firewall"};
+    for (guint i = 0; i < G_N_ELEMENTS(fields); i++) {
+        const json_t *one = json_object_get(a, fields[i]),
+                     *other = json_object_get(b, fields[i]);
+        if (one != other && !json_equal(one, other))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+static void audit(const GuestDocuments *documents, const GuestOwner *owner, const json_t *lost,
+                  StoreTransaction *transaction)
+{
+    g_autofree char *id = g_strdup_printf("%s/%d", guest_kind_name(owner->kind), owner->number);
+    g_autoptr(json_t) params = json_copy((json_t *)(gintptr)lost);
+    (void)json_object_del(params, "changed");
+    g_autoptr(json_t) entry = json_pack(
+        "{s:f,s:s,s:i,s:s,s:s,s:O,s:s,s:s}", "time", (double)g_get_real_time() / G_USEC_PER_SEC,
+        "who", "gantryd", "uid", 0, "method", "guest.set", "object", id, "params", params,
+        "result", "replaced by what was written later, as the guest's node joined", "node",
+        documents->node);
+    cluster_audit_put(documents->store, transaction, entry);
+}
+
+void guest_documents_alone_add(GuestDocuments *documents, const GuestOwner *owner,
+                               StoreTransaction *transaction)
+{
+    StoreContent *words =
+        store_is_alone(documents->store) ? NULL : find_words_alone(documents, owner->native);
+    const StoreDocument *present = guest_document_find(documents, owner->number, "/gantry");
+    if (!words)
+        return;
+    g_autofree char *path = guest_path(owner->number, "/gantry");
+    g_autoptr(json_t) alone = document_parse(words);
+    g_autoptr(json_t) theirs = present ? document_parse(present->content) : NULL;
+    gboolean newer =
+        wire_get_integer(alone, "changed", 0) > wire_get_integer(theirs, "changed", 0);
+    if (theirs && say_the_same(alone, theirs))
+        return;
+    document_require(documents->store, transaction, path);
+    if (theirs)
+        audit(documents, owner, newer ? theirs : alone, transaction);
+    if (theirs && !newer)
+        return;
+    g_autoptr(GBytes) bytes = store_content_bytes(words);
+    gsize size;
+    gconstpointer data = g_bytes_get_data(bytes, &size);
+    store_transaction_put(transaction, path, data, size);
+}

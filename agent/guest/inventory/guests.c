@@ -1,0 +1,447 @@
+#include "agent/guest/inventory/guests_private.h"
+
+#include "agent/cluster/cluster.h"
+#include "agent/core/events.h"
+#include "agent/core/figure.h"
+#include "agent/core/inventory.h"
+#include "agent/guest/left.h"
+#include "backend/base/error.h"
+#include "backend/guest/driver.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+static void work_free(gpointer data)
+{
+    GuestWork *work = data;
+    g_free(work->task);
+    g_free(work->owner);
+    g_free(work);
+}
+
+gboolean guest_was_just_acted_on(const Guest *guest)
+{
+    return guest->acted &&
+           g_get_monotonic_time() - guest->acted <= GUEST_SETTLE_MS * G_TIME_SPAN_MILLISECOND;
+}
+
+const char *guest_actor(const GuestTable *table, const char *id)
+{
+    const GuestWork *work = g_hash_table_lookup(table->works, id);
+    if (work)
+        return work->owner;
+    const Guest *guest = g_hash_table_lookup(table->by_id, id);
+    return guest && guest_was_just_acted_on(guest) ? guest->actor : NULL;
+}
+
+static void guest_free(gpointer data)
+{
+    Guest *guest = data;
+    g_clear_handle_id(&guest->pause, g_source_remove);
+    guest_summary_free(guest->paused);
+    guest_summary_free(guest->summary);
+    g_free(guest->vcpu);
+    g_free(guest->called);
+    g_free(guest->actor);
+    g_free(guest->id);
+    g_free(guest);
+}
+
+static void driver_free(gpointer data)
+{
+    GuestTableDriver *driver = data;
+    if (driver->observer)
+        driver->driver->observe_stop(driver->observer);
+    g_ptr_array_unref(driver->measured);
+    g_free(driver->reason);
+    g_free(driver);
+}
+
+static void on_document_changed(int number, gpointer user)
+{
+    GuestTable *table = user;
+    for (size_t i = 0; guest_drivers[i]; i++) {
+        g_autofree char *id =
+            g_strdup_printf("%s/%d", guest_kind_name(guest_drivers[i]->kind), number);
+        Guest *guest = guest_table_find(table, id);
+        if (!guest)
+            continue;
+        guest_definitions_note(table->definitions, guest->driver, guest->summary, number, NULL);
+        guest_publish(table, guest);
+        guest_copies_note(table->copies, guest->summary->native);
+    }
+}
+
+/* What was told of it under its number is gone from the inventory with that. */
+static void on_renumbered(const char *native, int from, int to, gpointer user)
+{
+    GuestTable *table = user;
+    Guest *guest = g_hash_table_lookup(table->by_native, native);
+    if (!guest)
+        return;
+    inventory_remove(table->agent->inventory, OBJECT_GUEST, guest->id);
+    g_hash_table_remove(table->by_id, guest->id);
+    g_autofree char *before = guest->id;
+    guest->number = to;
+    guest->id = g_strdup_printf("%s/%d", guest_kind_name(guest->summary->kind), to);
+    memset(&guest->history, 0, sizeof guest->history);
+    g_hash_table_insert(table->by_id, guest->id, guest);
+    event_log_add(table->agent->events, EVENT_INFO, guest->id, NULL,
+                  "%s, until now %s, is %s: its number is another guest's in the cluster",
+                  guest->summary->name, before, guest->id);
+    guest_definitions_note(table->definitions, guest->driver, guest->summary, to, NULL);
+    guest_publish(table, guest);
+}
+
+static gboolean has_left(const char *node, gpointer user)
+{
+    return cluster_part_has_left(((const GuestTable *)user)->agent->cluster, node);
+}
+
+GuestTable *guest_table_new(Agent *agent)
+{
+    static const GuestDocumentsEvents documents_events = {on_document_changed, on_renumbered,
+                                                          has_left};
+    GuestTable *table = g_new0(GuestTable, 1);
+    table->agent = agent;
+    table->by_native = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, guest_free);
+    table->by_id = g_hash_table_new(g_str_hash, g_str_equal);
+    table->drivers = g_ptr_array_new_with_free_func(driver_free);
+    table->works = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, work_free);
+    table->departed = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    table->versions = json_object();
+    table->waits = observation_waits_new();
+    table->documents = guest_documents_new(agent->store, agent->node, &documents_events, table);
+    table->definitions = guest_definitions_new(agent, table->documents);
+    table->lost = guests_lost_new(agent->inventory, agent->store, table->documents);
+    guests_lost_nodes(table->lost, cluster_part_lost(agent->cluster));
+    table->copies = guest_copies_new(table);
+    for (size_t i = 0; guest_drivers[i]; i++) {
+        GuestTableDriver *driver = g_new0(GuestTableDriver, 1);
+        driver->table = table;
+        driver->driver = guest_drivers[i];
+        driver->health = GUEST_DRIVER_ABSENT;
+        driver->measured = g_ptr_array_new();
+        g_ptr_array_add(table->drivers, driver);
+    }
+    return table;
+}
+
+void guest_table_observe(GuestTable *table)
+{
+    const Agent *agent = table->agent;
+    const GuestSettings settings = {agent->config->libvirt_uri,
+                                    (const char *const *)agent->config->lxc_paths};
+    for (guint i = 0; i < table->drivers->len; i++) {
+        GuestTableDriver *driver = table->drivers->pdata[i];
+        if (!driver->observer)
+            driver->observer = driver->driver->observe(&settings, g_main_context_default(),
+                                                       &guest_driver_events, driver);
+    }
+}
+
+void guest_table_free(GuestTable *table)
+{
+    if (!table)
+        return;
+    g_ptr_array_unref(table->drivers);
+    observation_waits_free(table->waits);
+    g_hash_table_destroy(table->by_id);
+    g_hash_table_destroy(table->by_native);
+    g_hash_table_destroy(table->works);
+    g_hash_table_destroy(table->departed);
+    guest_copies_free(table->copies);
+    guests_lost_free(table->lost);
+    guest_definitions_free(table->definitions);
+    guest_documents_free(table->documents);
+    json_decref(table->versions);
+    g_free(table);
+}
+
+Guest *guest_table_find(const GuestTable *table, const char *id)
+{
+    return g_hash_table_lookup(table->by_id, id);
+}
+
+Guest *guest_table_find_native(const GuestTable *table, const char *native)
+{
+    return g_hash_table_lookup(table->by_native, native);
+}
+
+gboolean guest_table_is_complete(const GuestTable *table)
+{
+    for (guint i = 0; i < table->drivers->len; i++)
+        if (!((const GuestTableDriver *)table->drivers->pdata[i])->known)
+            return FALSE;
+    return TRUE;
+}
+
+/* Whether the store has a guest of that kind on this node which the table lacks. */
+static gboolean lacks_recorded_guest(const GuestTable *table, const GuestDriver *driver)
+{
+    g_autoptr(json_t) recorded = guest_table_all(table, table->agent->node);
+    JSON_EACH (guest, recorded) {
+        const char *id = wire_get_string(guest, "id", "");
+        if (guest_driver_of_id(id) == driver && !guest_table_find(table, id))
+            return TRUE;
+    }
+    return FALSE;
+}
+
+json_t *guest_table_warnings(const GuestTable *table)
+{
+    json_t *warnings = json_array();
+    for (guint i = 0; i < table->drivers->len; i++) {
+        const GuestTableDriver *driver = table->drivers->pdata[i];
+        if (driver->health == GUEST_DRIVER_OK ||
+            (driver->known && driver->health == GUEST_DRIVER_ABSENT &&
+             !lacks_recorded_guest(table, driver->driver)))
+            continue;
+        g_autofree char *text = g_strdup_printf(
+            "the list of %s on %s may be incomplete: %s", driver->driver->label,
+            table->agent->node,
+            driver->reason ? driver->reason
+                           : "they are still being read; try again in a moment");
+        json_array_append_new(warnings, wire_string(text));
+    }
+    return warnings;
+}
+
+gboolean guest_is_settled(const Guest *guest)
+{
+    return !guest->stale_since && !guest_was_just_acted_on(guest);
+}
+
+gboolean guest_answers(const Guest *guest, GError **error)
+{
+    if (!guest->unreachable)
+        return TRUE;
+    return wire_fail(
+        error, WIRE_ERROR_UNAVAILABLE,
+        "%s %s can't be reached: its %s driver has not answered for %" G_GINT64_FORMAT
+        " s; see the alarms of this node",
+        guest->id, guest->summary->name, guest->driver->name,
+        MAX(0, g_get_real_time() / G_USEC_PER_SEC - guest->stale_since));
+}
+
+GuestState guest_state(const Guest *guest)
+{
+    GuestState state = guest->summary->state;
+    return guest->template && state == GUEST_STATE_STOPPED ? GUEST_STATE_TEMPLATE : state;
+}
+
+gboolean guest_permits(const Guest *guest, GuestAct act, GError **error)
+{
+    if (!guest_answers(guest, error))
+        return FALSE;
+    GuestState state =
+        guest->template || guest_is_settled(guest) ? guest_state(guest) : GUEST_STATE_UNKNOWN;
+    const char *refusal = guest_act_refusal(guest->summary->kind, state, act);
+    if (!refusal)
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_STATE, "%s %s can't be %s: it %s", guest->id,
+                     guest->summary->name, guest_act_participle(act), refusal);
+}
+
+/* folded: NULL while only the very name will do. */
+static gboolean fits(const Guest *guest, const char *text, const char *folded, guint64 number)
+{
+    if (number && (guint64)guest->number == number)
+        return TRUE;
+    if (!folded)
+        return g_str_equal(guest->summary->name, text);
+    g_autofree char *name = wire_fold(guest->summary->name);
+    return g_strcmp0(name, folded) == 0;
+}
+
+/* vm/101 where 101 is a container, of whichever node. */
+static gboolean is_other_kind(const GuestTable *table, const char *text, GError **error)
+{
+    GuestKind kind;
+    int number;
+    g_autoptr(json_t) guest = guest_id_parse(text, &kind, &number)
+                                  ? guest_documents_find(table->documents, number)
+                                  : NULL;
+    const char *id = wire_get_string(guest, "id", text);
+    const GuestDriver *driver = guest_driver_of_id(id);
+    if (!guest || !driver || g_str_equal(id, text))
+        return FALSE;
+    wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "guest",
+                         "there is no %s: %d is a %s, %s %s on %s", text, number, driver->noun,
+                         id, wire_get_string(guest, "name", ""),
+                         wire_get_string(guest, "node", "?"));
+    return TRUE;
+}
+
+/* Digits may be the number of one guest and the name of another, here or on another node. */
+static gboolean is_only_one(const GuestTable *table, const char *text, guint64 number,
+                            GError **error)
+{
+    g_autoptr(json_t) owner =
+        number ? guest_documents_find(table->documents, (int)number) : NULL;
+    g_autoptr(json_t) all = owner ? guest_documents_all(table->documents, NULL) : NULL;
+    const char *id = wire_get_string(owner, "id", "");
+    JSON_EACH (guest, all) {
+        const char *other = wire_get_string(guest, "id", "");
+        if (!g_str_equal(wire_get_string(guest, "name", ""), text) || g_str_equal(other, id))
+            continue;
+        return wire_fail_field(error, WIRE_ERROR_AMBIGUOUS, "guest",
+                               "%s is the number of %s %s and the name of %s: say %s or %s",
+                               text, id, wire_get_string(owner, "name", ""), other, id, other);
+    }
+    return TRUE;
+}
+
+/* Right after the start, or without its daemon, a guest that is there may be unknown. */
+static void set_not_found(const GuestTable *table, const char *text, GError **error)
+{
+    GuestKind kind;
+    int number;
+    if (is_other_kind(table, text, error))
+        return;
+    if (guest_left_explain(table, text, error))
+        return;
+    gboolean has_kind = guest_id_parse(text, &kind, &number);
+    for (guint i = 0; i < table->drivers->len; i++) {
+        const GuestTableDriver *driver = table->drivers->pdata[i];
+        if (driver->known || (has_kind && driver->driver->kind != kind))
+            continue;
+        wire_error_set_field(error, WIRE_ERROR_UNAVAILABLE, "guest",
+                             "no guest %s is known on %s yet: the %s driver has not listed "
+                             "its guests since gantryd started; try again in a moment",
+                             text, table->agent->node, driver->driver->name);
+        return;
+    }
+    gboolean alone = !table->agent->cluster || !cluster_part_conf(table->agent->cluster);
+    wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "guest", "there is no guest %s %s %s",
+                         text, alone ? "on" : "in the cluster of", table->agent->node);
+}
+
+/* *other: one more that fits, or NULL. */
+static Guest *look_up(const GuestTable *table, const char *text, const char *folded,
+                      guint64 number, Guest **other)
+{
+    Guest *found = NULL;
+    GHashTableIter iterator;
+    gpointer guest;
+    *other = NULL;
+    g_hash_table_iter_init(&iterator, table->by_native);
+    while (!*other && g_hash_table_iter_next(&iterator, NULL, &guest))
+        if (fits(guest, text, folded, number))
+            *(found ? other : &found) = guest;
+    return found;
+}
+
+Guest *guest_table_resolve(const GuestTable *table, const char *text, GError **error)
+{
+    Guest *found = g_hash_table_lookup(table->by_id, text), *other = NULL;
+    if (found)
+        return found;
+    guint64 number = 0;
+    if (!g_ascii_string_to_unsigned(text, 10, GUEST_NUMBER_MIN, GUEST_NUMBER_MAX, &number,
+                                    NULL))
+        number = 0;
+    if (!is_only_one(table, text, number, error))
+        return NULL;
+    g_autofree char *folded = wire_fold(text);
+    found = look_up(table, text, NULL, number, &other);
+    if (!found && folded)
+        found = look_up(table, text, folded, number, &other);
+    if (found && other)
+        return wire_fail_field_null(
+            error, WIRE_ERROR_AMBIGUOUS, "guest",
+            "%s is the name or number of %s and of %s: say which as here", text, found->id,
+            other->id);
+    if (!found)
+        set_not_found(table, text, error);
+    return found;
+}
+
+void guest_table_look(GuestTable *table, const Guest *guest)
+{
+    for (guint i = 0; i < table->drivers->len; i++) {
+        const GuestTableDriver *driver = table->drivers->pdata[i];
+        if (driver->driver == guest->driver)
+            driver->driver->observe_look(driver->observer, guest->summary->native);
+    }
+}
+
+/* Of a guest that was just made the store knows already, and the table not yet. */
+static char *native_in_store(const GuestTable *table, const char *id, GuestKind *kind)
+{
+    int number;
+    g_autoptr(json_t) guest = guest_id_parse(id, kind, &number)
+                                  ? guest_documents_find(table->documents, number)
+                                  : NULL;
+    gboolean here =
+        guest && g_str_equal(wire_get_string(guest, "node", ""), table->agent->node);
+    return here ? g_strdup(wire_get_string(guest, "native", "")) : NULL;
+}
+
+gboolean guest_table_look_then(GuestTable *table, const char *id, void (*done)(gpointer user),
+                               gpointer user, GDestroyNotify release)
+{
+    GuestKind kind;
+    const Guest *guest = guest_table_find(table, id);
+    g_autofree char *native = guest ? g_strdup(guest->summary->native) : NULL;
+    if (guest)
+        kind = guest->summary->kind;
+    else
+        native = native_in_store(table, id, &kind);
+    if (!native)
+        return FALSE;
+    guest_table_observe(table);
+    for (guint i = 0; i < table->drivers->len; i++) {
+        const GuestTableDriver *driver = table->drivers->pdata[i];
+        if (driver->driver->kind != kind)
+            continue;
+        gboolean silent = driver->known && driver->health != GUEST_DRIVER_OK;
+        observation_waits_add(table->waits, native, silent ? LOOK_SILENT_MS : LOOK_PATIENCE_MS,
+                              done, user, release);
+        driver->driver->observe_look(driver->observer, native);
+        return TRUE;
+    }
+    return FALSE;
+}
+
+gboolean guest_table_is_busy(const GuestTable *table, const char *id)
+{
+    return g_hash_table_contains(table->works, id);
+}
+
+void guest_table_set_task(GuestTable *table, const char *id, const char *task,
+                          const char *owner)
+{
+    Guest *guest = guest_table_find(table, id);
+    if (task) {
+        GuestWork *work = g_new(GuestWork, 1);
+        *work = (GuestWork){g_strdup(task), g_strdup(owner)};
+        g_hash_table_replace(table->works, g_strdup(id), work);
+    } else {
+        g_hash_table_remove(table->works, id);
+    }
+    if (!guest)
+        return;
+    guest->acted = g_get_monotonic_time();
+    if (owner) {
+        g_free(guest->actor);
+        guest->actor = g_strdup(owner);
+    }
+    guest_publish(table, guest);
+}
+
+json_t *guest_table_drivers(const GuestTable *table)
+{
+    static const char *const states[] = {"ok", "stale", "absent"};
+    json_t *list = json_array();
+    for (guint i = 0; i < table->drivers->len; i++) {
+        const GuestTableDriver *driver = table->drivers->pdata[i];
+        json_array_append_new(
+            list,
+            json_pack("{s:s,s:s,s:o,s:o}", "name", driver->driver->name, "state",
+                      states[driver->health], "since", figure_known(driver->since), "reason",
+                      driver->known ? wire_string(driver->reason)
+                                    : json_string("it has not been reached yet")));
+    }
+    return list;
+}

@@ -1,0 +1,75 @@
+#include "agent/guest/inventory/observation.h"
+
+#include <string.h>
+
+struct ObservationWaits {
+    GPtrArray *waiting; /* of Look */
+};
+
+typedef struct {
+    ObservationWaits *waits;
+    char *native;
+    guint patience;
+    ObservationDone done;
+    gpointer user;
+    GDestroyNotify release;
+} Look;
+
+static void look_free(gpointer data)
+{
+    Look *look = data;
+    g_clear_handle_id(&look->patience, g_source_remove);
+    if (look->release)
+        look->release(look->user);
+    g_free(look->native);
+    g_free(look);
+}
+
+ObservationWaits *observation_waits_new(void)
+{
+    ObservationWaits *waits = g_new0(ObservationWaits, 1);
+    waits->waiting = g_ptr_array_new_with_free_func(look_free);
+    return waits;
+}
+
+void observation_waits_free(ObservationWaits *waits)
+{
+    if (!waits)
+        return;
+    g_ptr_array_unref(waits->waiting);
+    g_free(waits);
+}
+
+static void finish(ObservationWaits *waits, guint index)
+{
+    Look *look = g_ptr_array_steal_index(waits->waiting, index);
+    look->done(look->user);
+    look_free(look);
+}
+
+static gboolean on_patience_over(gpointer user)
+{
+    Look *look = user;
+    ObservationWaits *waits = look->waits;
+    guint index;
+    look->patience = 0;
+    if (g_ptr_array_find(waits->waiting, look, &index))
+        finish(waits, index);
+    return G_SOURCE_REMOVE;
+}
+
+void observation_waits_add(ObservationWaits *waits, const char *native, guint patience,
+                           ObservationDone done, gpointer user, GDestroyNotify release)
+{
+    Look *look = g_new0(Look, 1);
+    *look = (Look){waits, g_strdup(native), 0, done, user, release};
+    look->patience = g_timeout_add(patience, on_patience_over, look);
+    g_ptr_array_add(waits->waiting, look);
+}
+
+void observation_waits_end(ObservationWaits *waits, const char *native)
+{
+    for (guint i = waits->waiting->len; i > 0; i--)
+        if (strcmp(((const Look *)waits->waiting->pdata[i - 1])->native, native) == 0)
+            finish(waits, i - 1);
+}

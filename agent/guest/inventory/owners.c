@@ -1,0 +1,293 @@
+/* Who of this node's guests has which number, and the claims of numbers in the store. */
+#include "agent/guest/inventory/documents_private.h"
+
+#include "agent/store/document.h"
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+enum { WRITES_MAX = 512 /* under way; the store takes more, but not without end */ };
+
+/* Who waits for the claim hears of it once. */
+static void tell_claimed(GuestOwner *owner, const GError *error)
+{
+    GuestDocumentsClaimed claimed = owner->claimed;
+    owner->claimed = NULL;
+    if (claimed)
+        claimed(owner->number, error, owner->claimed_user);
+}
+
+void guest_owner_free(gpointer data)
+{
+    GuestOwner *owner = data;
+    if (owner->claimed) {
+        g_autoptr(GError) gone = NULL;
+        wire_error_set(&gone, WIRE_ERROR_CANCELLED,
+                       "the number %d was not given to %s: the agent stops, or another guest "
+                       "has it",
+                       owner->number, owner->name);
+        tell_claimed(owner, gone);
+    }
+    g_free(owner->native);
+    g_free(owner->name);
+    g_free(owner->state);
+    g_ptr_array_unref(owner->former_natives);
+    g_free(owner);
+}
+
+GuestOwner *guest_owner_find(const GuestDocuments *documents, int number)
+{
+    return g_hash_table_lookup(documents->by_number, GINT_TO_POINTER(number));
+}
+
+GuestOwner *guest_owner_add(GuestDocuments *documents, int number, GuestKind kind,
+                            const char *native, const char *name)
+{
+    /* by_native borrows its keys, so one that is replaced must leave it too. */
+    if (guest_owner_find(documents, number))
+        guest_owner_drop(documents, number);
+    GuestOwner *owner = g_new0(GuestOwner, 1);
+    owner->number = number;
+    owner->kind = kind;
+    owner->native = g_strdup(native);
+    owner->name = g_strdup(name);
+    owner->state = g_strdup("");
+    owner->former_natives = g_ptr_array_new_with_free_func(g_free);
+    owner->seen = TRUE;
+    g_hash_table_replace(documents->by_number, GINT_TO_POINTER(number), owner);
+    g_hash_table_replace(documents->by_native, owner->native, owner);
+    return owner;
+}
+
+void guest_owner_drop(GuestDocuments *documents, int number)
+{
+    documents->hint = MIN(documents->hint, number);
+    const GuestOwner *owner = guest_owner_find(documents, number);
+    if (owner && g_hash_table_lookup(documents->by_native, owner->native) == owner)
+        g_hash_table_remove(documents->by_native, owner->native);
+    g_hash_table_remove(documents->by_number, GINT_TO_POINTER(number));
+}
+
+gboolean guest_owner_was(const GuestOwner *owner, const char *native)
+{
+    return g_ptr_array_find_with_equal_func(owner->former_natives, native, g_str_equal, NULL);
+}
+
+void guest_owner_rename(GuestDocuments *documents, GuestOwner *owner, const char *native,
+                        const char *name)
+{
+    if (g_str_equal(owner->native, native))
+        return;
+    if (g_hash_table_lookup(documents->by_native, owner->native) == owner)
+        g_hash_table_remove(documents->by_native, owner->native);
+    g_ptr_array_add(owner->former_natives, owner->native);
+    owner->native = g_strdup(native);
+    g_free(owner->name);
+    owner->name = g_strdup(name);
+    owner->written = FALSE;
+    g_hash_table_replace(documents->by_native, owner->native, owner);
+}
+
+/* ---- claiming ---- */
+
+/* The claim of one that is doomed may still be on its way into the store. */
+gboolean guest_documents_is_free(const GuestDocuments *documents, int number)
+{
+    return !guest_owner_find(documents, number) &&
+           !guest_document_find(documents, number, "") &&
+           !g_hash_table_contains(documents->doomed, GINT_TO_POINTER(number));
+}
+
+/* All below the hint are taken. */
+int guest_owner_free_number(GuestDocuments *documents)
+{
+    if (!store_knows(documents->store, NULL)) {
+        int last = GUEST_NUMBER_MAX;
+        while (guest_owner_find(documents, last))
+            last--;
+        return last;
+    }
+    int number = documents->hint;
+    while (number < GUEST_NUMBER_MAX && !guest_documents_is_free(documents, number))
+        number++;
+    documents->hint = number;
+    return number;
+}
+
+void guest_owner_renumber(GuestDocuments *documents, GuestOwner *owner)
+{
+    int from = owner->number;
+    g_hash_table_steal(documents->by_number, GINT_TO_POINTER(from));
+    owner->number = guest_owner_free_number(documents);
+    owner->written = owner->writing = owner->guessed = FALSE;
+    g_hash_table_replace(documents->by_number, GINT_TO_POINTER(owner->number), owner);
+    documents->events.renumbered(owner->native, from, owner->number, documents->user);
+    guest_owner_write(documents, owner);
+}
+
+typedef struct {
+    GuestDocuments *documents;
+    int number;
+    char *native, *name, *state; /* what was written */
+    gboolean with_words;         /* of when this node was alone */
+} Writing;
+
+static void writing_free(Writing *writing)
+{
+    g_free(writing->native);
+    g_free(writing->name);
+    g_free(writing->state);
+    g_free(writing);
+}
+
+/* This node left the cluster, got another name, and is back with the guest. */
+static gboolean is_back(GuestDocuments *documents, const GuestOwner *owner,
+                        const json_t *object)
+{
+    return documents->events.has_left &&
+           g_strcmp0(wire_get_string(object, "native", ""), owner->native) == 0 &&
+           documents->events.has_left(wire_get_string(object, "node", ""), documents->user) &&
+           guest_documents_alone_knows(documents, owner);
+}
+
+/* Of this node. Alone all is, also what it wrote under another name. */
+static gboolean is_own(GuestDocuments *documents, const GuestOwner *owner, const json_t *object)
+{
+    return guest_document_is_here(documents, object) || store_is_alone(documents->store) ||
+           is_back(documents, owner, object);
+}
+
+gboolean guest_owner_is_elsewhere(const GuestDocuments *documents, const GuestOwner *owner,
+                                  const json_t *object)
+{
+    return !owner->taking &&
+           g_strcmp0(wire_get_string(object, "from", ""), documents->node) == 0 &&
+           g_strcmp0(wire_get_string(object, "native", ""), owner->native) == 0;
+}
+
+/* Somebody else wrote: either another guest has the number, or it is to be tried again. Only a
+ * guest that is here gets another number: else the cluster would show one that nobody has. */
+static void on_conflict(GuestDocuments *documents, GuestOwner *owner)
+{
+    const StoreDocument *document = guest_document_find(documents, owner->number, "");
+    g_autoptr(json_t) object = document ? document_parse(document->content) : NULL;
+    const char *native = wire_get_string(object, "native", "");
+    gboolean own = object && (owner->taking || is_own(documents, owner, object)) &&
+                   (g_str_equal(native, owner->native) || guest_owner_was(owner, native));
+    if (!document || own) {
+        guest_owner_write(documents, owner);
+    } else if (owner->seen && !guest_owner_is_elsewhere(documents, owner, object)) {
+        guest_owner_renumber(documents, owner);
+    } else {
+        int number = owner->number;
+        guest_owner_drop(documents, number);
+        documents->events.changed(number, documents->user);
+    }
+}
+
+/* A write has ended: others may wait for their turn. */
+static void note_end(GuestDocuments *documents)
+{
+    documents->writes--;
+    if (documents->backlog && documents->writes < WRITES_MAX / 2)
+        guest_documents_settle(documents);
+}
+
+static void on_written(guint64 revision, const GError *error, gpointer user)
+{
+    Writing *writing = user;
+    GuestDocuments *documents = writing->documents;
+    if (!error || wire_error_code(error) != WIRE_ERROR_CANCELLED)
+        note_end(documents);
+    GuestOwner *owner = guest_owner_find(documents, writing->number);
+    WireErrorCode code = error ? wire_error_code(error) : WIRE_ERROR_FAILED;
+    /* It was forgotten while its claim was under way. */
+    if (!owner && code != WIRE_ERROR_CANCELLED &&
+        g_hash_table_contains(documents->doomed, GINT_TO_POINTER(writing->number)))
+        guest_documents_forget(documents, writing->number);
+    gboolean renamed = owner && !g_str_equal(owner->native, writing->native);
+    if (!owner || (renamed && !guest_owner_was(owner, writing->native)) ||
+        (error && code == WIRE_ERROR_CANCELLED)) {
+        writing_free(writing);
+        return;
+    }
+    owner->writing = FALSE;
+    gboolean same = !renamed && g_str_equal(owner->name, writing->name) &&
+                    g_str_equal(owner->state, writing->state);
+    if (!error && !renamed)
+        g_ptr_array_set_size(owner->former_natives, 0);
+    if (!error) {
+        owner->written = same;
+        owner->taking = FALSE;
+        if (writing->with_words)
+            guest_documents_alone_forget(documents, owner->native);
+    }
+    if (!error)
+        documents->events.changed(owner->number, documents->user);
+    if (error && code == WIRE_ERROR_CONFLICT) {
+        on_conflict(documents, owner);
+    } else if (error && owner->claimed) {
+        tell_claimed(owner, error);
+        guest_owner_drop(documents, writing->number);
+    } else if (error) {
+        g_info("the number of guest %d was not written: %s", writing->number, error->message);
+    } else {
+        if (!same)
+            guest_owner_write(documents, owner);
+        tell_claimed(owner, NULL);
+    }
+    writing_free(writing);
+}
+
+/* Whose number it was, for the node to see that it was not taken from it by chance. */
+static void add_origin(json_t *content, const json_t *present)
+{
+    const char *node = wire_get_string(present, "node", NULL);
+    if (node)
+        json_object_set_new(content, "from", wire_string(node));
+}
+
+void guest_owner_write(GuestDocuments *documents, GuestOwner *owner)
+{
+    if (owner->writing || owner->visiting)
+        return;
+    if (documents->writes >= WRITES_MAX) {
+        documents->backlog = TRUE;
+        return;
+    }
+    documents->writes++;
+    owner->writing = TRUE;
+    g_autoptr(json_t) content =
+        json_pack("{s:s,s:o,s:o,s:s,s:s}", "kind", guest_kind_name(owner->kind), "native",
+                  wire_string(owner->native), "name", wire_string(owner->name), "node",
+                  documents->node, "state", owner->state);
+    g_autofree char *path = guest_path(owner->number, "");
+    const StoreDocument *present = store_get(documents->store, path);
+    g_autoptr(json_t) object = present ? document_parse(present->content) : NULL;
+    gboolean takes = object && owner->taking &&
+                     g_strcmp0(wire_get_string(object, "native", ""), owner->native) == 0;
+    if (takes && !guest_document_is_here(documents, object))
+        add_origin(content, object);
+    else if (object && json_object_get(object, "from"))
+        json_object_set(content, "from", json_object_get(object, "from"));
+    document_keep_unknown(documents->store, path, content, "from");
+    char *text = json_dumps(content, JSON_COMPACT);
+    StoreTransaction *transaction = store_transaction_new();
+    if (object && (takes || is_own(documents, owner, object)))
+        store_transaction_require(transaction, path, present->revision);
+    else
+        store_transaction_require_absent(transaction, path);
+    store_transaction_put(transaction, path, text, strlen(text));
+    free(text);
+    gboolean with_words = guest_documents_alone_has(documents, owner);
+    guest_documents_alone_add(documents, owner, transaction);
+    Writing *writing = g_new0(Writing, 1);
+    *writing = (Writing){documents,
+                         owner->number,
+                         g_strdup(owner->native),
+                         g_strdup(owner->name),
+                         g_strdup(owner->state),
+                         with_words};
+    store_commit(documents->store, transaction, on_written, writing);
+}

@@ -1,0 +1,93 @@
+/* What the inventory shows of guests. */
+#include "agent/guest/inventory/guests_private.h"
+#include "agent/guest/supervisor.h"
+
+#include "agent/core/figure.h"
+#include "agent/core/inventory.h"
+#include "backend/wire/message.h"
+
+#include <math.h>
+
+static json_t *summary_json(const GuestTable *table, Guest *guest)
+{
+    const GuestSummary *summary = guest->summary;
+    g_autoptr(json_t) gantry = guest_table_document(table, guest);
+    guest->template = wire_get_boolean(gantry, "template", FALSE);
+    gboolean turn = json_is_object(json_object_get(gantry, "startup"));
+    json_t *fields = json_pack(
+        "{s:s,s:o,s:o,s:s,s:s,s:o,s:o,s:o,s:o,s:b,s:b,s:b,s:o,s:o}", "type",
+        guest_kind_name(summary->kind), "name", wire_string(summary->name), "native",
+        wire_string(summary->native), "node", table->agent->node, "state",
+        guest_state_name(guest_state(guest)), "reason", wire_string(summary->reason), "started",
+        figure_known(summary->started), "vcpus", figure_known(summary->vcpus), "mem_max",
+        figure_known((gint64)summary->memory_max), "autostart", summary->autostart || turn,
+        "persistent", summary->persistent, "pending", summary->pending, "addresses",
+        wire_array_of(summary->addresses), "stale_since", figure_known(guest->stale_since));
+    if (guest->driver->root_user) {
+        json_object_set_new(fields, "privileged", json_boolean(summary->privileged));
+        json_object_set_new(fields, "nesting", json_boolean(summary->nesting));
+    }
+    if (guest->driver->ask_agent)
+        json_object_set_new(fields, "agent", json_boolean(summary->agent));
+    const GuestWork *work = g_hash_table_lookup(table->works, guest->id);
+    json_object_set_new(fields, "task", work ? wire_string(work->task) : json_null());
+    const char *pool = wire_get_string(gantry, "pool", "");
+    json_object_set_new(fields, "pool", *pool ? wire_string(pool) : json_null());
+    const char *ha = table->agent->supervisor->state(table->agent, guest);
+    json_object_set_new(fields, "ha", ha ? json_string(ha) : json_null());
+    json_t *tags = json_object_get(gantry, "tags");
+    json_object_set_new(fields, "tags", tags ? json_incref(tags) : json_array());
+    return fields;
+}
+
+void guest_publish(GuestTable *table, Guest *guest)
+{
+    if (table->agent->supervisor->hides(table->agent, guest)) {
+        inventory_remove(table->agent->inventory, OBJECT_GUEST, guest->id);
+        return;
+    }
+    inventory_update(table->agent->inventory, OBJECT_GUEST, guest->id,
+                     summary_json(table, guest));
+}
+
+void guest_publish_figures(GuestTable *table, Guest *guest)
+{
+    /* Alone they would make an object of a guest that is hidden. */
+    if (!inventory_find(table->agent->inventory, OBJECT_GUEST, guest->id))
+        return;
+    guest->shown = TRUE;
+    const GuestFigures unknown = {NULL, NAN, NAN,  NAN, NAN, NAN, NAN, NAN,
+                                  NAN,  0,   NULL, NAN, NAN, NAN, NAN};
+    const GuestFigures *f = guest->figures.native ? &guest->figures : &unknown;
+    inventory_update(
+        table->agent->inventory, OBJECT_GUEST, guest->id,
+        json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "cpu",
+                  figure_json(f->cpu, 0.1), "mem_used", figure_json(f->memory_used, 1),
+                  "mem_rss", figure_json(f->memory_rss, 1), "disk_read",
+                  figure_json(f->disk_read, 1), "disk_write", figure_json(f->disk_write, 1),
+                  "disk_ops", figure_json(f->disk_operations, 1), "net_in",
+                  figure_json(f->net_in, 1), "net_out", figure_json(f->net_out, 1),
+                  "disk_read_total", figure_json(f->disk_read_total, 1), "disk_write_total",
+                  figure_json(f->disk_write_total, 1), "net_in_total",
+                  figure_json(f->net_in_total, 1), "net_out_total",
+                  figure_json(f->net_out_total, 1)));
+}
+
+void guest_table_publish_all(GuestTable *table)
+{
+    GHashTableIter iterator;
+    gpointer value;
+    g_hash_table_iter_init(&iterator, table->by_native);
+    while (g_hash_table_iter_next(&iterator, NULL, &value))
+        guest_publish(table, value);
+}
+
+void guest_table_publish_figures(GuestTable *table)
+{
+    GHashTableIter iterator;
+    gpointer value;
+    g_hash_table_iter_init(&iterator, table->by_native);
+    while (g_hash_table_iter_next(&iterator, NULL, &value))
+        if (!((const Guest *)value)->shown)
+            guest_publish_figures(table, value);
+}

@@ -1,0 +1,177 @@
+/* What the store says of guests, and is told of them: numbers, owners, words. */
+#include "agent/guest/inventory/documents_private.h"
+#include "agent/guest/inventory/guests_private.h"
+
+#include "agent/cluster/cluster.h"
+#include "agent/history/history.h"
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+
+void guest_table_expect(GuestTable *table, const char *id, const char *native)
+{
+    GuestKind kind;
+    int number;
+    g_autofree char *name = g_path_get_basename(native);
+    if (guest_id_parse(id, &kind, &number))
+        guest_documents_move(table->documents, kind, number, native, name);
+}
+
+const char *guest_table_native(const GuestTable *table, int number, GuestKind *kind)
+{
+    const GuestOwner *owner = guest_owner_find(table->documents, number);
+    if (owner)
+        *kind = owner->kind;
+    return owner ? owner->native : NULL;
+}
+
+void guest_table_settle(GuestTable *table)
+{
+    guest_documents_settle(table->documents);
+    guest_definitions_settle(table->definitions);
+}
+
+void guest_table_prune(GuestTable *table)
+{
+    guest_documents_prune(table->documents);
+}
+
+void guest_table_expect_move(GuestTable *table, GuestKind kind, int number, const char *native,
+                             const char *name)
+{
+    guest_documents_expect(table->documents, kind, number, native, name);
+}
+
+void guest_table_take(GuestTable *table, const char *id)
+{
+    GuestKind kind;
+    int number;
+    if (guest_id_parse(id, &kind, &number))
+        guest_documents_take(table->documents, number);
+}
+
+void guest_table_part(GuestTable *table, const char *id)
+{
+    GuestKind kind;
+    int number;
+    if (guest_id_parse(id, &kind, &number))
+        guest_documents_part(table->documents, number);
+}
+
+void guest_table_set_lost(GuestTable *table, GHashTable *nodes)
+{
+    guests_lost_nodes(table->lost, nodes);
+}
+
+/* What a node that has left did last tells nothing of now. */
+json_t *guest_table_all(const GuestTable *table, const char *node)
+{
+    json_t *all = guest_documents_all(table->documents, node);
+    JSON_EACH (guest, all)
+        if (cluster_part_has_left(table->agent->cluster, wire_get_string(guest, "node", "")))
+            json_object_set_new(guest, "state", json_string("left"));
+    return all;
+}
+
+void guest_table_forget_other(GuestTable *table, const char *id)
+{
+    GuestKind kind;
+    int number;
+    if (guest_id_parse(id, &kind, &number))
+        guest_documents_forget_other(table->documents, number);
+}
+
+gboolean guest_runs_nowhere_else(const GuestTable *table, const Guest *guest, GError **error)
+{
+    return guest_copies_permit(table->copies, guest, error);
+}
+
+char *guest_table_definition(const GuestTable *table, const char *text, char **node)
+{
+    int number = guest_documents_elsewhere(table->documents, text, node);
+    g_autoptr(GBytes) copy =
+        number ? guest_documents_definition(table->documents, number) : NULL;
+    gsize size;
+    const char *data = copy ? g_bytes_get_data(copy, &size) : NULL;
+    return data ? g_strndup(data, size) : NULL;
+}
+
+const GuestDriver *guest_table_driver_elsewhere(const GuestTable *table, const char *text)
+{
+    g_autofree char *node = NULL;
+    int number = guest_documents_elsewhere(table->documents, text, &node);
+    g_autoptr(json_t) guest = number ? guest_documents_find(table->documents, number) : NULL;
+    return guest_driver_of_id(wire_get_string(guest, "id", ""));
+}
+
+void guest_table_set_taken(int number, GError **error)
+{
+    wire_error_set_field(error, WIRE_ERROR_STATE, "number",
+                         "a guest with the number %d already exists", number);
+}
+
+gboolean guest_table_claim(GuestTable *table, GuestKind kind, int number, const char *native,
+                           const char *name, GuestDocumentsClaimed claimed, gpointer user,
+                           GError **error)
+{
+    GHashTableIter iterator;
+    gpointer value;
+    g_hash_table_iter_init(&iterator, table->by_native);
+    while (g_hash_table_iter_next(&iterator, NULL, &value)) {
+        const Guest *guest = value;
+        if (guest->summary->kind != kind || !g_str_equal(guest->summary->name, name))
+            continue;
+        return wire_fail_field(error, WIRE_ERROR_STATE, "name", "%s is named %s already",
+                               guest->id, name);
+    }
+    if (number && !guest_documents_is_free(table->documents, number)) {
+        guest_table_set_taken(number, error);
+        return FALSE;
+    }
+    if (guest_documents_claim(table->documents, kind, number, native, name, claimed, user))
+        return TRUE;
+    return wire_fail_field(error, WIRE_ERROR_BUSY, "name", "another guest %s is being made",
+                           name);
+}
+
+char *guest_table_files(const GuestTable *table, int number)
+{
+    g_autoptr(GBytes) copy = guest_documents_files(table->documents, number);
+    gsize size;
+    const char *data = copy ? g_bytes_get_data(copy, &size) : NULL;
+    return data ? g_strndup(data, size) : NULL;
+}
+
+void guest_table_forget(GuestTable *table, const char *id)
+{
+    GuestKind kind;
+    int number;
+    if (!guest_id_parse(id, &kind, &number))
+        return;
+    guest_documents_forget(table->documents, number);
+    history_keeper_forget_guest(table->agent->history, id);
+}
+
+void guest_table_leave(GuestTable *table, const char *native, int number)
+{
+    int given = guest_documents_known(table->documents, native);
+    if (given == number)
+        guest_documents_part(table->documents, number);
+    else if (given)
+        guest_documents_forget(table->documents, given);
+}
+
+json_t *guest_table_document(const GuestTable *table, const Guest *guest)
+{
+    return guest_documents_gantry(table->documents, guest->number);
+}
+
+guint64 guest_table_document_revision(const GuestTable *table, const Guest *guest)
+{
+    return guest_documents_revision(table->documents, guest->number);
+}
+
+void guest_table_change_document(GuestTable *table, const Guest *guest, const json_t *params,
+                                 GuestEdit edit, GuestSaved saved, gpointer user)
+{
+    guest_documents_change(table->documents, guest->number, params, edit, saved, user);
+}

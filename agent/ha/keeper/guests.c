@@ -1,0 +1,311 @@
+/* The processes of guests, found by what the kernel shows of them alone.
+ *
+ * A VM is found by QEMU's arguments, a container by the command socket of its monitor, which
+ * exists however it was started. Both lead to the guest's cgroup. That is what counts from then
+ * on: a process that was killed and hangs in the kernel has lost its arguments and its sockets,
+ * but stays in its cgroup until it has closed its last file. */
+#include "agent/ha/keeper/private.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/pidfd.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#define CGROUPS "/sys/fs/cgroup"
+
+enum {
+    ARGUMENTS_MAX = 32 << 10,
+    DEPTH_MAX = 32, /* of cgroups within a guest's */
+    PATIENCE = 30   /* s, until a start that was let through is seen */
+};
+
+typedef struct {
+    GPtrArray *guests;
+    gboolean kills_all, is_v2;
+    GHashTable *sockets; /* "socket:[INODE]" -> the container whose monitor is sought */
+} Search;
+
+KeeperGuest *keeper_guest_new(const char *native)
+{
+    KeeperGuest *guest = g_new0(KeeperGuest, 1);
+    guest->native = g_strdup(native);
+    guest->process = -1;
+    return guest;
+}
+
+void keeper_guest_free(gpointer data)
+{
+    KeeperGuest *guest = data;
+    if (guest->process >= 0)
+        (void)close(guest->process);
+    g_free(guest->native);
+    g_free(guest->cgroup);
+    g_free(guest);
+}
+
+static gboolean kills(const Search *search, const KeeperGuest *guest)
+{
+    return search->kills_all || guest->is_stray;
+}
+
+static gsize read_proc(pid_t pid, const char *name, char *text, gsize size)
+{
+    char path[96];
+    (void)g_snprintf(path, sizeof path, "/proc/%d/%s", pid, name);
+    int file = open(path, O_RDONLY | O_CLOEXEC);
+    ssize_t length = file < 0 ? 0 : read(file, text, size - 1);
+    if (file >= 0)
+        (void)close(file);
+    length = MAX(length, 0);
+    text[length] = 0;
+    return (gsize)length;
+}
+
+/* ---- cgroups: of version 2, or else of the freezer's hierarchy ---- */
+
+/* Only a group that libvirt or LXC made for one guest will do: all that is in it gets killed.
+ */
+static void note_cgroup(const Search *search, KeeperGuest *guest, pid_t pid)
+{
+    static const char *const names[] = {"/lxc.payload.", "/machine-qemu", "/qemu-"};
+    char text[8192] = "\n";
+    struct stat status;
+    const char *key = search->is_v2 ? "\n0::" : ":freezer:";
+    (void)read_proc(pid, "cgroup", text + 1, sizeof text - 1);
+    char *group = strstr(text, key), *name = NULL;
+    if (!group)
+        return;
+    group += strlen(key);
+    group[strcspn(group, "\n")] = 0;
+    for (guint i = guest->is_container ? 0 : 1; i < (guest->is_container ? 1 : 3) && !name; i++)
+        name = strstr(group, names[i]);
+    if (!name)
+        return;
+    name[1 + strcspn(name + 1, "/")] = 0;
+    g_autofree char *path = g_strconcat(CGROUPS, search->is_v2 ? "" : "/freezer", group, NULL);
+    if (stat(path, &status) < 0)
+        return;
+    g_free(guest->cgroup);
+    guest->cgroup = g_steal_pointer(&path);
+    guest->inode = status.st_ino;
+}
+
+/* Whether there is a thread in the group or below it. In version 1 the frozen do not die. */
+static gboolean visit_cgroup(const Search *search, const char *path, gboolean kill_them,
+                             guint depth)
+{
+    char line[32];
+    gboolean found = FALSE;
+    g_autofree char *list =
+        g_build_filename(path, search->is_v2 ? "cgroup.threads" : "tasks", NULL);
+    FILE *threads = fopen(list, "re");
+    while (threads && (kill_them || !found) && fgets(line, sizeof line, threads)) {
+        pid_t thread = (pid_t)strtol(line, NULL, 10);
+        found = TRUE;
+        if (kill_them && thread > 1)
+            (void)kill(thread, SIGKILL);
+    }
+    if (threads)
+        (void)fclose(threads);
+    DIR *below = depth < DEPTH_MAX ? opendir(path) : NULL;
+    const struct dirent *entry;
+    while (below && (kill_them || !found) && (entry = readdir(below))) {
+        if (entry->d_type != DT_DIR || g_str_equal(entry->d_name, ".") ||
+            g_str_equal(entry->d_name, ".."))
+            continue;
+        g_autofree char *inner = g_build_filename(path, entry->d_name, NULL);
+        found |= visit_cgroup(search, inner, kill_them, depth + 1);
+    }
+    int freezer = below && kill_them && !search->is_v2
+                      ? openat(dirfd(below), "freezer.state", O_WRONLY | O_CLOEXEC)
+                      : -1;
+    if (freezer >= 0) {
+        (void)!write(freezer, "THAWED", strlen("THAWED"));
+        (void)close(freezer);
+    }
+    if (below)
+        (void)closedir(below);
+    return found;
+}
+
+/* Forgets what has ended. */
+static void visit_known(const Search *search, KeeperGuest *guest)
+{
+    struct stat status;
+    struct pollfd ended = {guest->process, POLLIN, 0};
+    if (guest->cgroup && (stat(guest->cgroup, &status) < 0 || status.st_ino != guest->inode ||
+                          !visit_cgroup(search, guest->cgroup, kills(search, guest), 0)))
+        g_clear_pointer(&guest->cgroup, g_free);
+    if (guest->process >= 0 && kills(search, guest))
+        (void)pidfd_send_signal(guest->process, SIGKILL, NULL, 0);
+    if (guest->process >= 0 && poll(&ended, 1, 0) > 0) {
+        (void)close(guest->process);
+        guest->process = -1;
+    }
+    guest->is_alive |= guest->cgroup || guest->process >= 0;
+}
+
+/* ---- VMs ---- */
+
+/* libvirt starts QEMU with the arguments -uuid UUID. */
+static KeeperGuest *find_machine(const Search *search, pid_t pid)
+{
+    static char arguments[ARGUMENTS_MAX];
+    static const char option[] = "-uuid";
+    const char *at = arguments, *end = at + read_proc(pid, "cmdline", arguments, ARGUMENTS_MAX);
+    while (at < end && strcmp(at, option) != 0)
+        at += strlen(at) + 1;
+    for (guint i = 0; at + sizeof option < end && i < search->guests->len; i++) {
+        KeeperGuest *guest = search->guests->pdata[i];
+        if (!guest->is_container && strcmp(at + sizeof option, guest->native) == 0)
+            return guest;
+    }
+    return NULL;
+}
+
+static void visit_machine(const Search *search, pid_t pid)
+{
+    KeeperGuest *guest = find_machine(search, pid);
+    if (!guest)
+        return;
+    guest->is_alive = TRUE;
+    note_cgroup(search, guest, pid);
+    if (!guest->cgroup && guest->process < 0)
+        guest->process = pidfd_open(pid, 0);
+    if (kills(search, guest))
+        (void)kill(pid, SIGKILL);
+}
+
+/* ---- containers ---- */
+
+/* As liblxc names it: by its path, or by the FNV-1a hash of one that is too long. */
+static gboolean is_command_socket(const char *name, const char *native)
+{
+    char own[sizeof(struct sockaddr_un)];
+    const gsize room = sizeof(((struct sockaddr_un *)NULL)->sun_path) - 2;
+    if ((gsize)g_snprintf(own, room, "%s/command", native) >= room) {
+        guint64 hash = G_GUINT64_CONSTANT(0xcbf29ce484222325);
+        for (const char *at = native; *at; at++)
+            hash = (hash ^ (guint8)*at) * G_GUINT64_CONSTANT(0x100000001b3);
+        (void)g_snprintf(own, room, "lxc/%016" G_GINT64_MODIFIER "x/command", hash);
+    }
+    return strcmp(name, own) == 0;
+}
+
+/* A line ends with "INODE @NAME"; the flags of a socket that listens are 00010000. */
+static void find_sockets(Search *search)
+{
+    char line[256];
+    FILE *table = fopen("/proc/net/unix", "re");
+    while (table && fgets(line, sizeof line, table)) {
+        char *name = strstr(line, " @");
+        if (!name || !g_str_has_suffix(name, "/command\n"))
+            continue;
+        name[0] = name[1 + strcspn(name + 1, "\n")] = 0;
+        for (guint i = 0; strstr(line, " 00010000 ") && i < search->guests->len; i++) {
+            KeeperGuest *guest = search->guests->pdata[i];
+            if (!guest->is_container || !is_command_socket(name + 2, guest->native))
+                continue;
+            guest->is_alive = TRUE;
+            if (!guest->cgroup)
+                g_hash_table_insert(search->sockets,
+                                    g_strdup_printf("socket:[%s]", strrchr(line, ' ') + 1),
+                                    guest);
+        }
+    }
+    if (table)
+        (void)fclose(table);
+}
+
+static gboolean is_in_container(pid_t pid)
+{
+    char path[32];
+    struct stat own, other;
+    (void)g_snprintf(path, sizeof path, "/proc/%d/ns/pid", pid);
+    return stat("/proc/self/ns/pid", &own) == 0 && stat(path, &other) == 0 &&
+           own.st_ino != other.st_ino;
+}
+
+/* One child of a monitor is the container's first process, with which the kernel ends all
+ * others; the monitor outlives it. */
+static void visit_monitor(const Search *search, KeeperGuest *guest, pid_t monitor)
+{
+    char name[48], children[512];
+    (void)g_snprintf(name, sizeof name, "task/%d/children", monitor);
+    (void)read_proc(monitor, name, children, sizeof children);
+    char *at = children;
+    for (pid_t child; (child = (pid_t)strtol(at, &at, 10)) > 0;) {
+        note_cgroup(search, guest, child);
+        if (kills(search, guest) && is_in_container(child))
+            (void)kill(child, SIGKILL);
+    }
+}
+
+static void visit_descriptors(const Search *search, pid_t pid)
+{
+    char path[32], target[48];
+    (void)g_snprintf(path, sizeof path, "/proc/%d/fd", pid);
+    DIR *descriptors = is_in_container(pid) ? NULL : opendir(path);
+    const struct dirent *entry;
+    while (descriptors && (entry = readdir(descriptors))) {
+        ssize_t length =
+            readlinkat(dirfd(descriptors), entry->d_name, target, sizeof target - 1);
+        target[MAX(length, 0)] = 0;
+        KeeperGuest *guest = g_hash_table_lookup(search->sockets, target);
+        if (guest)
+            visit_monitor(search, guest, pid);
+    }
+    if (descriptors)
+        (void)closedir(descriptors);
+}
+
+/* ---- all ---- */
+
+static void visit_processes(const Search *search, gboolean has_machines)
+{
+    gboolean has_monitors = g_hash_table_size(search->sockets) > 0;
+    DIR *processes = has_machines || has_monitors ? opendir("/proc") : NULL;
+    const struct dirent *entry;
+    while (processes && (entry = readdir(processes))) {
+        pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
+        if (pid > 0 && has_machines)
+            visit_machine(search, pid);
+        if (pid > 0 && has_monitors)
+            visit_descriptors(search, pid);
+    }
+    if (processes)
+        (void)closedir(processes);
+}
+
+guint keeper_guests_find(GPtrArray *guests, gboolean kills_all, gint64 now)
+{
+    g_autoptr(GHashTable) sockets =
+        g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    Search search = {guests, kills_all, access(CGROUPS "/cgroup.controllers", F_OK) == 0,
+                     sockets};
+    gboolean has_machines = FALSE, has_containers = FALSE;
+    guint count = 0;
+    for (guint i = 0; i < guests->len; i++) {
+        KeeperGuest *guest = guests->pdata[i];
+        guest->is_alive = FALSE;
+        visit_known(&search, guest);
+        *(guest->is_container ? &has_containers : &has_machines) = TRUE;
+    }
+    if (has_containers)
+        find_sockets(&search);
+    visit_processes(&search, has_machines);
+    for (guint i = 0; i < guests->len; i++) {
+        KeeperGuest *guest = guests->pdata[i];
+        if (guest->is_alive || now > guest->begins + LEASE_S(PATIENCE))
+            guest->begins = 0;
+        count += guest->is_alive || guest->begins ? 1 : 0;
+    }
+    return count;
+}

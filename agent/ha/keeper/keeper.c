@@ -1,0 +1,624 @@
+#include "backend/ha/keeper.h"
+
+#include "agent/ha/keeper/private.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/random.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <time.h>
+#include <unistd.h>
+
+enum {
+    CLIENTS = 16,
+    PRIORITY = 50,
+    GLANCE = 200 /* ms, while a start or an end is awaited */,
+    FEEDING = 1 /* s, for a watchdog that can't be disarmed */,
+    SETTLING = 15 /* s */
+};
+
+/* In a file that this process maps: what must outlive it. Version 0.1.0 has the first three, so
+ * the others are 0 after it. */
+typedef struct {
+    guint32 session, is_held; /* or it is being ended */
+    gint64 begin;
+    guint32 seconds, is_armed;
+    guint64 sole; /* the version of the list whose sole voter it is; 0: of none */
+    gint64 hold;
+} Record;
+
+typedef struct {
+    Lease lease;
+    KeeperNet net;
+    Watchdog watchdog;
+    KeeperFlush flush;
+    json_t *told; /* by the agent, see keeper.h; and its own "cgroups" and "device" */
+    GPtrArray *guests;
+    Record *record;
+    int listener, clients[CLIENTS];
+    gboolean needed, is_settled, is_awaiting; /* a start or an end */
+    gboolean has_processes;                   /* of guests, at the last search */
+    gint64 listed;                            /* the nodes, whose keys are made then */
+    gint64 glanced;
+    sigset_t signals; /* those that are blocked while it waits */
+} Keeper;
+
+static volatile sig_atomic_t is_ended; /* by SIGTERM */
+
+static gint64 clock_now(void)
+{
+    struct timespec now;
+    (void)clock_gettime(CLOCK_BOOTTIME, &now);
+    return now.tv_sec * G_GINT64_CONSTANT(1000000) + now.tv_nsec / 1000;
+}
+
+static void save(const Keeper *keeper)
+{
+    g_autofree char *text = json_dumps(keeper->told, JSON_COMPACT);
+    int file =
+        open(KEEPER_DIRECTORY "/told.new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    size_t length = text ? strlen(text) : 0;
+    gboolean good = file >= 0 && write(file, text, length) == (ssize_t)length;
+    if (file >= 0)
+        (void)close(file);
+    if (!good || rename(KEEPER_DIRECTORY "/told.new", KEEPER_TOLD) < 0)
+        (void)fprintf(stderr, "writing %s: %s\n", KEEPER_TOLD, g_strerror(errno));
+}
+
+/* ---- the guests ---- */
+
+/* As keeper_guests_find(). The next keeper gets to know their cgroups. */
+static guint search(Keeper *keeper, gboolean kills_all)
+{
+    keeper->glanced = clock_now();
+    guint count = keeper_guests_find(keeper->guests, kills_all, keeper->glanced);
+    g_autoptr(json_t) cgroups = json_object();
+    keeper->has_processes = count > 0;
+    keeper->is_awaiting = count > 0 && !keeper->needed && keeper->lease.phase == LEASE_HELD;
+    for (guint i = 0; i < keeper->guests->len; i++) {
+        const KeeperGuest *guest = keeper->guests->pdata[i];
+        keeper->is_awaiting |=
+            guest->begins > 0 || (guest->is_alive && (guest->is_stray || !guest->runs));
+        if (guest->cgroup)
+            json_object_set_new(cgroups, guest->native,
+                                json_pack("{s:s,s:I}", "path", guest->cgroup, "inode",
+                                          (json_int_t)guest->inode));
+    }
+    if (!json_equal(cgroups, json_object_get(keeper->told, "cgroups"))) {
+        json_object_set(keeper->told, "cgroups", cgroups);
+        save(keeper);
+    }
+    return count;
+}
+
+/* ---- the lease ---- */
+
+static gboolean is_idle(const Keeper *keeper)
+{
+    return keeper->lease.phase == LEASE_REST || keeper->lease.phase == LEASE_SEEK;
+}
+
+/* A lease without a watchdog is none. Under a new one nothing was started yet, and one of
+ * another length leaves the last one as it was: neither is a reason to end a guest. */
+static void refuse_lease(Lease *lease, LeasePhase phase, gint64 time, gint64 begin)
+{
+    lease->is_backed = FALSE;
+    if (phase != LEASE_HELD) {
+        lease->phase = LEASE_REST;
+    } else if (lease->time != time) {
+        lease->time = time;
+        lease->begin = begin;
+        lease->is_pinned = TRUE;
+    } else {
+        lease->phase = LEASE_ENDING;
+    }
+}
+
+static void step(Keeper *keeper, LeaseEvent event)
+{
+    LeaseActs acts;
+    Lease *lease = &keeper->lease;
+    LeasePhase before = lease->phase;
+    gint64 time = lease->time, begin = lease->begin;
+    event.now = clock_now();
+    lease_step(lease, &event, &acts);
+    if (acts.feed && !watchdog_feed(&keeper->watchdog, acts.feed))
+        refuse_lease(lease, before, time, begin);
+    for (guint node = 0; acts.ask && node < keeper->net.count; node++)
+        if (node != keeper->net.own)
+            keeper_net_send(&keeper->net, node, &acts.question);
+    if (acts.reply)
+        keeper_net_send(&keeper->net, acts.to, &acts.answer);
+    if (is_idle(keeper))
+        watchdog_rest(&keeper->watchdog);
+    *keeper->record = (Record){lease->session,
+                               !is_idle(keeper),
+                               lease->begin,
+                               (guint32)(lease->time / LEASE_S(1)),
+                               keeper->watchdog.is_armed,
+                               lease->is_sole ? lease->voters.version : 0,
+                               lease->hold};
+    if (before != keeper->lease.phase && keeper->lease.phase == LEASE_ENDING)
+        (void)fprintf(stderr, "the lease ran out: the guests under high availability end\n");
+    else if (before != keeper->lease.phase && keeper->lease.phase == LEASE_HELD)
+        (void)fprintf(stderr, "this node holds a lease\n");
+}
+
+/* Another device takes the place of one that is armed only when that is at rest again, also
+ * under the next keeper. */
+static gboolean check_watchdog(Keeper *keeper)
+{
+    const char *last = wire_get_string(keeper->told, "device", NULL);
+    const char *path =
+        wire_get_string(json_object_get(keeper->told, "members"), "watchdog", "/dev/watchdog");
+    if (last && keeper->watchdog.is_armed)
+        path = last;
+    gboolean works = watchdog_check(&keeper->watchdog, path, keeper->lease.times.wanted);
+    if (g_strcmp0(last, keeper->watchdog.path) != 0) {
+        json_object_set_new(keeper->told, "device", json_string(keeper->watchdog.path));
+        save(keeper);
+    }
+    return works;
+}
+
+/* A node whose watchdog does not work asks for no lease, so that the others take its guests.
+ * One that holds a lease keeps it, and the watchdog, until no guest has a process here. */
+static void review_need(Keeper *keeper)
+{
+    gboolean need = keeper->needed || keeper->has_processes;
+    if (is_idle(keeper))
+        need = check_watchdog(keeper) && keeper->needed;
+    else if (!keeper->watchdog.path)
+        (void)check_watchdog(keeper);
+    step(keeper, (LeaseEvent){.kind = LEASE_NEED, .need = need});
+    if (keeper->lease.phase != LEASE_ENDING)
+        keeper_flush_prepare(&keeper->flush, json_object_get(keeper->told, "paths"));
+}
+
+/* Some time after the nodes were listed the keys of all nodes are made, which takes most of the
+ * memory. What it needs to end the guests comes back at once. */
+static void settle(Keeper *keeper)
+{
+    if (keeper->is_settled || clock_now() < keeper->listed + LEASE_S(SETTLING))
+        return;
+    keeper->is_settled = TRUE;
+    keeper_memory_trim();
+    (void)search(keeper, FALSE);
+}
+
+static void end_guests(Keeper *keeper)
+{
+    if (search(keeper, TRUE) > 0 || !keeper_flush_run(&keeper->flush))
+        return;
+    step(keeper, (LeaseEvent){.kind = LEASE_ENDED});
+    review_need(keeper);
+}
+
+static void glance(Keeper *keeper)
+{
+    if (!keeper->is_awaiting || clock_now() < keeper->glanced + LEASE_MS(GLANCE))
+        return;
+    (void)search(keeper, FALSE);
+    if (keeper->lease.run)
+        review_need(keeper);
+}
+
+/* ---- what the agent tells ---- */
+
+static int place_of(const KeeperNet *net, const char *name)
+{
+    for (guint i = 0; i < net->count; i++)
+        if (g_strcmp0(net->peers[i].name, name) == 0)
+            return (int)i;
+    return -1;
+}
+
+/* *before: see lease_init(). An agent of version 0.1.0 tells the times with the members. */
+static LeaseTimes told_times(const Keeper *keeper, gint64 *before)
+{
+    const json_t *members = json_object_get(keeper->told, "members");
+    const json_t *times = json_object_get(keeper->told, "lease");
+    gint64 time = wire_get_integer(members, "lease", 10);
+    gint64 longest = wire_get_integer(members, "longest", 10);
+    *before = LEASE_S(wire_get_integer(times, "before", longest));
+    return (LeaseTimes){LEASE_S(wire_get_integer(times, "wanted", time)),
+                        LEASE_S(wire_get_integer(times, "usual", time)),
+                        LEASE_S(wire_get_integer(times, "allowed", longest))};
+}
+
+static void take_times(Keeper *keeper)
+{
+    gint64 before;
+    const LeaseTimes times = told_times(keeper, &before);
+    /* A watchdog that refused the last time may take this one. */
+    if (times.wanted != keeper->lease.times.wanted)
+        keeper->watchdog.failed = 0;
+    lease_set_times(&keeper->lease, &times, clock_now());
+}
+
+static void take_members(Keeper *keeper, const json_t *members)
+{
+    int places[LEASE_NODES_MAX];
+    char *names[LEASE_NODES_MAX];
+    guint count = keeper->net.count;
+    guint64 run;
+    for (guint i = 0; i < count; i++)
+        names[i] = g_strdup(keeper->net.peers[i].name);
+    gint64 now = clock_now();
+    if (!keeper_net_open(&keeper->net, members))
+        (void)fprintf(stderr, "the list of the cluster's nodes is not understood\n");
+    const LeaseVoters voters = {
+        (guint64)wire_get_integer(members, "version", 0), MAX(keeper->net.count, 1),
+        keeper->net.own, keeper->net.count == 2 && wire_get_boolean(members, "pair", FALSE)};
+    for (guint i = 0; i < keeper->net.count; i++) {
+        places[i] = -1;
+        for (guint j = 0; j < count; j++)
+            if (g_strcmp0(names[j], keeper->net.peers[i].name) == 0)
+                places[i] = (int)j;
+    }
+    for (guint i = 0; i < count; i++)
+        g_free(names[i]);
+    keeper->listed = now;
+    keeper->is_settled = FALSE;
+    if (keeper->lease.run) {
+        lease_set_voters(&keeper->lease, &voters, places, now);
+        return;
+    }
+    if (getrandom(&run, sizeof run, 0) != sizeof run)
+        run = (guint64)now;
+    gint64 before;
+    const LeaseTimes times = told_times(keeper, &before);
+    const Record *record = keeper->record;
+    lease_init(&keeper->lease, &voters, run | 1, &times, before, now);
+    keeper->watchdog.is_armed = record->is_armed || record->is_held;
+    keeper->lease.is_sole = voters.is_pair && record->sole && record->sole == voters.version;
+    keeper->lease.hold = record->hold;
+    if (record->session)
+        keeper->lease.session = record->session;
+    if (record->is_held)
+        lease_resume(&keeper->lease, record->session, record->begin,
+                     record->seconds ? LEASE_S(record->seconds) : times.wanted);
+}
+
+static KeeperGuest *find_guest(const Keeper *keeper, const char *native)
+{
+    for (guint i = 0; i < keeper->guests->len; i++)
+        if (g_strcmp0(((KeeperGuest *)keeper->guests->pdata[i])->native, native) == 0)
+            return keeper->guests->pdata[i];
+    return NULL;
+}
+
+static void take_guests(Keeper *keeper, const json_t *list)
+{
+    GPtrArray *guests = g_ptr_array_new_with_free_func(keeper_guest_free);
+    JSON_EACH (item, list) {
+        KeeperGuest *guest = keeper_guest_new(wire_get_string(item, "native", ""));
+        const json_t *cgroup =
+            json_object_get(json_object_get(keeper->told, "cgroups"), guest->native);
+        guest->is_container = g_str_equal(wire_get_string(item, "kind", ""), "ct");
+        guest->session = (guint)wire_get_integer(item, "session", 0);
+        guest->runs = wire_get_boolean(item, "runs", TRUE);
+        guest->is_stray = wire_get_boolean(item, "stray", FALSE);
+        guest->cgroup = g_strdup(wire_get_string(cgroup, "path", NULL));
+        guest->inode = (guint64)wire_get_integer(cgroup, "inode", 0);
+        KeeperGuest *known = find_guest(keeper, guest->native);
+        if (known) {
+            guest->begins = known->begins;
+            guest->process = known->process;
+            known->process = -1;
+        }
+        g_ptr_array_add(guests, guest);
+    }
+    g_ptr_array_unref(keeper->guests);
+    keeper->guests = guests;
+}
+
+static void take_watch(Keeper *keeper, const json_t *names)
+{
+    guint32 nodes = 0;
+    JSON_EACH (name, names) {
+        int place = place_of(&keeper->net, json_string_value(name));
+        if (place >= 0 && (guint)place != keeper->net.own)
+            nodes |= 1U << place;
+    }
+    step(keeper, (LeaseEvent){.kind = LEASE_WATCH, .nodes = nodes});
+}
+
+/* What is the same as before is passed over, so that the agent can say everything each time. */
+static gboolean is_news(Keeper *keeper, const json_t *question, const char *key)
+{
+    json_t *value = json_object_get(question, key);
+    if (!value || json_equal(value, json_object_get(keeper->told, key)))
+        return FALSE;
+    json_object_set(keeper->told, key, value);
+    return TRUE;
+}
+
+static void take_news(Keeper *keeper, const json_t *question)
+{
+    gboolean members = is_news(keeper, question, "members");
+    gboolean guests = is_news(keeper, question, "guests");
+    gboolean need = is_news(keeper, question, "need");
+    gboolean watch = is_news(keeper, question, "watch");
+    gboolean times = is_news(keeper, question, "lease");
+    gboolean paths = is_news(keeper, question, "paths");
+    (void)is_news(keeper, question, "cgroups");
+    (void)is_news(keeper, question, "device");
+    if (json_object_get(question, "members") && !json_object_get(question, "lease"))
+        times |= json_object_del(keeper->told, "lease") == 0;
+    if (members)
+        take_members(keeper, json_object_get(question, "members"));
+    if (guests)
+        take_guests(keeper, json_object_get(question, "guests"));
+    if (need)
+        keeper->needed = wire_get_boolean(question, "need", FALSE);
+    if (members || guests || need || watch || times || paths)
+        save(keeper);
+    if (guests || need)
+        (void)search(keeper, FALSE);
+    if (!keeper->lease.run)
+        return;
+    take_times(keeper);
+    review_need(keeper);
+    if (members || watch)
+        take_watch(keeper, json_object_get(keeper->told, "watch"));
+}
+
+/* These are no news that a new keeper could be told again: its Record has what became of them.
+ */
+static void take_grants(Keeper *keeper, const json_t *question)
+{
+    gint64 sole = wire_get_integer(question, "sole", 0);
+    gint64 hold = wire_get_integer(question, "hold", -1);
+    if (!keeper->lease.run)
+        return;
+    if (sole > 0 && (guint64)sole == keeper->lease.voters.version)
+        step(keeper, (LeaseEvent){.kind = LEASE_SOLE});
+    if (hold >= 0)
+        step(keeper, (LeaseEvent){.kind = LEASE_HOLD, .until = hold});
+}
+
+/* ---- its answers ---- */
+
+/* Whoever starts a guest under high availability needs the lease under which this node claimed
+ * it. Of others the keeper knows nothing, and lets them through. */
+static gboolean lets_start(Keeper *keeper, const char *native)
+{
+    KeeperGuest *guest = find_guest(keeper, native);
+    gint64 now = clock_now();
+    if (!guest)
+        return TRUE;
+    if (!lease_is_held(&keeper->lease, now) || guest->session != keeper->lease.session)
+        return FALSE;
+    guest->begins = now;
+    keeper->is_awaiting = TRUE;
+    keeper_flush_reopen(&keeper->flush); /* its storage may be mounted only now */
+    return TRUE;
+}
+
+static json_t *list_lingering(const Keeper *keeper)
+{
+    json_t *natives = json_array();
+    for (guint i = 0; i < keeper->guests->len; i++) {
+        const KeeperGuest *guest = keeper->guests->pdata[i];
+        if (guest->is_alive && !guest->runs)
+            json_array_append_new(natives, json_string(guest->native));
+    }
+    return natives;
+}
+
+static json_t *standing_json(const Lease *lease, gint64 now)
+{
+    const LeaseStanding standing = lease_standing(lease, now);
+    return json_pack("{s:I,s:b,s:b,s:b,s:b,s:I,s:I}", "version",
+                     (json_int_t)lease->voters.version, "settled", standing.is_settled,
+                     "paired", standing.is_paired, "unanswered", standing.is_unanswered, "sole",
+                     standing.is_sole, "hold", (json_int_t)standing.hold, "time",
+                     (json_int_t)standing.time);
+}
+
+static json_t *answer(Keeper *keeper, const json_t *question)
+{
+    json_t *out = json_object();
+    const char *native = wire_get_string(question, "may", NULL);
+    for (guint node = 0; node < keeper->net.count; node++)
+        if (lease_out_at(&keeper->lease, node))
+            json_object_set_new(out, keeper->net.peers[node].name,
+                                json_integer(lease_out_at(&keeper->lease, node)));
+    const Lease *lease = &keeper->lease;
+    gint64 now = clock_now();
+    return json_pack("{s:b,s:b,s:i,s:o,s:s?,s:b,s:b,s:b,s:I,s:I,s:b,s:o?,s:o}", "held",
+                     lease_is_held(lease, now), "calm", lease_is_calm(lease, now), "session",
+                     (int)lease->session, "out", out, "trouble", keeper->watchdog.trouble,
+                     "may", native ? lets_start(keeper, native) : FALSE, "known",
+                     native && find_guest(keeper, native), "idle", is_idle(keeper), "lease",
+                     (json_int_t)(lease->time / LEASE_S(1)), "longest",
+                     (json_int_t)(lease_longest(lease, now) / LEASE_S(1)), "pinned",
+                     lease->is_pinned, "lingering", native ? NULL : list_lingering(keeper),
+                     "standing", standing_json(lease, now));
+}
+
+static void serve(Keeper *keeper, int *client)
+{
+    ssize_t size = recv(*client, NULL, 0, MSG_DONTWAIT | MSG_PEEK | MSG_TRUNC);
+    g_autofree char *packet = g_malloc((gsize)CLAMP(size, 1, KEEPER_PACKET_MAX));
+    if (size > 0)
+        size = recv(*client, packet, (gsize)MIN(size, KEEPER_PACKET_MAX), MSG_DONTWAIT);
+    if (size < 0 && (errno == EAGAIN || errno == EINTR))
+        return;
+    g_autoptr(json_t) question = size > 0 ? json_loadb(packet, (size_t)size, 0, NULL) : NULL;
+    if (!json_is_object(question)) {
+        (void)close(*client);
+        *client = -1;
+        return;
+    }
+    take_news(keeper, question);
+    take_grants(keeper, question);
+    g_autoptr(json_t) said = answer(keeper, question);
+    g_autofree char *text = json_dumps(said, JSON_COMPACT);
+    (void)send(*client, text, strlen(text), MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+static void admit(Keeper *keeper)
+{
+    int client = accept4(keeper->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    for (guint i = 0; client >= 0 && i < CLIENTS; i++)
+        if (keeper->clients[i] < 0) {
+            keeper->clients[i] = client;
+            return;
+        }
+    if (client >= 0)
+        (void)close(client);
+}
+
+/* ---- the loop ---- */
+
+static void hear(Keeper *keeper, guint link)
+{
+    LeaseMessage message;
+    guint from;
+    while (keeper->net.doors[link] >= 0 && keeper_net_take(&keeper->net, link, &from, &message))
+        if (from < LEASE_NODES_MAX)
+            step(keeper, (LeaseEvent){.kind = LEASE_HEARD, .from = from, .message = &message});
+}
+
+static int patience(const Keeper *keeper)
+{
+    gint64 next = keeper->lease.run ? lease_next(&keeper->lease) : G_MAXINT64;
+    if (keeper->is_awaiting)
+        next = MIN(next, keeper->glanced + LEASE_MS(GLANCE));
+    if (!keeper->is_settled)
+        next = MIN(next, keeper->listed + LEASE_S(SETTLING));
+    if (keeper->watchdog.is_armed)
+        next = MIN(next, clock_now() + LEASE_S(FEEDING));
+    if (next == G_MAXINT64)
+        return -1;
+    return (int)CLAMP((next - clock_now()) / 1000 + 1, 1, 60000);
+}
+
+static void turn(Keeper *keeper)
+{
+    struct pollfd waits[1 + CLIENTS + COROSYNC_LINKS_MAX] = {{keeper->listener, POLLIN, 0}};
+    for (guint i = 0; i < CLIENTS; i++)
+        waits[1 + i] = (struct pollfd){keeper->clients[i], POLLIN, 0};
+    for (guint i = 0; i < COROSYNC_LINKS_MAX; i++)
+        waits[1 + CLIENTS + i] = (struct pollfd){keeper->net.doors[i], POLLIN, 0};
+    int wait = patience(keeper);
+    const struct timespec span = {wait / 1000, wait % 1000 * 1000000L};
+    /* SIGTERM is let in here alone, so that none is missed. */
+    int ready = ppoll(waits, G_N_ELEMENTS(waits), wait < 0 ? NULL : &span, &keeper->signals);
+    if (keeper->lease.run)
+        step(keeper, (LeaseEvent){.kind = LEASE_TICK});
+    for (guint i = 0; ready > 0 && i < COROSYNC_LINKS_MAX; i++)
+        if (waits[1 + CLIENTS + i].revents)
+            hear(keeper, i);
+    for (guint i = 0; ready > 0 && i < CLIENTS; i++)
+        if (waits[1 + i].revents)
+            serve(keeper, &keeper->clients[i]);
+    if (ready > 0 && waits[0].revents)
+        admit(keeper);
+    if (keeper->lease.phase == LEASE_ENDING)
+        end_guests(keeper);
+    settle(keeper);
+    glance(keeper);
+}
+
+/* ---- beginning ---- */
+
+static int listen_at(const char *path)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    int listener = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    g_strlcpy(address.sun_path, path, sizeof address.sun_path);
+    (void)unlink(path);
+    if (listener >= 0 && bind(listener, (struct sockaddr *)&address, sizeof address) == 0 &&
+        listen(listener, CLIENTS) == 0)
+        return listener;
+    return -1;
+}
+
+static Record *map_record(void)
+{
+    int file = open(KEEPER_DIRECTORY "/lease", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    void *record = MAP_FAILED;
+    if (file >= 0 && ftruncate(file, sizeof(Record)) == 0)
+        record = mmap(NULL, sizeof(Record), PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+    if (file >= 0)
+        (void)close(file);
+    return record == MAP_FAILED ? NULL : record;
+}
+
+static void take_precedence(void)
+{
+    const struct sched_param priority = {.sched_priority = PRIORITY};
+    keeper_memory_lock();
+    if (sched_setscheduler(0, SCHED_RR, &priority) < 0)
+        (void)fprintf(stderr, "there is no real-time priority: %s\n", g_strerror(errno));
+}
+
+static void on_end(int number)
+{
+    is_ended = 1;
+}
+
+static void await_end(Keeper *keeper)
+{
+    const struct sigaction action = {.sa_handler = on_end};
+    sigset_t blocked;
+    (void)sigemptyset(&blocked);
+    (void)sigaddset(&blocked, SIGTERM);
+    (void)sigprocmask(SIG_BLOCK, &blocked, &keeper->signals);
+    (void)sigdelset(&keeper->signals, SIGTERM);
+    (void)sigaction(SIGTERM, &action, NULL);
+}
+
+int main(void)
+{
+    Keeper keeper = {.guests = g_ptr_array_new_with_free_func(keeper_guest_free),
+                     .told = json_object(),
+                     .watchdog = {.device = -1},
+                     .listed = clock_now()};
+    (void)signal(SIGPIPE, SIG_IGN); /* of a journal that restarts */
+    umask(0077);
+    keeper_net_init(&keeper.net);
+    for (guint i = 0; i < CLIENTS; i++)
+        keeper.clients[i] = -1;
+    if (mkdir(KEEPER_DIRECTORY, 0700) < 0 && errno != EEXIST) {
+        (void)fprintf(stderr, "making %s: %s\n", KEEPER_DIRECTORY, g_strerror(errno));
+        return 1;
+    }
+    keeper.record = map_record();
+    keeper.listener = listen_at(KEEPER_SOCKET);
+    if (!keeper.record || keeper.listener < 0) {
+        (void)fprintf(stderr, "making what is in %s: %s\n", KEEPER_DIRECTORY,
+                      g_strerror(errno));
+        return 1;
+    }
+    take_precedence();
+    g_autoptr(json_t) told = json_load_file(KEEPER_TOLD, 0, NULL);
+    if (json_is_object(told))
+        take_news(&keeper, told);
+    await_end(&keeper);
+    while (!is_ended)
+        turn(&keeper);
+    /* When the machine goes down its guests have ended before. Else it waits for the next
+     * keeper, armed. */
+    if (search(&keeper, FALSE) == 0 && keeper.lease.phase != LEASE_ENDING)
+        watchdog_rest(&keeper.watchdog);
+    keeper_flush_prepare(&keeper.flush, NULL);
+    keeper_net_clear(&keeper.net);
+    g_ptr_array_unref(keeper.guests);
+    json_decref(keeper.told);
+    g_free(keeper.watchdog.path);
+    g_free(keeper.watchdog.trouble);
+    return 0;
+}

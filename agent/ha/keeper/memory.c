@@ -1,0 +1,33 @@
+/* The keeper has in memory what it uses, so that it needs no disk, and nothing else. */
+#include "agent/ha/keeper/private.h"
+
+#include <errno.h>
+#include <link.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+void keeper_memory_lock(void)
+{
+    if (mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) < 0)
+        (void)fprintf(stderr, "the memory is not locked: %s\n", g_strerror(errno));
+}
+
+/* What nobody writes to is the same as in its file. */
+static int trim(struct dl_phdr_info *object, size_t size, void *user)
+{
+    const ElfW(Addr) page = (ElfW(Addr))sysconf(_SC_PAGESIZE);
+    for (int i = 0; i < object->dlpi_phnum; i++) {
+        const ElfW(Phdr) *part = &object->dlpi_phdr[i];
+        ElfW(Addr) begin = (object->dlpi_addr + part->p_vaddr) & ~(page - 1);
+        ElfW(Addr) end = object->dlpi_addr + part->p_vaddr + part->p_memsz;
+        if (part->p_type == PT_LOAD && !(part->p_flags & PF_W))
+            (void)madvise((void *)begin, end - begin, MADV_DONTNEED_LOCKED);
+    }
+    return 0;
+}
+
+void keeper_memory_trim(void)
+{
+    (void)dl_iterate_phdr(trim, NULL);
+}

@@ -1,0 +1,370 @@
+/* What people and tasks ask of the manager, a guest at a time. */
+#include "agent/ha/manager/private.h"
+#include "agent/ha/placement/reach.h"
+#include "agent/store/document.h"
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+#include "backend/wire/params/ha.h"
+
+#include <string.h>
+
+enum { SHUTDOWN = 120 /* s */ };
+
+gboolean ha_manager_hides(const HaManager *manager, const Guest *guest)
+{
+    const HaEntry *entry = manager ? ha_manager_find(manager, guest->summary->native) : NULL;
+    return entry && !entry->adding && !ha_guest_is_active(guest) &&
+           (!manager->was_current || !ha_entry_is_ours(entry));
+}
+
+const char *ha_manager_state(const HaManager *manager, const Guest *guest)
+{
+    const HaEntry *entry = ha_manager_entry(manager, guest->number);
+    return entry ? entry->state : NULL;
+}
+
+gboolean ha_manager_wants(const HaManager *manager, const Guest *guest)
+{
+    const HaEntry *entry = ha_manager_entry(manager, guest->number);
+    return entry && entry->document->wanted;
+}
+
+gboolean ha_manager_lets_leave(const HaManager *manager, GError **error)
+{
+    if (!manager || g_hash_table_size(manager->entries) == 0)
+        return TRUE;
+    const char *own = manager->agent->node;
+    g_autoptr(GList) entries = g_hash_table_get_values(manager->entries);
+    for (const GList *item = entries; item; item = item->next) {
+        const HaGuestDocument *document = ((const HaEntry *)item->data)->document;
+        if (ha_entry_is_ours(item->data))
+            return wire_fail(
+                error, WIRE_ERROR_STATE,
+                "%s can't leave: %s %s is under high availability there, and would "
+                "be stopped. Run 'gantry node drain %s' or 'gantry ha remove %s' first",
+                own, document->id, document->name, own, document->id);
+    }
+    if (json_array_size(json_object_get(manager->members, "nodes")) != HA_NODES_LEAST)
+        return TRUE;
+    return wire_fail(
+        error, WIRE_ERROR_STATE,
+        "%s can't leave: with two nodes and no quorum device, guests under high availability "
+        "are stopped when either node fails. Add a node first; or run 'gantry ha remove' for "
+        "each "
+        "guest of 'gantry ha ls', and add them again after 'gantry cluster device add'",
+        own);
+}
+
+gboolean ha_manager_lets_go(const HaManager *manager, const Guest *guest, GError **error)
+{
+    if (!manager || !g_hash_table_contains(manager->entries, GINT_TO_POINTER(guest->number)))
+        return TRUE;
+    return wire_fail(
+        error, WIRE_ERROR_STATE,
+        "%s %s is under high availability, which would start it again: take it out "
+        "first, with 'gantry ha remove %s'",
+        guest->id, guest->summary->name, guest->id);
+}
+
+gboolean ha_manager_has(const HaManager *manager, const Guest *guest)
+{
+    return manager && g_hash_table_contains(manager->entries, GINT_TO_POINTER(guest->number));
+}
+
+void ha_manager_let_move(HaManager *manager, Request *request, const Guest *guest)
+{
+    HaEntry *entry = g_hash_table_lookup(manager->entries, GINT_TO_POINTER(guest->number));
+    GError *error = NULL;
+    if (entry && !entry->adding && !entry->leaving && ha_entry_is_here(entry)) {
+        g_free(entry->target);
+        entry->target = g_strdup(ha_move_params(request->params).node);
+        entry->leaving = request;
+        entry->deadline = ha_clock_now() + HA_PATIENCE * G_TIME_SPAN_SECOND;
+        ha_manager_ask_soon(manager);
+        return;
+    }
+    if (entry)
+        wire_error_set(&error, WIRE_ERROR_BUSY,
+                       "%s %s is not settled yet under high availability: try again", guest->id,
+                       guest->summary->name);
+    request_finish(request, error ? NULL : json_object(), error);
+}
+
+void ha_entry_shut_down(const HaEntry *entry, RequestDone done, gpointer user)
+{
+    request_call(entry->manager->agent, "ha", "guest.shutdown",
+                 json_pack("{s:s,s:i,s:s}", "guest", entry->document->id, "timeout", SHUTDOWN,
+                           "then", "stop"),
+                 done, user);
+}
+
+void ha_manager_shut_down(HaManager *manager)
+{
+    GHashTableIter iterator;
+    gpointer value;
+    g_hash_table_iter_init(&iterator, manager->entries);
+    while (g_hash_table_iter_next(&iterator, NULL, &value)) {
+        const HaEntry *entry = value;
+        if (!entry->adding && ha_entry_is_here(entry) &&
+            ha_guest_is_active(ha_entry_guest(entry)))
+            ha_entry_shut_down(entry, NULL, NULL);
+    }
+}
+
+typedef struct {
+    HaManager *manager;
+    Request *request;
+    char *id;
+} Adding;
+
+/* Of ha.set, or of ha.add, which has the same but for the state. */
+static void read_options(HaGuestDocument *document, HaSetParams params)
+{
+    document->priority = (int)WIRE_OR(params, priority, document->priority);
+    document->restarts = (guint)WIRE_OR(params, restarts, document->restarts);
+    document->moves = (guint)WIRE_OR(params, moves, document->moves);
+    if (params.comment)
+        json_object_set_new(document->stored, "comment", wire_string(params.comment));
+    if (params.given.stated)
+        json_object_set_new(document->stored, "stated", json_deep_copy(params.stated.items));
+    document->wanted = params.state ? g_str_equal(params.state, "started") : document->wanted;
+}
+
+/* Of the nodes that would not take it; NULL: all would. */
+static char *make_warning(const HaEntry *entry)
+{
+    const HaGuestDocument *document = entry->document;
+    PlacementCluster cluster;
+    ha_placement_cluster(entry->manager, &cluster);
+    PlacementGuest guest =
+        ha_placement_guest(entry->manager, document->number, PLACEMENT_FAILOVER);
+    guest.runs = TRUE;
+    const Placement placement = placement_choose(&cluster, &guest);
+    g_autofree char *refusals = placement_refusals(&cluster, &guest, &placement);
+    gboolean is_local = FALSE;
+    for (guint i = 0; i < cluster.count; i++)
+        is_local |= guest.gaps[i].disks && *guest.gaps[i].disks == '/';
+    if (!placement.suitable)
+        return g_strdup_printf(
+            "%s could start on no other node: %s. When %s is lost it waits for it%s",
+            document->name, refusals, document->node,
+            is_local ? ". Local disks need a replica: see 'gantry replica add'" : "");
+    return *refusals
+               ? g_strdup_printf("%s can't start everywhere: %s", document->name, refusals)
+               : NULL;
+}
+
+static void adding_drop(gpointer user)
+{
+    g_autofree Adding *adding = user;
+    request_free(adding->request);
+    g_free(adding->id);
+}
+
+/* The other nodes have said what they lack for it. */
+static void on_reach(const json_t *answers, gpointer user)
+{
+    g_autofree Adding *adding = user;
+    g_autofree char *id = adding->id;
+    HaManager *manager = adding->manager;
+    const Guest *guest = guest_table_find(manager->agent->guests, id);
+    if (!guest || ha_manager_has(manager, guest)) {
+        request_refuse(adding->request, WIRE_ERROR_STATE, NULL, "%s %s meanwhile", id,
+                       guest ? "was put under high availability" : "has gone");
+        return;
+    }
+    HaGuestDocument *document =
+        ha_guest_new(guest->summary->kind, guest->number, guest->summary->native,
+                     guest->summary->name, manager->agent->node);
+    g_autoptr(json_t) lacks = ha_reach_merge(answers, document);
+    read_options(document, ha_set_params(adding->request->params));
+    document->wanted = ha_guest_is_active(guest);
+    document->memory = guest->summary->memory_max;
+    document->autostart = guest->summary->autostart;
+    if (lacks)
+        json_object_update(document->lacks, lacks);
+    ha_manager_take(manager, guest->number, document);
+    HaEntry *entry = g_hash_table_lookup(manager->entries, GINT_TO_POINTER(guest->number));
+    entry->adding = adding->request;
+    entry->warning =
+        lacks
+            ? make_warning(entry)
+            : g_strdup_printf(
+                  "no other node has said whether it could start %s: see gantry cluster status",
+                  document->name);
+    entry->deadline = ha_clock_now() + HA_PATIENCE * G_TIME_SPAN_SECOND;
+    ha_manager_ask_soon(manager);
+}
+
+void ha_manager_add(HaManager *manager, Request *request, const Guest *guest)
+{
+    GError *error = NULL;
+    guint count = (guint)json_array_size(json_object_get(manager->members, "nodes"));
+    if (ha_manager_has(manager, guest))
+        wire_error_set(&error, WIRE_ERROR_STATE,
+                       "%s %s is under high availability already: change its settings with "
+                       "'gantry ha set %s'",
+                       guest->id, guest->summary->name, guest->id);
+    else if (count < HA_NODES_LEAST && !ha_alone_has_device(manager))
+        wire_error_set(
+            &error, WIRE_ERROR_STATE,
+            "high availability needs at least %d nodes, or two and a quorum device, so that a "
+            "majority is left when one is lost; this cluster has %u: %s",
+            HA_NODES_LEAST, MAX(count, 1),
+            count == 2 ? "add a node, or run 'gantry cluster device add HOST'"
+                       : "add nodes first");
+    if (error) {
+        request_fail(request, error);
+        return;
+    }
+    Adding *adding = g_new(Adding, 1);
+    *adding = (Adding){manager, request, g_strdup(guest->id)};
+    ha_reach_ask(manager,
+                 &(HaQuery){.calls = ha_reach_calls(manager->agent->node, guest->id, TRUE),
+                            .except = manager->agent->node,
+                            .awaited = guest->id,
+                            .seconds = HA_REACH_SECONDS,
+                            .done = on_reach,
+                            .drop = adding_drop,
+                            .user = adding});
+}
+
+/* ---- of any node: its own may be gone for good ---- */
+
+static gboolean is_named(const HaGuestDocument *document, const char *text)
+{
+    return g_str_equal(text, document->id) ||
+           g_str_equal(text, strchr(document->id, '/') + 1) ||
+           g_str_equal(text, document->name);
+}
+
+/* Sets the request's object. A guest of this node comes first. */
+static gboolean resolve(const HaManager *manager, Request *request, GError **error)
+{
+    const char *text = ha_remove_params(request->params).guest, *id = NULL;
+    g_autoptr(GError) failure = NULL;
+    const Guest *guest = guest_table_resolve(manager->agent->guests, text, &failure);
+    gboolean searches = !guest && wire_error_code(failure) != WIRE_ERROR_AMBIGUOUS;
+    g_autoptr(GList) entries = searches ? g_hash_table_get_values(manager->entries) : NULL;
+    for (const GList *item = entries; item; item = item->next) {
+        const HaGuestDocument *document = ((const HaEntry *)item->data)->document;
+        if (!is_named(document, text))
+            continue;
+        if (id)
+            return wire_fail(error, WIRE_ERROR_AMBIGUOUS, "%s may be %s or %s: say which", text,
+                             id, document->id);
+        id = document->id;
+    }
+    if (guest || id) {
+        request->object = g_strdup(guest ? guest->id : id);
+        return TRUE;
+    }
+    return wire_pass(error, &failure);
+}
+
+static HaGuestDocument *read_meant(const Store *store, const Request *request, GError **error)
+{
+    GuestKind kind;
+    int number = 0;
+    (void)guest_id_parse(request->object, &kind, &number);
+    g_autofree char *path = ha_guest_path(number);
+    HaGuestDocument *document = ha_guest_read(store_get(store, path));
+    if (!document)
+        wire_error_set(error, WIRE_ERROR_STATE, "%s is not under high availability",
+                       request->object);
+    return document;
+}
+
+/* Whoever changes the settings of a guest that has failed wants it tried again. */
+static StoreTransaction *build_change(const Store *store, gpointer user, GError **error)
+{
+    const Request *request = user;
+    g_autoptr(HaGuestDocument) document = read_meant(store, request, error);
+    if (!document)
+        return NULL;
+    read_options(document, ha_set_params(request->params));
+    document->failed = FALSE;
+    document->relocations = 0;
+    json_array_clear(document->tried);
+    return ha_guest_write(document);
+}
+
+static StoreTransaction *build_removal(const Store *store, gpointer user, GError **error)
+{
+    g_autoptr(HaGuestDocument) document = read_meant(store, user, error);
+    if (!document)
+        return NULL;
+    g_autofree char *path = ha_guest_path(document->number);
+    g_autofree char *firmware = g_strdup_printf(HA_FIRMWARE_FOLDER "/%d", document->number);
+    StoreTransaction *transaction = document_replace(store, path, NULL);
+    store_transaction_delete(transaction, firmware);
+    return transaction;
+}
+
+static void change(const HaManager *manager, Request *request, DocumentBuild build)
+{
+    GError *error = NULL;
+    if (resolve(manager, request, &error))
+        document_change(manager->agent->store, NULL, build, request_on_stored, request);
+    else
+        request_fail(request, error);
+}
+
+void ha_manager_set(HaManager *manager, Request *request)
+{
+    change(manager, request, build_change);
+}
+
+void ha_manager_remove(HaManager *manager, Request *request)
+{
+    change(manager, request, build_removal);
+}
+
+static int compare_numbers(gconstpointer a, gconstpointer b)
+{
+    return GPOINTER_TO_INT(a) - GPOINTER_TO_INT(b);
+}
+
+/* A node that does not reach the guest's disks may have a replica of them. */
+static json_t *describe(const HaEntry *entry)
+{
+    HaGuestDocument shown = *entry->document;
+    const PlacementGuest guest =
+        ha_placement_guest(entry->manager, shown.number, PLACEMENT_FAILOVER);
+    g_autoptr(json_t) lacks = shown.lacks = json_copy(shown.lacks);
+    const char *node;
+    for (guint i = 0; i < PLACEMENT_NODES_MAX && *(node = ha_manager_name(entry->manager, i));
+         i++)
+        if (!guest.gaps[i].disks && !guest.gaps[i].others)
+            (void)json_object_del(lacks, node);
+    json_t *object = ha_guest_json(&shown);
+    if (*wire_get_string(shown.stored, "comment", ""))
+        json_object_set(object, "comment", json_object_get(shown.stored, "comment"));
+    if (json_object_get(shown.stored, "stated"))
+        json_object_set(object, "stated", json_object_get(shown.stored, "stated"));
+    return object;
+}
+
+json_t *ha_manager_list(const HaManager *manager)
+{
+    json_t *list = json_array();
+    g_autoptr(GList) numbers = g_hash_table_get_keys(manager->entries);
+    HaView view;
+    ha_view_fill(manager, &view);
+    numbers = g_list_sort(numbers, compare_numbers);
+    for (GList *node = numbers; node; node = node->next) {
+        const HaEntry *entry = g_hash_table_lookup(manager->entries, node->data);
+        if (entry->adding)
+            continue;
+        json_t *object = describe(entry);
+        json_object_set_new(object, "id", json_string(entry->document->id));
+        HaHealth health = ha_health_judge(entry, &view);
+        json_object_set_new(object, "state", json_string(health.state));
+        json_object_set_new(object, "reason", wire_string(health.reason));
+        g_free(health.reason);
+        json_object_del(object, "session");
+        json_object_del(object, "arrival");
+        json_array_append_new(list, object);
+    }
+    return list;
+}

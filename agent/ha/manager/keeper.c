@@ -1,0 +1,120 @@
+/* What the manager tells the keeper: the guests, their directories, and the nodes to watch. */
+#include "agent/ha/manager/private.h"
+
+#include "agent/ha/alone.h"
+#include "agent/ha/away.h"
+#include "backend/ha/keeper_client.h"
+#include "backend/wire/message.h"
+
+/* It would take a namesake for the guest, refuse its start and kill it. */
+static json_t *guests_for_keeper(const HaManager *manager)
+{
+    json_t *list = json_array();
+    GHashTableIter iterator;
+    gpointer value;
+    g_hash_table_iter_init(&iterator, manager->entries);
+    while (g_hash_table_iter_next(&iterator, NULL, &value)) {
+        const HaEntry *entry = value;
+        if (!ha_entry_is_shadowed(entry))
+            json_array_append_new(
+                list, json_pack("{s:s,s:s,s:I,s:b,s:b}", "native", entry->document->native,
+                                "kind", guest_kind_name(entry->document->kind), "session",
+                                (json_int_t)ha_entry_session(entry), "runs",
+                                ha_guest_is_active(ha_entry_guest(entry)), "stray",
+                                ha_entry_is_stray(entry)));
+    }
+    return list;
+}
+
+/* The directories around all that this node's guests need, while they are to run. The keeper
+ * holds them open, which must not keep a machine that goes down from unmounting them. */
+static json_t *paths_for_keeper(const HaManager *manager)
+{
+    g_autoptr(json_t) seen = json_object();
+    gboolean stays = ha_away_find(manager->agent->store, manager->agent->node) == HA_STAYS;
+    json_t *list = json_array();
+    GHashTableIter iterator;
+    gpointer value;
+    g_hash_table_iter_init(&iterator, manager->entries);
+    while (g_hash_table_iter_next(&iterator, NULL, &value)) {
+        const HaEntry *entry = value;
+        gboolean writes =
+            (stays && entry->document->wanted) || ha_guest_is_active(ha_entry_guest(entry));
+        g_autofree char *text =
+            ha_entry_is_ours(entry) && writes
+                ? guest_table_files(manager->agent->guests, entry->document->number)
+                : NULL;
+        g_auto(GStrv) paths = g_strsplit(text ? text : "", "\n", -1);
+        for (char **path = paths; *path; path++) {
+            g_autofree char *parent = g_path_get_dirname(*path);
+            const char *const both[] = {parent, *path};
+            for (guint i = 0; **path == '/' && i < G_N_ELEMENTS(both); i++)
+                if (!json_object_get(seen, both[i]) &&
+                    json_object_set_new(seen, both[i], json_null()) == 0)
+                    json_array_append_new(list, json_string(both[i]));
+        }
+    }
+    return list;
+}
+
+static void watch_node(const HaManager *manager, const char *node, GHashTable *names,
+                       json_t *list)
+{
+    if (*node && !g_str_equal(node, manager->agent->node) &&
+        g_hash_table_add(names, (gpointer)node))
+        json_array_append_new(list, json_string(node));
+}
+
+json_t *ha_nodes_to_watch(const HaManager *manager, gboolean *need)
+{
+    json_t *list = json_array();
+    g_autoptr(GHashTable) names = g_hash_table_new(g_str_hash, g_str_equal);
+    GHashTableIter iterator;
+    gpointer value;
+    g_hash_table_iter_init(&iterator, manager->entries);
+    while (g_hash_table_iter_next(&iterator, NULL, &value)) {
+        const HaEntry *entry = value;
+        *need = *need || ha_entry_is_ours(entry) || ha_entry_is_stray(entry);
+        watch_node(manager, entry->document->node, names, list);
+        watch_node(manager, entry->document->to, names, list);
+    }
+    return list;
+}
+
+void ha_manager_ask(HaManager *manager)
+{
+    gboolean need = FALSE;
+    json_t *watch = ha_nodes_to_watch(manager, &need);
+    if (!manager->paths)
+        manager->paths = paths_for_keeper(manager);
+    json_object_set_new(manager->members, "watchdog",
+                        wire_string(manager->agent->config->ha_watchdog));
+    json_t *question =
+        json_pack("{s:o,s:o,s:O,s:O,s:o,s:b}", "watch", watch, "guests",
+                  guests_for_keeper(manager), "paths", manager->paths, "members",
+                  manager->members, "lease", ha_lease_time_json(manager->lease), "need", need);
+    ha_alone_tell(manager, question);
+    manager->asked = ha_clock_now();
+    if (!keeper_client_ask(manager->link, question))
+        return;
+    manager->is_stale = FALSE;
+    ha_alone_told(manager);
+}
+
+static gboolean on_soon(gpointer user)
+{
+    HaManager *manager = user;
+    manager->soon = 0;
+    if (manager->members)
+        ha_manager_ask(manager);
+    return G_SOURCE_REMOVE;
+}
+
+/* When something changed. Changes often come several at a time. */
+void ha_manager_ask_soon(HaManager *manager)
+{
+    manager->is_stale = TRUE;
+    g_clear_pointer(&manager->paths, json_decref);
+    if (!manager->soon)
+        manager->soon = g_idle_add(on_soon, manager);
+}

@@ -1,0 +1,759 @@
+#include "agent/ha/manager/private.h"
+
+#include "agent/cluster/cluster.h"
+#include "agent/cluster/nodes.h"
+#include "agent/cluster/store/store.h"
+#include "agent/core/events.h"
+#include "agent/guest/inventory/documents.h"
+#include "agent/ha/away.h"
+#include "agent/ha/guest.h"
+#include "agent/ha/members.h"
+#include "agent/ha/placement/reach.h"
+#include "agent/ha/warnings.h"
+#include "agent/replication/document.h"
+#include "agent/storage/catalog.h"
+#include "agent/store/document.h"
+#include "backend/base/error.h"
+#include "backend/ha/keeper_client.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+enum {
+    EVERY = 200 /* ms */,
+    CALM = 1000 /* ms, between questions while nothing happens */,
+    SECOND = 5 /* turns */,
+    REVIEW = 50 /* turns */,
+    REACH = 60 /* s */
+};
+
+/* As the keeper's. */
+gint64 ha_clock_now(void)
+{
+    struct timespec now;
+    (void)clock_gettime(CLOCK_BOOTTIME, &now);
+    return now.tv_sec * G_TIME_SPAN_SECOND + now.tv_nsec / 1000;
+}
+
+static void entry_free(gpointer data)
+{
+    HaEntry *entry = data;
+    if (entry->adding)
+        request_free(entry->adding);
+    if (entry->leaving)
+        request_free(entry->leaving);
+    g_free(entry->target);
+    g_free(entry->warning);
+    g_free(entry->starts.error);
+    ha_firmware_forget(entry);
+    ha_guest_free(entry->document);
+    g_free(entry);
+}
+
+gboolean ha_entry_is_here(const HaEntry *entry)
+{
+    return g_str_equal(entry->document->node, entry->manager->agent->node);
+}
+
+static gboolean is_coming(const HaEntry *entry)
+{
+    return g_str_equal(entry->document->to, entry->manager->agent->node);
+}
+
+/* This node has something of it, or is about to. */
+gboolean ha_entry_is_ours(const HaEntry *entry)
+{
+    return ha_entry_is_here(entry) || is_coming(entry) || entry->adding;
+}
+
+guint ha_entry_session(const HaEntry *entry)
+{
+    const HaGuestDocument *document = entry->document;
+    return ha_entry_is_here(entry) ? document->session
+           : is_coming(entry)      ? document->arrival
+                                   : 0;
+}
+
+gboolean ha_guest_is_active(const Guest *guest)
+{
+    return guest && guest_state_is_active(guest->summary->state);
+}
+
+/* By its native identifier: its number may be another guest's while this node does not yet know
+ * that the guest is elsewhere. */
+const Guest *ha_entry_guest(const HaEntry *entry)
+{
+    return ha_entry_is_shadowed(entry) ? NULL
+                                       : guest_table_find_native(entry->manager->agent->guests,
+                                                                 entry->document->native);
+}
+
+gboolean ha_entry_lingers(const HaEntry *entry)
+{
+    JSON_EACH (native, json_object_get(entry->manager->answer, "lingering"))
+        if (g_strcmp0(json_string_value(native), entry->document->native) == 0)
+            return !ha_entry_is_shadowed(entry);
+    return FALSE;
+}
+
+HaEntry *ha_manager_entry(const HaManager *manager, int number)
+{
+    return manager ? g_hash_table_lookup(manager->entries, GINT_TO_POINTER(number)) : NULL;
+}
+
+HaEntry *ha_manager_find(const HaManager *manager, const char *native)
+{
+    GHashTableIter iterator;
+    gpointer value;
+    g_hash_table_iter_init(&iterator, manager->entries);
+    while (g_hash_table_iter_next(&iterator, NULL, &value))
+        if (g_str_equal(((const HaEntry *)value)->document->native, native) &&
+            !ha_entry_is_shadowed(value))
+            return value;
+    return NULL;
+}
+
+gboolean ha_manager_is_current(const HaManager *manager)
+{
+    StoreStatus status;
+    store_status(manager->agent->store, &status);
+    return status.state == STORE_WORKING;
+}
+
+const char *ha_manager_trouble(const HaManager *manager)
+{
+    return manager->has_answered && !manager->answer
+               ? "its keeper does not run: start gantry-keeper.service"
+               : wire_get_string(manager->answer, "trouble", NULL);
+}
+
+static void drop_entry(HaManager *manager, int number)
+{
+    const HaEntry *entry = ha_manager_entry(manager, number);
+    if (!entry)
+        return;
+    ha_health_forget(entry);
+    g_hash_table_remove(manager->entries, GINT_TO_POINTER(number));
+    manager->is_other = TRUE;
+    guest_table_publish_all(manager->agent->guests);
+}
+
+/* ---- who the others are ---- */
+
+static void on_members(gpointer result, const GError *error, gpointer user)
+{
+    HaManager *manager = user;
+    if (!result) {
+        manager->version = 0;
+        return;
+    }
+    json_decref(manager->members);
+    manager->members = result;
+    manager->reached = 0;
+}
+
+static void follow_members(HaManager *manager)
+{
+    const CorosyncText *conf = cluster_part_conf(manager->agent->cluster);
+    guint64 version = conf ? corosync_conf_version(conf) : 0;
+    if (version == manager->version)
+        return;
+    manager->version = version;
+    if (conf)
+        ha_members_read(manager->agent, conf, on_members, manager);
+}
+
+/* ---- acts ---- */
+
+typedef struct {
+    HaManager *manager;
+    int number;
+} Write;
+
+static void on_written(guint64 revision, const GError *error, gpointer user)
+{
+    g_autofree Write *write = user;
+    if (error && wire_error_code(error) == WIRE_ERROR_CANCELLED)
+        return;
+    HaEntry *entry = ha_manager_entry(write->manager, write->number);
+    if (!entry)
+        return;
+    entry->busy = entry->says_wanted = FALSE;
+    /* Whether it took place is not known: under no lease is it claimed until it is read. */
+    if (error && wire_error_code(error) != WIRE_ERROR_CONFLICT)
+        entry->document->session = 0;
+    Request *adding = g_steal_pointer(&entry->adding);
+    if (adding)
+        request_finish(adding,
+                       error            ? NULL
+                       : entry->warning ? json_pack("{s:s}", "warning", entry->warning)
+                                        : json_object(),
+                       error ? g_error_copy(error) : NULL);
+    if (adding && error)
+        drop_entry(write->manager, write->number);
+}
+
+static void commit(HaEntry *entry, StoreTransaction *transaction)
+{
+    Write *write = g_new(Write, 1);
+    *write = (Write){entry->manager, entry->document->number};
+    entry->busy = TRUE;
+    ha_alone_require(entry->manager, entry->document->node, transaction);
+    ha_alone_require(entry->manager, entry->document->to, transaction);
+    store_commit(entry->manager->agent->store, transaction, on_written, write);
+}
+
+void ha_entry_write(HaEntry *entry, const HaGuestDocument *document)
+{
+    commit(entry, ha_guest_write(document));
+}
+
+static void claim(HaEntry *entry)
+{
+    HaGuestDocument wish = *entry->document;
+    *(is_coming(entry) ? &wish.arrival : &wish.session) = entry->manager->session;
+    commit(entry, ha_guest_write(&wish));
+}
+
+static void say_wanted(HaEntry *entry, gboolean wanted)
+{
+    HaGuestDocument wish = *entry->document;
+    wish.wanted = wanted;
+    entry->says_wanted = TRUE;
+    commit(entry, ha_guest_write(&wish));
+}
+
+/* The guest's number goes with it, so that it is one row: see guest/inventory/documents.h. */
+static void put_owner(const HaEntry *entry, const char *node, StoreTransaction *transaction)
+{
+    const Agent *agent = entry->manager->agent;
+    g_autofree char *path =
+        g_strdup_printf(GUEST_DOCUMENTS_FOLDER "/%d", entry->document->number);
+    g_autoptr(json_t) owner = document_read(agent->store, path, NULL);
+    json_object_set_new(owner, "from", json_string(entry->document->node));
+    json_object_set_new(owner, "node", json_string(node));
+    json_object_set_new(owner, "state", json_string("stopped"));
+    char *text = json_dumps(owner, JSON_COMPACT);
+    document_require(agent->store, transaction, path);
+    store_transaction_put(transaction, path, text, strlen(text));
+    free(text);
+}
+
+static const char *why_given(const HaEntry *entry)
+{
+    const Agent *agent = entry->manager->agent;
+    if (!ha_entry_is_here(entry))
+        return "holds no lease any more";
+    if (!entry->manager->is_held)
+        return "has no working watchdog";
+    return ha_away_find(agent->store, agent->node) == HA_LEAVES ? "shuts down"
+                                                                : "could not start it";
+}
+
+static void hand_over(HaEntry *entry, const HaView *view, const HaAct *act)
+{
+    const char *node = view->cluster.nodes[act->node].name;
+    g_autofree char *reason =
+        placement_explain(&view->cluster, &view->guests[act->guest].needs, &act->placement);
+    HaGuestDocument wish = *entry->document;
+    wish.node = (char *)(gintptr)node;
+    wish.to = (char *)(gintptr) "";
+    wish.session = wish.arrival = 0;
+    wish.moved++;
+    wish.failed = FALSE;
+    g_autoptr(json_t) tried = json_copy(wish.tried);
+    if (ha_entry_is_here(entry) && entry->starts.failures > wish.restarts) {
+        json_array_append_new(tried, wire_string(entry->document->node));
+        wish.tried = tried;
+        wish.relocations++;
+    }
+    StoreTransaction *transaction = ha_guest_write(&wish);
+    put_owner(entry, node, transaction);
+    event_log_add(entry->manager->agent->events, EVENT_WARNING, entry->document->id, "ha",
+                  "%s is given to %s, as %s %s; %s", entry->document->name, node,
+                  entry->document->node, why_given(entry), reason);
+    commit(entry, transaction);
+}
+
+/* A move is over. The two nodes have settled the number themselves, unless one was lost. */
+static void arrive(HaEntry *entry, const char *node)
+{
+    const HaManager *manager = entry->manager;
+    const HaGuestDocument *document = entry->document;
+    gboolean stays = g_str_equal(node, document->node);
+    gint64 out_at = ha_alone_out_at(manager, document->node);
+    gboolean is_lost =
+        !stays &&
+        (out_at > entry->known ||
+         g_hash_table_contains(cluster_part_lost(manager->agent->cluster), document->node));
+    HaGuestDocument wish = *document;
+    wish.node = (char *)(gintptr)node;
+    wish.session = stays ? document->session : document->arrival;
+    wish.to = (char *)(gintptr) "";
+    wish.arrival = 0;
+    /* A migration that was cut short may not have brought its state files. */
+    wish.moved = stays ? wish.moved : is_lost ? 1 : 0;
+    StoreTransaction *transaction = ha_guest_write(&wish);
+    if (is_lost)
+        put_owner(entry, node, transaction);
+    commit(entry, transaction);
+}
+
+/* ---- people ---- */
+
+void ha_manager_note_wish(HaManager *manager, const TaskInfo *info, gboolean run)
+{
+    HaEntry *entry = manager ? ha_manager_find(manager, info->native) : NULL;
+    if (!entry || g_strcmp0(info->owner, "ha") == 0)
+        return;
+    gboolean failed = task_info_ended(info) && info->state != TASK_DONE;
+    entry->wish = failed ? WISH_NONE : run ? WISH_RUN : WISH_STOP;
+}
+
+/* Who starts a guest wants it to run, and who stops it does not; what ends by itself, or with
+ * its node, is started again. */
+static gboolean heed_people(HaEntry *entry)
+{
+    const Guest *guest = ha_entry_guest(entry);
+    if (entry->busy || entry->adding || !ha_entry_is_here(entry) || *entry->document->to ||
+        !guest || !entry->manager->is_held)
+        return FALSE;
+    gboolean runs = ha_guest_is_active(guest), wanted = entry->document->wanted;
+    gboolean wish = entry->wish == WISH_NONE ? wanted || runs : entry->wish == WISH_RUN;
+    if (wish == wanted) {
+        if (runs == wish)
+            entry->wish = WISH_NONE;
+        return entry->wish == WISH_STOP;
+    }
+    say_wanted(entry, wish);
+    return TRUE;
+}
+
+/* ha.set, of any node, has said whether one of this node's is to run. */
+static void follow_wanted(HaEntry *entry, const HaGuestDocument *next)
+{
+    if (entry->document->wanted == next->wanted || entry->says_wanted ||
+        !ha_entry_is_here(entry))
+        return;
+    entry->wish = next->wanted ? WISH_NONE : WISH_STOP;
+    entry->must_stop = !next->wanted;
+}
+
+static void on_stop_asked(const json_t *result, const GError *error, gpointer user)
+{
+    g_autofree Write *write = user;
+    HaEntry *entry = ha_manager_entry(write->manager, write->number);
+    if (entry && error)
+        entry->must_stop = wire_error_code(error) == WIRE_ERROR_BUSY;
+}
+
+static void stop(HaEntry *entry)
+{
+    entry->must_stop = FALSE;
+    if (entry->wish != WISH_STOP || !ha_guest_is_active(ha_entry_guest(entry)))
+        return;
+    Write *write = g_new(Write, 1);
+    *write = (Write){entry->manager, entry->document->number};
+    ha_entry_shut_down(entry, on_stop_asked, write);
+}
+
+/* A guest that is to be added waits until this node holds a lease, and has it on its roll. */
+static void try_adding(HaEntry *entry)
+{
+    HaManager *manager = entry->manager;
+    gboolean listed = ha_roll_holds(manager->roll, entry->document->native);
+    if (manager->is_held && listed && !entry->busy) {
+        claim(entry);
+        return;
+    }
+    const char *trouble = ha_manager_trouble(manager);
+    if (entry->busy || (!trouble && ha_clock_now() < entry->deadline))
+        return;
+    GError *error = NULL;
+    if (trouble)
+        wire_error_set(&error, WIRE_ERROR_UNAVAILABLE,
+                       "%s can't run guests under high availability: %s", manager->agent->node,
+                       trouble);
+    else if (manager->is_held && !listed)
+        wire_error_set(&error, WIRE_ERROR_STORAGE,
+                       "%s can't be written on %s: see the agent's log", HA_ROLL,
+                       manager->agent->node);
+    else
+        wire_error_set(
+            &error, WIRE_ERROR_UNAVAILABLE,
+            "%s got no lease within %d s: 'gantry-keeper' must run on a majority of the "
+            "nodes, and reach the others on port %u (UDP); see the alarms of this node",
+            manager->agent->node, HA_PATIENCE, manager->agent->config->cluster_port + 1);
+    request_fail(g_steal_pointer(&entry->adding), error);
+    drop_entry(manager, entry->document->number);
+}
+
+/* The move may begin when the other node holds a lease, and has said so of the guest. */
+static void try_leaving(HaEntry *entry)
+{
+    HaGuestDocument *document = entry->document;
+    gboolean told = g_str_equal(document->to, entry->target);
+    GError *error = NULL;
+    if (!told && !entry->busy) {
+        HaGuestDocument wish = *document;
+        wish.to = entry->target;
+        wish.arrival = 0;
+        commit(entry, ha_guest_write(&wish));
+    }
+    if (!told || !document->arrival) {
+        if (ha_clock_now() < entry->deadline)
+            return;
+        wire_error_set(
+            &error, WIRE_ERROR_UNAVAILABLE,
+            "%s got no lease within %d s, which a guest under high availability needs "
+            "there: see the alarms of that node",
+            entry->target, HA_PATIENCE);
+    }
+    request_finish(g_steal_pointer(&entry->leaving), error ? NULL : json_object(), error);
+}
+
+/* ---- the turn ---- */
+
+static void follow_plan(HaManager *manager, GPtrArray *entries)
+{
+    g_autofree HaGuest *guests = g_new0(HaGuest, entries->len);
+    g_autofree HaAct *acts = g_new0(HaAct, entries->len);
+    HaView view;
+    if (entries->len == 0)
+        return;
+    ha_view_fill(manager, &view);
+    view.guest_count = entries->len;
+    view.guests = guests;
+    for (guint i = 0; i < entries->len; i++)
+        guests[i] = ha_view_guest(entries->pdata[i]);
+    guint count = ha_plan(&view, acts);
+    for (guint i = 0; i < count; i++) {
+        HaEntry *entry = entries->pdata[acts[i].guest];
+        if (acts[i].kind == HA_CLAIM)
+            claim(entry);
+        else if (acts[i].kind == HA_START)
+            ha_starts_begin(entry);
+        else if (acts[i].kind == HA_ARRIVE)
+            arrive(entry, ha_manager_name(manager, acts[i].node));
+        else
+            hand_over(entry, &view, &acts[i]);
+    }
+}
+
+/* Or the events would only say that the guests have crashed. */
+static void tell_lease_end(const HaManager *manager, const json_t *answer)
+{
+    gboolean need = FALSE;
+    if (!answer || !manager->is_held ||
+        (wire_get_boolean(answer, "held", FALSE) &&
+         wire_get_integer(answer, "session", 0) == manager->session))
+        return;
+    json_decref(ha_nodes_to_watch(manager, &need));
+    if (need && !manager->is_stale)
+        event_log_add(
+            manager->agent->events, EVENT_ERROR, manager->agent->node, "ha",
+            "%s lost its lease and stops its guests under high availability: %s",
+            manager->agent->node,
+            wire_get_string(answer, "trouble", "it did not reach a majority of the nodes"));
+}
+
+static void on_answer(const json_t *answer, gpointer user)
+{
+    HaManager *manager = user;
+    gboolean has_guests = g_hash_table_size(manager->entries) > 0;
+    tell_lease_end(manager, answer);
+    manager->is_held = wire_get_boolean(answer, "held", FALSE);
+    manager->is_calm = wire_get_boolean(answer, "calm", FALSE);
+    manager->session = (guint)wire_get_integer(answer, "session", 0);
+    json_decref(manager->answer);
+    manager->answer = json_incref((json_t *)(gintptr)answer);
+    manager->has_answered = TRUE;
+    ha_warnings_tell(manager->agent, ha_manager_trouble(manager), has_guests);
+    ha_lease_time_review(manager->lease, answer, has_guests);
+    /* What the keeper does not know yet must not be acted on. */
+    if (answer && manager->is_stale)
+        ha_manager_ask_soon(manager);
+    if (!answer || manager->is_stale || !manager->members)
+        return;
+    ha_alone_review(manager);
+    g_autoptr(GList) values = g_hash_table_get_values(manager->entries);
+    g_autoptr(GPtrArray) entries = g_ptr_array_new();
+    for (GList *node = values; node; node = node->next) {
+        HaEntry *entry = node->data;
+        ha_starts_observe(entry);
+        if (entry->must_stop && !entry->busy)
+            stop(entry);
+        if (entry->leaving)
+            try_leaving(entry);
+        if (entry->adding)
+            try_adding(entry);
+        else if (!heed_people(entry) && !ha_away_awaits_run(entry))
+            g_ptr_array_add(entries, entry);
+    }
+    if (ha_manager_is_current(manager))
+        follow_plan(manager, entries);
+}
+
+static gboolean waits_for_lease(const HaManager *manager)
+{
+    GHashTableIter iterator;
+    gpointer entry;
+    g_hash_table_iter_init(&iterator, manager->entries);
+    while (g_hash_table_iter_next(&iterator, NULL, &entry))
+        if (ha_entry_is_here(entry) &&
+            (!manager->is_held || ha_entry_session(entry) != manager->session))
+            return TRUE;
+    return FALSE;
+}
+
+/* In a moment, when the other nodes have heard of the change, too. */
+static void reach_soon(HaManager *manager)
+{
+    manager->reached = MIN(manager->reached, ha_clock_now() + G_TIME_SPAN_SECOND);
+    manager->reach_pause = G_TIME_SPAN_SECOND;
+}
+
+static void on_reach(const json_t *answers, gpointer user)
+{
+    HaManager *manager = user;
+    GHashTableIter iterator;
+    gpointer value;
+    manager->is_reaching = FALSE;
+    g_hash_table_iter_init(&iterator, manager->entries);
+    while (g_hash_table_iter_next(&iterator, NULL, &value)) {
+        HaEntry *entry = value;
+        HaGuestDocument wish = *entry->document;
+        g_autoptr(json_t) lacks = wish.lacks = ha_reach_merge(answers, entry->document);
+        if (!lacks || entry->adding || !ha_entry_is_here(entry) || *wish.to)
+            continue;
+        /* A node that has just come back may still be mounting its storages. */
+        if (json_object_size(lacks) > 0)
+            manager->reached = MIN(manager->reached, ha_clock_now() + manager->reach_pause);
+        if (!json_equal(lacks, entry->document->lacks)) {
+            /* Until the store has it. */
+            reach_soon(manager);
+            if (!entry->busy)
+                ha_entry_write(entry, &wish);
+        }
+    }
+}
+
+static void reach(HaManager *manager, const HaView *view)
+{
+    guint32 present = 0;
+    for (guint place = 0; place < view->cluster.count; place++)
+        if (!view->cluster.nodes[place].lost)
+            present |= 1U << place;
+    if (present & ~manager->present)
+        reach_soon(manager);
+    manager->present = present;
+    if (!manager->is_held || manager->is_reaching || ha_clock_now() < manager->reached)
+        return;
+    manager->reached = ha_clock_now() + REACH * G_TIME_SPAN_SECOND;
+    manager->reach_pause =
+        CLAMP(2 * manager->reach_pause, G_TIME_SPAN_SECOND, REACH * G_TIME_SPAN_SECOND);
+    manager->is_reaching = TRUE;
+    ha_reach_ask(manager, &(HaQuery){.calls = ha_reach_calls(manager->agent->node, NULL, TRUE),
+                                     .except = manager->agent->node,
+                                     .seconds = HA_REACH_SECONDS,
+                                     .done = on_reach,
+                                     .user = manager});
+}
+
+/* What is left of a guest that was deleted after its node had left, or that an agent of version
+ * 0.1.0 took out of high availability. */
+static gboolean sweep(const StoreDocument *document, gpointer user)
+{
+    const HaManager *manager = user;
+    Store *store = manager->agent->store;
+    const char *number = strrchr(document->path, '/');
+    g_autofree char *guest = g_strconcat(HA_GUEST_FOLDER, number, NULL);
+    g_autofree char *owner = g_strconcat(GUEST_DOCUMENTS_FOLDER, number, NULL);
+    const char *reason = g_str_equal(document->path, guest) ? owner : guest;
+    if (!ha_guest_number(guest) || store_get(store, reason))
+        return TRUE;
+    StoreTransaction *transaction = document_replace(store, document->path, NULL);
+    store_transaction_require_absent(transaction, reason);
+    store_commit(store, transaction, NULL, NULL);
+    return TRUE;
+}
+
+/* Once a second, while the cluster has guests under high availability. */
+static void review(HaManager *manager, gboolean current)
+{
+    HaView view;
+    GHashTableIter iterator;
+    gpointer entry;
+    ha_view_fill(manager, &view);
+    ha_health_review(manager, &view);
+    if (!current || !manager->members)
+        return;
+    g_hash_table_iter_init(&iterator, manager->entries);
+    while (g_hash_table_iter_next(&iterator, NULL, &entry))
+        ha_starts_report(entry, &view);
+    ha_firmware_save(manager);
+    reach(manager, &view);
+}
+
+static gboolean on_timer(gpointer user)
+{
+    HaManager *manager = user;
+    Agent *agent = manager->agent;
+    gboolean current = ha_manager_is_current(manager);
+    follow_members(manager);
+    ha_identity_review(manager);
+    ha_freeze_review(manager);
+    if (manager->ticks % SECOND == 0)
+        ha_mending_review(manager);
+    if (manager->ticks % SECOND == 0 && current && manager->members)
+        ha_status_publish(manager);
+    if (manager->ticks++ % SECOND == 0 && g_hash_table_size(manager->entries) > 0)
+        review(manager, current);
+    if (current && manager->ticks % (2 * SECOND) == 0 &&
+        (cluster_store_leads(cluster_part_store(agent->cluster)) ||
+         store_is_alone(agent->store))) {
+        store_each(agent->store, HA_GUEST_FOLDER, sweep, manager);
+        store_each(agent->store, HA_FIRMWARE_FOLDER, sweep, manager);
+    }
+    /* A machine that is back from a restart says so when its guests are under its new lease:
+     * the others would give away what is under none. */
+    if (current && !waits_for_lease(manager) && manager->turns++ % REVIEW == 0) {
+        ha_away_review(agent);
+        manager->is_other = TRUE; /* the list may not have been written */
+    }
+    if (current && !manager->was_current) {
+        manager->was_current = TRUE;
+        guest_table_publish_all(manager->agent->guests);
+    }
+    gint64 patience =
+        manager->is_calm && !manager->is_stale ? CALM * G_TIME_SPAN_MILLISECOND : 0;
+    if (manager->members && ha_clock_now() >= manager->asked + patience)
+        ha_manager_ask(manager);
+    return G_SOURCE_CONTINUE;
+}
+
+/* ---- the store ---- */
+
+void ha_manager_take(HaManager *manager, int number, HaGuestDocument *document)
+{
+    HaEntry *entry = ha_manager_entry(manager, number);
+    if (entry) {
+        follow_wanted(entry, document);
+        ha_starts_follow(entry, document);
+        if (!g_str_equal(entry->document->node, document->node)) {
+            ha_firmware_forget(entry);
+            reach_soon(manager);
+        }
+        ha_guest_free(entry->document);
+        entry->document = document;
+    } else {
+        entry = g_new0(HaEntry, 1);
+        entry->manager = manager;
+        entry->document = document;
+        ha_identity_recall(entry);
+        g_hash_table_insert(manager->entries, GINT_TO_POINTER(number), entry);
+        manager->is_other = TRUE;
+    }
+    entry->known = ha_clock_now();
+}
+
+static void on_changed(const char *path, const StoreDocument *document, guint64 revision,
+                       gpointer user)
+{
+    HaManager *manager = user;
+    int number = ha_guest_number(path);
+    HaGuestDocument *guest = ha_guest_read(document);
+    if (guest)
+        ha_manager_take(manager, number, guest);
+    else
+        drop_entry(manager, number);
+    ha_manager_ask_soon(manager);
+}
+
+/* Any guest may have come to use the name or the files of one under high availability. */
+static void on_guest_changed(const char *path, const StoreDocument *document, guint64 revision,
+                             gpointer user)
+{
+    HaManager *manager = user;
+    int number = guest_documents_number_of(path);
+    const HaEntry *entry = ha_manager_entry(manager, number);
+    if (number)
+        ha_owners_read(manager, number); /* its memory may be another, too */
+    /* At once, and by every node: the next guest may get the same number. */
+    if (!document && strchr(path, '/') == strrchr(path, '/') && ha_manager_is_current(manager))
+        ha_rules_sweep(manager);
+    if (strchr(path, '/') != strrchr(path, '/') && entry && ha_entry_is_here(entry))
+        reach_soon(manager);
+    if (g_hash_table_size(manager->entries) == 0)
+        return;
+    manager->is_other = TRUE;
+    ha_manager_ask_soon(manager);
+}
+
+/* Storages or replicas. */
+static void on_disks_changed(const char *path, const StoreDocument *document, guint64 revision,
+                             gpointer user)
+{
+    reach_soon(user);
+}
+
+static gboolean load(const StoreDocument *document, gpointer user)
+{
+    HaGuestDocument *guest = ha_guest_read(document);
+    if (guest)
+        ha_manager_take(user, guest->number, guest);
+    return TRUE;
+}
+
+HaManager *ha_manager_new(Agent *agent)
+{
+    HaManager *manager = g_new0(HaManager, 1);
+    manager->agent = agent;
+    manager->link = keeper_client_new(on_answer, manager);
+    manager->roll = ha_roll_new(agent);
+    manager->entries = g_hash_table_new_full(NULL, NULL, NULL, entry_free);
+    manager->statuses = json_object();
+    manager->lease = ha_lease_time_new(agent);
+    manager->alone = ha_alone_new();
+    manager->rules = ha_rules_new();
+    manager->mending = ha_mending_new();
+    ha_owners_init(manager);
+    store_each(agent->store, HA_GUEST_FOLDER, load, manager);
+    manager->watches[0] = store_watch(agent->store, HA_GUEST_FOLDER, on_changed, manager, NULL);
+    manager->watches[1] =
+        store_watch(agent->store, GUEST_DOCUMENTS_FOLDER, on_guest_changed, manager, NULL);
+    manager->watches[2] =
+        store_watch(agent->store, STORAGE_CATALOG_PATH, on_disks_changed, manager, NULL);
+    manager->watches[3] =
+        store_watch(agent->store, REPLICA_FOLDER, on_disks_changed, manager, NULL);
+    manager->timer = g_timeout_add(EVERY, on_timer, manager);
+    return manager;
+}
+
+void ha_manager_free(HaManager *manager)
+{
+    if (!manager)
+        return;
+    g_source_remove(manager->timer);
+    g_clear_handle_id(&manager->soon, g_source_remove);
+    for (guint i = 0; i < G_N_ELEMENTS(manager->watches); i++)
+        store_unwatch(manager->agent->store, manager->watches[i]);
+    ha_reach_stop(manager);
+    keeper_client_free(manager->link);
+    ha_roll_free(manager->roll);
+    g_hash_table_unref(manager->entries);
+    json_decref(manager->members);
+    json_decref(manager->answer);
+    json_decref(manager->paths);
+    json_decref(manager->statuses);
+    ha_rules_free(manager->rules);
+    ha_mending_free(manager->mending);
+    if (manager->freezing.request)
+        request_free(manager->freezing.request);
+    json_decref(manager->freezing.before);
+    ha_owners_clear(manager);
+    ha_lease_time_free(manager->lease);
+    ha_alone_free(manager->alone);
+    g_free(manager);
+}

@@ -1,0 +1,205 @@
+/* Starts of this node's guests: the pauses between them, giving up, and trying again. */
+#include "agent/ha/away.h"
+#include "agent/ha/manager/private.h"
+#include "backend/base/error.h"
+#include "backend/wire/params/ha.h"
+
+#include <string.h>
+
+enum {
+    STABLE = 30,     /* s: a guest that ends sooner after its start has crashed */
+    PAUSE_MAX = 300, /* s */
+    RETRY = 600,     /* s, for one that has failed although nothing has changed */
+    CRASHES_TOLD = 3
+};
+
+/* 1, 2, 4, ... seconds. */
+static void back_off(HaEntry *entry, guint count)
+{
+    gint64 pause = MIN(G_GINT64_CONSTANT(1) << MIN(count - 1, 16), PAUSE_MAX);
+    entry->starts.retry = ha_clock_now() + pause * G_TIME_SPAN_SECOND;
+}
+
+static void note_failure(HaEntry *entry, const char *why)
+{
+    g_free(entry->starts.error);
+    entry->starts.error =
+        g_strdup_printf("it did not start on %s: %s", entry->manager->agent->node, why);
+    back_off(entry, ++entry->starts.failures);
+}
+
+static void forget_failures(HaEntry *entry)
+{
+    entry->starts.failures = 0;
+    entry->starts.failed = 0;
+    g_clear_pointer(&entry->starts.error, g_free);
+}
+
+/* ---- starting ---- */
+
+typedef struct {
+    HaManager *manager;
+    int number;
+} Start;
+
+static void on_asked(const json_t *result, const GError *error, gpointer user)
+{
+    g_autofree Start *start = user;
+    HaEntry *entry = ha_manager_entry(start->manager, start->number);
+    if (!entry || !error)
+        return;
+    entry->busy = FALSE;
+    if (wire_error_code(error) == WIRE_ERROR_BUSY)
+        back_off(entry, 1);
+    else
+        note_failure(entry, error->message);
+}
+
+static void on_restored(const GError *error, gpointer user)
+{
+    const Start *start = user;
+    if (error)
+        on_asked(NULL, error, user);
+    else
+        request_call(start->manager->agent, "ha", "ha.start",
+                     ha_start_params_json(&(HaStartParams){.number = start->number}), on_asked,
+                     user);
+}
+
+void ha_starts_begin(HaEntry *entry)
+{
+    Start *start = g_new(Start, 1);
+    *start = (Start){entry->manager, entry->document->number};
+    entry->busy = TRUE;
+    ha_firmware_restore(entry, on_restored, start);
+}
+
+void ha_manager_note_start(HaManager *manager, const TaskInfo *info)
+{
+    GuestKind kind;
+    int number = 0;
+    (void)guest_id_parse(info->object, &kind, &number);
+    HaEntry *entry = ha_manager_entry(manager, number);
+    if (!entry)
+        return;
+    entry->busy = FALSE;
+    if (info->state == TASK_DONE) {
+        forget_failures(entry);
+        entry->starts.is_defined = TRUE;
+        /* It may have ended again before anybody has seen it run. */
+        entry->starts.since = entry->document->wanted ? ha_clock_now() : 0;
+    } else if (info->state != TASK_CANCELLED) {
+        note_failure(entry, info->error ? info->error : "its task was interrupted");
+    }
+    ha_manager_ask_soon(manager);
+}
+
+/* ---- running ---- */
+
+/* Nobody and nothing of Gantry's has stopped it. */
+static gboolean ended_by_itself(const HaEntry *entry)
+{
+    const HaManager *manager = entry->manager;
+    return entry->document->wanted && entry->wish != WISH_STOP && !*entry->document->to &&
+           manager->is_held && manager->session == ha_entry_session(entry) &&
+           ha_away_find(manager->agent->store, manager->agent->node) == HA_STAYS;
+}
+
+static gboolean is_stable(const HaEntry *entry)
+{
+    return entry->starts.since &&
+           ha_clock_now() > entry->starts.since + STABLE * G_TIME_SPAN_SECOND;
+}
+
+void ha_starts_observe(HaEntry *entry)
+{
+    if (!ha_entry_is_here(entry) || entry->busy)
+        return;
+    if (is_stable(entry) || !entry->document->wanted)
+        entry->starts.crashes = 0;
+    if (ha_guest_is_active(ha_entry_guest(entry))) {
+        entry->starts.since = entry->starts.since ? entry->starts.since : ha_clock_now();
+        forget_failures(entry);
+        return;
+    }
+    if (entry->starts.since && ended_by_itself(entry) && ++entry->starts.crashes > 1)
+        back_off(entry, entry->starts.crashes);
+    entry->starts.since = 0;
+}
+
+void ha_starts_follow(HaEntry *entry, const HaGuestDocument *next)
+{
+    const HaGuestDocument *last = entry->document;
+    gboolean moves = !g_str_equal(last->node, next->node);
+    if (moves || (last->failed && !next->failed) || last->wanted != next->wanted) {
+        forget_failures(entry);
+        entry->starts.retry = 0;
+        entry->starts.crashes = 0;
+    }
+    if (moves) {
+        entry->starts.since = 0;
+        entry->starts.is_defined = FALSE;
+    }
+}
+
+/* ---- what the others are told ---- */
+
+/* One that has failed is tried again when a node can take it that could not, and after a while.
+ * The nodes that it has not failed on come first. */
+static void review_failed(HaEntry *entry, const HaView *view, const HaGuest *guest,
+                          HaGuestDocument *next)
+{
+    guint32 options = placement_choose(&view->cluster, &guest->needs).suitable;
+    guint32 gained = options & ~entry->starts.options;
+    gboolean is_new = !entry->starts.failed;
+    entry->starts.options = options;
+    if (is_new)
+        entry->starts.failed = ha_clock_now();
+    next->failed =
+        is_new || !entry->document->failed ||
+        (!gained && ha_clock_now() < entry->starts.failed + RETRY * G_TIME_SPAN_SECOND);
+    if (next->failed)
+        return;
+    guint32 tried = guest->needs.tried & ~gained;
+    next->relocations = 0;
+    json_array_clear(next->tried);
+    for (guint place = 0; options & ~tried && place < view->cluster.count; place++)
+        if (tried & 1U << place)
+            json_array_append_new(next->tried,
+                                  wire_string(ha_manager_name(entry->manager, place)));
+}
+
+void ha_starts_report(HaEntry *entry, const HaView *view)
+{
+    if (!ha_entry_is_here(entry) || *entry->document->to)
+        return;
+    const HaGuest guest = ha_view_guest(entry);
+    const Guest *here = ha_entry_guest(entry);
+    if (guest.busy || !guest.claimed || !view->leased)
+        return;
+    HaGuestDocument next = *entry->document;
+    g_autoptr(json_t) tried = next.tried = json_copy(next.tried);
+    if (here) {
+        next.memory = here->summary->memory_max;
+        next.autostart = guest.undefined ? next.autostart : here->summary->autostart;
+    }
+    next.risk = entry->firmware.error ? entry->firmware.error : (char *)(gintptr) "";
+    next.moved = is_stable(entry) ? 0 : next.moved;
+    next.failed = FALSE;
+    if (guest.runs || !(guest.needs.runs || guest.undefined)) {
+        next.failure = (char *)(gintptr) "";
+        next.relocations = 0;
+        json_array_clear(tried);
+    }
+    if (entry->starts.crashes >= CRASHES_TOLD)
+        next.failure =
+            (char *)(gintptr) "it keeps ending soon after its start, and is restarted "
+                              "after longer and longer pauses";
+    if (entry->starts.error)
+        next.failure = entry->starts.error;
+    if (ha_guest_has_failed(view, &guest))
+        review_failed(entry, view, &guest, &next);
+    g_autoptr(json_t) before = ha_guest_json(entry->document), after = ha_guest_json(&next);
+    if (!json_equal(before, after))
+        ha_entry_write(entry, &next);
+}

@@ -1,0 +1,78 @@
+/* The cluster as the planner sees it (backend/ha/plan.h). */
+#include "agent/cluster/cluster.h"
+#include "agent/cluster/store/store.h"
+#include "agent/ha/away.h"
+#include "agent/ha/freeze.h"
+#include "agent/ha/manager/private.h"
+
+guint ha_manager_place(const HaManager *manager, const char *name)
+{
+    const json_t *nodes = json_object_get(manager->members, "nodes");
+    for (guint i = 0; i < json_array_size(nodes); i++)
+        if (g_strcmp0(ha_manager_name(manager, i), name) == 0)
+            return i;
+    return LEASE_NODES_MAX;
+}
+
+const char *ha_manager_name(const HaManager *manager, guint place)
+{
+    return wire_get_string(json_array_get(json_object_get(manager->members, "nodes"), place),
+                           "name", "");
+}
+
+gboolean ha_manager_counts_on(const HaManager *manager, const char *node)
+{
+    GHashTableIter iterator;
+    gpointer value;
+    g_hash_table_iter_init(&iterator, manager->entries);
+    while (g_hash_table_iter_next(&iterator, NULL, &value)) {
+        const HaGuestDocument *document = ((const HaEntry *)value)->document;
+        if (g_str_equal(document->node, node) || g_str_equal(document->to, node))
+            return TRUE;
+    }
+    return FALSE;
+}
+
+void ha_view_fill(const HaManager *manager, HaView *view)
+{
+    const Agent *agent = manager->agent;
+    *view = (HaView){.own = ha_manager_place(manager, agent->node),
+                     .manages = cluster_store_leads(cluster_part_store(agent->cluster)),
+                     .leased = manager->is_held,
+                     .frozen = ha_freeze_until(agent->store) > 0,
+                     .unable = ha_manager_trouble(manager) &&
+                               wire_get_boolean(manager->answer, "idle", FALSE)};
+    ha_placement_cluster(manager, &view->cluster);
+    for (guint place = 0; place < view->cluster.count; place++) {
+        const char *name = view->cluster.nodes[place].name;
+        view->nodes[place] =
+            (HaNode){ha_away_find(agent->store, name), ha_alone_out_at(manager, name)};
+    }
+}
+
+HaGuest ha_view_guest(const HaEntry *entry)
+{
+    const HaManager *manager = entry->manager;
+    const HaGuestDocument *document = entry->document;
+    const GuestTable *guests = manager->agent->guests;
+    gboolean is_ours = ha_entry_is_ours(entry);
+    const Guest *guest = is_ours ? ha_entry_guest(entry) : NULL;
+    return (HaGuest){.node = ha_manager_place(manager, document->node),
+                     .to = *document->to ? ha_manager_place(manager, document->to)
+                                         : LEASE_NODES_MAX,
+                     .known = entry->known,
+                     .needs = ha_placement_guest(manager, document->number, PLACEMENT_FAILOVER),
+                     .claimed = is_ours && manager->session == ha_entry_session(entry),
+                     .runs = ha_guest_is_active(guest),
+                     .lingers = is_ours && ha_entry_lingers(entry),
+                     .undefined = document->moved > 0 && !entry->starts.is_defined,
+                     .waits = ha_clock_now() < entry->starts.retry,
+                     .gone = !guest && guest_table_is_complete(guests),
+                     .moving = guest_table_is_busy(guests, document->id) ||
+                               (guest && !guest_is_settled(guest)),
+                     .busy = entry->busy || entry->adding,
+                     .failures = entry->starts.failures,
+                     .restarts = document->restarts,
+                     .moved = document->relocations,
+                     .moves = document->moves};
+}

@@ -1,0 +1,291 @@
+/* guest.place and guest.place_new: the placement for whoever is not the manager, which is a
+ * drain, a recovery, the console and the command line. They change nothing. */
+#include "agent/cluster/cluster.h"
+#include "agent/cluster/nodes.h"
+#include "agent/ha/manager/private.h"
+#include "agent/ha/placement/reach.h"
+#include "agent/replication/document.h"
+#include "backend/base/error.h"
+#include "backend/placement/answer.h"
+#include "backend/wire/params/guest.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { ANSWER_SECONDS = 30 };
+
+gboolean ha_placement_is_ready(const Agent *agent, GError **error)
+{
+    if (!cluster_part_conf(agent->cluster))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s is in no cluster, so there is no node to choose", agent->node);
+    return (agent->ha && agent->ha->members) ||
+           wire_fail(error, WIRE_ERROR_BUSY,
+                     "%s has not read its cluster's members yet: try again", agent->node);
+}
+
+void ha_placement_cluster_as_asked(const HaManager *manager, const json_t *answers,
+                                   PlacementCluster *cluster)
+{
+    ha_placement_cluster(manager, cluster);
+    for (guint i = 0; i < cluster->count; i++)
+        cluster->nodes[i].silence =
+            json_string_value(json_object_get(answers, cluster->nodes[i].name));
+}
+
+/* A PlacementAnswer. The guest is that node's from then on. */
+static json_t *place(PlacementCluster *cluster, const PlacementGuest *guest, const char *id)
+{
+    const Placement placement = placement_choose(cluster, guest);
+    g_autofree char *reason = placement_explain(cluster, guest, &placement);
+    g_autoptr(json_t) nodes = json_array();
+    for (guint i = 0; i < cluster->count; i++) {
+        const PlacementRank *rank = &placement.ranks[i];
+        g_autofree char *objection = placement_objection(cluster, guest, rank);
+        const PlacementOption option = {.node = cluster->nodes[rank->node].name,
+                                        .suitable =
+                                            (placement.suitable & 1U << rank->node) != 0,
+                                        .objection = objection,
+                                        .unreached = guest->gaps[rank->node].disks,
+                                        .memory = cluster->nodes[rank->node].memory,
+                                        .free = rank->free,
+                                        .given = {.suitable = true, .free = true}};
+        json_array_append_new(nodes, placement_option_json(&option));
+    }
+    PlacementAnswer answer = {.guest = id, .reason = reason, .nodes = nodes};
+    int member = placement_rules_find(cluster->rules, guest->number);
+    const PlacementMember *first =
+        member < 0 ? NULL : placement_rules_group(cluster->rules, (guint)member);
+    answer.group = first && first->mates->len > 1 ? first->number : 0;
+    if (placement.node != PLACEMENT_NONE) {
+        answer.node = cluster->nodes[placement.node].name;
+        placement_assign(cluster, guest, placement.node);
+    }
+    return placement_answer_json(&answer);
+}
+
+/* ---- guests that exist ---- */
+
+static gboolean add_named(const HaManager *manager, const char *node, const char *field,
+                          guint32 *nodes, GError **error)
+{
+    guint index = ha_manager_place(manager, node);
+    if (index == PLACEMENT_NONE)
+        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, field,
+                               "%s is no member of the cluster", node);
+    *nodes |= 1U << index;
+    return TRUE;
+}
+
+/* Its node among the places ("vm/100=node2"), else the targets. */
+static gboolean read_named(const HaManager *manager, const GuestPlaceParams *params,
+                           const char *id, guint32 *nodes, GError **error)
+{
+    const char *text;
+    for (gsize i = 0; (text = wire_strings_at(params->places, i)); i++)
+        if (g_str_has_prefix(text, id) && text[strlen(id)] == '=')
+            return add_named(manager, text + strlen(id) + 1, "places", nodes, error);
+    for (gsize i = 0; (text = wire_strings_at(params->targets, i)); i++)
+        if (!add_named(manager, text, "targets", nodes, error))
+            return FALSE;
+    return TRUE;
+}
+
+void ha_placement_add_looks(const HaManager *manager, const json_t *answers, const char *id,
+                            PlacementGuest *guest)
+{
+    const char *node;
+    GuestKind kind;
+    int number = 0;
+    (void)guest_id_parse(id, &kind, &number);
+    g_autoptr(json_t) replica = replica_document_read(manager->agent->store, number);
+    for (guint i = 0;
+         !guest->ha && i < PLACEMENT_NODES_MAX && *(node = ha_manager_name(manager, i)); i++) {
+        const json_t *answer = json_object_get(answers, node);
+        HaLook look = ha_look(ha_reach_find(answer, id));
+        guest->gaps[i].disks =
+            replica_gap(manager->agent, replica, node, look.unreached, look.shared);
+        guest->gaps[i].others = look.lacks;
+        guest->gaps[i].unknown = json_object_size(answer) == 0;
+    }
+}
+
+typedef struct {
+    PlacementGuest guest;
+    gsize index; /* in the request */
+} Item;
+
+static gboolean read_guest(const Agent *agent, const GuestPlaceParams *params,
+                           const json_t *answers, Item *item, GError **error)
+{
+    const char *id = wire_strings_at(params->guests, item->index);
+    GuestKind kind;
+    int number;
+    if (!guest_id_parse(id, &kind, &number))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "guests",
+                               "%s is no guest's id, such as vm/100", id);
+    gboolean is_up = !g_hash_table_contains(cluster_part_lost(agent->cluster), params->from) &&
+                     !cluster_part_has_left(agent->cluster, params->from);
+    PlacementGuest *guest = &item->guest;
+    *guest = ha_placement_guest(agent->ha, number,
+                                is_up                                 ? PLACEMENT_MIGRATION
+                                : ha_manager_entry(agent->ha, number) ? PLACEMENT_FAILOVER
+                                                                      : PLACEMENT_RECOVERY);
+    (void)add_named(agent->ha, params->from, "from", &guest->here, NULL);
+    ha_placement_add_looks(agent->ha, answers, id, guest);
+    return read_named(agent->ha, params, id, &guest->named, error);
+}
+
+static int compare_items(const void *first, const void *second)
+{
+    return placement_compare(&((const Item *)first)->guest, &((const Item *)second)->guest);
+}
+
+static void answer_place(const json_t *answers, gpointer user)
+{
+    Request *request = user;
+    const GuestPlaceParams params = guest_place_params(request->params);
+    g_autofree Item *items = g_new0(Item, params.guests.count + 1);
+    g_autoptr(json_t) rows = json_array();
+    PlacementCluster cluster;
+    GError *error = NULL;
+    for (gsize i = 0; i < params.guests.count && !error; i++) {
+        items[i].index = i;
+        (void)read_guest(request->agent, &params, answers, &items[i], &error);
+        json_array_append_new(rows, json_null());
+    }
+    ha_placement_cluster_as_asked(request->agent->ha, answers, &cluster);
+    qsort(items, params.guests.count, sizeof *items, compare_items);
+    for (gsize i = 0; i < params.guests.count && !error; i++)
+        json_array_set_new(
+            rows, items[i].index,
+            place(&cluster, &items[i].guest, wire_strings_at(params.guests, items[i].index)));
+    request_finish(request, error ? NULL : json_pack("{s:O}", "guests", rows), error);
+}
+
+void ha_placement_serve(Request *request)
+{
+    const GuestPlaceParams params = guest_place_params(request->params);
+    const char *only = params.guests.count == 1 ? wire_strings_at(params.guests, 0) : NULL;
+    GError *error = NULL;
+    if (!ha_placement_is_ready(request->agent, &error)) {
+        request_fail(request, error);
+        return;
+    }
+    ha_reach_ask(request->agent->ha,
+                 &(HaQuery){.calls = ha_reach_calls(params.from, only, FALSE),
+                            .except = params.from,
+                            .seconds = (guint)WIRE_OR(params, timeout, ANSWER_SECONDS),
+                            .done = answer_place,
+                            .drop = ha_reach_drop_request,
+                            .user = request});
+}
+
+/* ---- a new guest ---- */
+
+/* One thing that it needs, and the list in which a node has it. */
+typedef struct {
+    const char *name; /* NULL: not needed */
+    const char *what, *method, *list;
+} Need;
+
+enum { NEEDS = 5 };
+
+static void read_needs(const GuestPlaceNewParams *params, Need needs[NEEDS])
+{
+    const char *bridge = g_strcmp0(params->bridge, "none") != 0 ? params->bridge : NULL;
+    needs[0] = (Need){params->storage, "the storage", "storage.list", "storages"};
+    needs[1] = (Need){bridge, "the bridge", "link.list", "links"};
+    needs[2] = (Need){params->image, "the image", "guest.media", "image"};
+    needs[3] = (Need){params->iso, "the ISO image", "guest.media", "iso"};
+    needs[4] = (Need){params->template, "the template", "guest.media", "template"};
+}
+
+/* Media are listed by their names, of which a part is enough; the others as objects. */
+static gboolean lists(const json_t *list, const char *name)
+{
+    JSON_EACH (one, list) {
+        const char *state = wire_get_string(one, "state", "");
+        if (json_is_string(one)
+                ? strstr(json_string_value(one), name) != NULL
+                : g_str_equal(wire_get_string(one, "id", ""), name) &&
+                      !g_str_equal(state, "failed") && !g_str_equal(state, "silent"))
+            return TRUE;
+    }
+    return FALSE;
+}
+
+/* What no node has counts against none: a medium may be a path, a VM may be emulated, and the
+ * creation itself says best what is wrong with a name. */
+static void add_lack(char **lacks, guint32 with, guint32 without, const char *what,
+                     const char *name)
+{
+    for (guint i = 0; with && i < PLACEMENT_NODES_MAX; i++) {
+        g_autofree char *before = without & 1U << i ? lacks[i] : NULL;
+        if (without & 1U << i)
+            lacks[i] = g_strconcat(before ? before : "", before ? ", " : "", what,
+                                   name ? " " : NULL, name, NULL);
+    }
+}
+
+static void find_lacks(const Agent *agent, const GuestPlaceNewParams *params,
+                       const json_t *answers, const PlacementCluster *cluster, char **lacks)
+{
+    Need needs[NEEDS];
+    guint32 with_kvm = 0, without_kvm = 0;
+    read_needs(params, needs);
+    for (const Need *need = needs; need < needs + NEEDS; need++) {
+        guint32 with = 0, without = 0;
+        for (guint i = 0; need->name && i < cluster->count; i++) {
+            const json_t *answer = json_object_get(answers, cluster->nodes[i].name);
+            const json_t *list =
+                json_object_get(json_object_get(answer, need->method), need->list);
+            *(lists(list, need->name) ? &with : &without) |= list ? 1U << i : 0;
+        }
+        add_lack(lacks, with, without, need->what, need->name);
+    }
+    for (guint i = 0; g_strcmp0(params->type, "ct") != 0 && i < cluster->count; i++) {
+        g_autoptr(json_t) node = cluster_nodes_find(agent->store, cluster->nodes[i].name);
+        with_kvm |= json_is_true(json_object_get(node, "kvm")) ? 1U << i : 0;
+        without_kvm |= json_is_false(json_object_get(node, "kvm")) ? 1U << i : 0;
+    }
+    add_lack(lacks, with_kvm, without_kvm, "KVM", NULL);
+}
+
+static void answer_place_new(const json_t *answers, gpointer user)
+{
+    Request *request = user;
+    const GuestPlaceNewParams params = guest_place_new_params(request->params);
+    PlacementGuest guest = {.purpose = PLACEMENT_CREATION, .memory = params.memory};
+    PlacementCluster cluster;
+    char *lacks[PLACEMENT_NODES_MAX] = {0};
+    ha_placement_cluster_as_asked(request->agent->ha, answers, &cluster);
+    find_lacks(request->agent, &params, answers, &cluster, lacks);
+    for (guint i = 0; i < cluster.count; i++)
+        guest.gaps[i].others = lacks[i];
+    json_t *answer = place(&cluster, &guest, NULL);
+    for (guint i = 0; i < cluster.count; i++)
+        g_free(lacks[i]);
+    request_answer(request, answer);
+}
+
+void ha_placement_serve_new(Request *request)
+{
+    const GuestPlaceNewParams params = guest_place_new_params(request->params);
+    HaQuery query = {.seconds = ANSWER_SECONDS,
+                     .done = answer_place_new,
+                     .drop = ha_reach_drop_request,
+                     .user = request};
+    Need needs[NEEDS];
+    GError *error = NULL;
+    if (!ha_placement_is_ready(request->agent, &error)) {
+        request_fail(request, error);
+        return;
+    }
+    read_needs(&params, needs);
+    query.calls = json_object();
+    for (const Need *need = needs; need < needs + NEEDS; need++)
+        if (need->name)
+            json_object_set_new(query.calls, need->method, json_object());
+    ha_reach_ask(request->agent->ha, &query);
+}

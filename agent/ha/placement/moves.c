@@ -1,0 +1,307 @@
+/* cluster.moves: the migrations that would balance the cluster, mend its rules or move a group
+ * (backend/placement/moves.h). It changes nothing; agent/drain/arrange.c runs them. */
+#include "backend/placement/moves.h"
+#include "agent/cluster/nodes.h"
+#include "agent/ha/freeze.h"
+#include "agent/ha/manager/private.h"
+#include "agent/ha/placement/reach.h"
+#include "agent/store/document.h"
+#include "backend/base/error.h"
+#include "backend/placement/answer.h"
+#include "backend/wire/params/cluster.h"
+
+#include <math.h>
+
+enum { ANSWER_SECONDS = 25, PLAN_MS = 60000 };
+enum { TOLERANCE = 10 /* percentage points */, LIMIT = 50 };
+
+/* What the answer says of a guest besides its name. */
+typedef struct {
+    const char *id;
+    GuestState state;
+} Label;
+
+/* The search for a plan may take a second, so a worker does it, with copies of all facts. */
+typedef struct {
+    json_t *given;
+    ClusterMovesParams params;
+    GStringChunk *strings;
+    PlacementRules *rules;
+    PlacementCluster cluster;
+    GArray *guests; /* PlacementMover */
+    GArray *labels; /* one for each of them */
+    PlacementBalance balance;
+    guint node; /* that the parameters name, or PLACEMENT_NONE */
+} Planning;
+
+static void planning_free(gpointer data)
+{
+    g_autofree Planning *planning = data;
+    json_decref(planning->given);
+    g_string_chunk_free(planning->strings);
+    placement_rules_free(planning->rules);
+    g_array_unref(planning->guests);
+    g_array_unref(planning->labels);
+}
+
+/* ---- the facts ---- */
+
+static void keep(const Planning *planning, const char **text)
+{
+    if (*text)
+        *text = g_string_chunk_insert_const(planning->strings, *text);
+}
+
+static void gather_cluster(Planning *planning, const HaManager *manager, const json_t *answers)
+{
+    g_autoptr(json_t) rules = document_read(manager->agent->store, HA_RULES_PATH, NULL);
+    ha_placement_cluster_as_asked(manager, answers, &planning->cluster);
+    if (planning->cluster.rules) {
+        planning->rules = ha_rules_build(manager, rules);
+        ha_rules_apply(manager, planning->rules, &planning->cluster);
+    }
+    for (guint i = 0; i < planning->cluster.count; i++) {
+        keep(planning, &planning->cluster.nodes[i].name);
+        keep(planning, &planning->cluster.nodes[i].silence);
+        keep(planning, &planning->cluster.nodes[i].ha_trouble);
+    }
+}
+
+static gint compare_numbers(gconstpointer a, gconstpointer b)
+{
+    return ((const PlacementMover *)a)->needs.number -
+           ((const PlacementMover *)b)->needs.number;
+}
+
+static void gather_guests(Planning *planning, const HaManager *manager, const json_t *answers)
+{
+    GHashTableIter iterator;
+    gpointer value;
+    g_hash_table_iter_init(&iterator, manager->owners);
+    while (g_hash_table_iter_next(&iterator, NULL, &value)) {
+        const HaOwner *owner = value;
+        PlacementMover guest = {
+            ha_placement_guest(manager, owner->number, PLACEMENT_MIGRATION)};
+        ha_placement_add_looks(manager, answers, owner->id, &guest.needs);
+        keep(planning, &guest.needs.name);
+        for (guint i = 0; i < planning->cluster.count; i++) {
+            keep(planning, &guest.needs.gaps[i].disks);
+            keep(planning, &guest.needs.gaps[i].others);
+            keep(planning, &guest.needs.gaps[i].namesake);
+        }
+        guest.restarts = !guest_driver_of(owner->kind)->mover->live && guest.needs.runs;
+        if (guest.needs.here & (guest.needs.here - 1))
+            guest.pinned = "it is migrating";
+        else if (wire_strings_contain(planning->params.except, owner->id) ||
+                 wire_strings_contain(planning->params.except, owner->name))
+            guest.pinned = "it, or a guest that stays with it, can't migrate";
+        else if (guest.restarts && planning->params.live_only)
+            guest.pinned = "a migration would restart it";
+        g_array_append_val(planning->guests, guest);
+    }
+    g_array_sort(planning->guests, compare_numbers);
+    for (guint i = 0; i < planning->guests->len; i++) {
+        int number = g_array_index(planning->guests, PlacementMover, i).needs.number;
+        const HaOwner *owner = g_hash_table_lookup(manager->owners, GINT_TO_POINTER(number));
+        Label label = {owner->id, owner->state};
+        keep(planning, &label.id);
+        g_array_append_val(planning->labels, label);
+    }
+}
+
+/* In processors. */
+static void gather_cpu(Planning *planning, const Store *store, const json_t *answers,
+                       guint node)
+{
+    PlacementBalance *balance = &planning->balance;
+    const char *name = planning->cluster.nodes[node].name;
+    const json_t *list = json_object_get(json_object_get(answers, name), "guest.list");
+    g_autoptr(json_t) known = cluster_nodes_find(store, name);
+    balance->capacity[node] = list ? wire_get_number(known, "cpus", 0) : 0;
+    JSON_EACH (row, json_object_get(list, "guests")) {
+        PlacementMover key = {0};
+        GuestKind kind;
+        guint index;
+        double load = wire_get_number(row, "cpu", 0) / 100;
+        balance->load[node] += load;
+        if (guest_id_parse(wire_get_string(row, "id", ""), &kind, &key.needs.number) &&
+            g_array_binary_search(planning->guests, &key, compare_numbers, &index))
+            g_array_index(planning->guests, PlacementMover, index).load = load;
+    }
+}
+
+static void gather_load(Planning *planning, const Store *store, const json_t *answers)
+{
+    PlacementBalance *balance = &planning->balance;
+    gboolean by_cpu = g_strcmp0(planning->params.by, "cpu") == 0;
+    for (guint i = 0; !by_cpu && i < planning->guests->len; i++) {
+        PlacementMover *guest = &g_array_index(planning->guests, PlacementMover, i);
+        guest->load = guest->needs.runs ? (double)guest->needs.memory : 0;
+    }
+    for (guint i = 0; i < planning->cluster.count; i++) {
+        if (by_cpu) {
+            gather_cpu(planning, store, answers, i);
+            continue;
+        }
+        balance->capacity[i] = (double)planning->cluster.nodes[i].memory;
+        balance->load[i] = (double)planning->cluster.nodes[i].running;
+    }
+}
+
+/* ---- the plan ---- */
+
+static gint64 percent_of(const PlacementBalance *balance, guint node)
+{
+    return balance->capacity[node] > 0
+               ? llround(100 * balance->load[node] / balance->capacity[node])
+               : 0;
+}
+
+static json_t *loads_json(const PlacementCluster *cluster, const PlacementBalance *before,
+                          const PlacementBalance *after)
+{
+    json_t *rows = json_array();
+    for (guint i = 0; i < cluster->count; i++) {
+        const PlacementLoadRow row = {cluster->nodes[i].name, percent_of(before, i),
+                                      percent_of(after, i),
+                                      placement_node_absence(&cluster->nodes[i]),
+                                      .given = {.before = true, .after = true}};
+        json_array_append_new(rows, placement_load_row_json(&row));
+    }
+    return rows;
+}
+
+static GArray *plan_balance(Planning *planning, json_t *answer)
+{
+    PlacementBalance balance = planning->balance;
+    GArray *moves = placement_balance(&planning->cluster, (gpointer)planning->guests->data,
+                                      planning->guests->len, &balance);
+    double spread = placement_balance_spread(&planning->cluster, &balance);
+    json_object_set_new(answer, "nodes",
+                        loads_json(&planning->cluster, &planning->balance, &balance));
+    json_object_set_new(answer, "even", json_boolean(spread < balance.tolerance + 0.005));
+    return moves;
+}
+
+static GArray *plan_group(Planning *planning, GError **error)
+{
+    const ClusterMovesParams *params = &planning->params;
+    const PlacementRules *rules = planning->cluster.rules;
+    const PlacementRule *rule = placement_rules_named(rules, WIRE_OR(*params, name, ""));
+    guint node = planning->node;
+    if (!rule || rule->kind != PLACEMENT_TOGETHER || rule->members->len == 0)
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND,
+                              "there is no rule %s that keeps guests together: see 'gantry "
+                              "rule ls'",
+                              WIRE_OR(*params, name, "of that name"));
+    if (node == PLACEMENT_NONE)
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "%s is no member of the cluster",
+                              WIRE_OR(*params, node, "the node"));
+    const PlacementMember *first =
+        rules->members->pdata[g_array_index(rule->members, guint, 0)];
+    return placement_move_group(&planning->cluster, (gpointer)planning->guests->data,
+                                planning->guests->len, first->number, node, params->with_disks);
+}
+
+static json_t *move_json(const Planning *planning, const PlacementMove *move)
+{
+    const Label *label = &g_array_index(planning->labels, Label, move->guest);
+    const PlacementNode *nodes = planning->cluster.nodes;
+    const PlacementMover *guest = &g_array_index(planning->guests, PlacementMover, move->guest);
+    return placement_move_row_json(
+        &(PlacementMoveRow){.id = label->id,
+                            .name = guest->needs.name,
+                            .state = guest_state_name(label->state),
+                            .from = nodes[move->from].name,
+                            .node = move->to == PLACEMENT_NONE ? NULL : nodes[move->to].name,
+                            .restarts = guest->restarts,
+                            .reason = move->reason});
+}
+
+static gpointer make_plan(gpointer data, GError **error)
+{
+    Planning *planning = data;
+    g_autoptr(json_t) answer = json_pack("{s:[]}", "moves");
+    const char *aim = WIRE_OR(planning->params, aim, "balance");
+    g_autoptr(GArray) moves =
+        g_str_equal(aim, "balance") ? plan_balance(planning, answer)
+        : g_str_equal(aim, "group")
+            ? plan_group(planning, error)
+            : placement_mend(&planning->cluster, (gpointer)planning->guests->data,
+                             planning->guests->len, planning->params.with_disks);
+    for (guint i = 0; moves && i < moves->len; i++)
+        json_array_append_new(json_object_get(answer, "moves"),
+                              move_json(planning, &g_array_index(moves, PlacementMove, i)));
+    return moves ? g_steal_pointer(&answer) : NULL;
+}
+
+/* ---- the method ---- */
+
+static void on_answers(const json_t *answers, gpointer user)
+{
+    Request *request = user;
+    const Agent *agent = request->agent;
+    json_t *given = json_deep_copy(request->params);
+    const ClusterMovesParams params = cluster_moves_params(given);
+    Planning *planning = g_new(Planning, 1);
+    *planning =
+        (Planning){.given = given,
+                   .params = params,
+                   .strings = g_string_chunk_new(1 << 12),
+                   .guests = g_array_new(FALSE, FALSE, sizeof(PlacementMover)),
+                   .labels = g_array_new(FALSE, FALSE, sizeof(Label)),
+                   .balance = {.tolerance = (double)WIRE_OR(params, tolerance, TOLERANCE) / 100,
+                               .limit = (guint)WIRE_OR(params, limit, LIMIT),
+                               .copies = params.with_disks},
+                   .node = ha_manager_place(agent->ha, params.node)};
+    gather_cluster(planning, agent->ha, answers);
+    gather_guests(planning, agent->ha, answers);
+    gather_load(planning, agent->store, answers);
+    worker_submit(agent->workers, &(WorkerJob){.key = "the search for a plan",
+                                               .deadline = PLAN_MS,
+                                               .run = make_plan,
+                                               .data = planning,
+                                               .free_data = planning_free,
+                                               .free_result = wire_json_free,
+                                               .done = request_on_worked,
+                                               .user = request});
+}
+
+/* A plan is no good while guests are moved by another. */
+static gboolean may_plan(const Agent *agent, const ClusterMovesParams *params, GError **error)
+{
+    g_autofree char *older = cluster_nodes_older(agent->store, "0.2.0", NULL);
+    if (!ha_placement_is_ready(agent, error))
+        return FALSE;
+    if (older)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s runs version 0.1.0, which can't take part: upgrade it first",
+                         older);
+    if (!params->to_run)
+        return TRUE;
+    if (ha_freeze_until(agent->store))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "no guest is moved while high availability is frozen: wait for the "
+                         "end, or run 'gantry ha thaw'");
+    const char *mover = ha_placement_mover(agent->ha, FALSE);
+    return !mover || wire_fail(error, WIRE_ERROR_BUSY,
+                               "%s is migrating guests: try again when it is done", mover);
+}
+
+void ha_placement_serve_moves(Request *request)
+{
+    const ClusterMovesParams params = cluster_moves_params(request->params);
+    GError *error = NULL;
+    if (!may_plan(request->agent, &params, &error)) {
+        request_fail(request, error);
+        return;
+    }
+    json_t *calls = ha_reach_calls("*", NULL, FALSE);
+    if (g_strcmp0(params.by, "cpu") == 0)
+        json_object_set_new(calls, "guest.list", json_object());
+    ha_reach_ask(request->agent->ha, &(HaQuery){.calls = calls,
+                                                .seconds = ANSWER_SECONDS,
+                                                .done = on_answers,
+                                                .drop = ha_reach_drop_request,
+                                                .user = request});
+}

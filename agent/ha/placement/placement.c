@@ -1,0 +1,212 @@
+/* The facts of every placement (backend/placement/placement.h). They come from the store and
+ * the membership, so that all nodes gather the same. */
+#include "agent/cluster/cluster.h"
+#include "agent/cluster/nodes.h"
+#include "agent/guest/inventory/documents.h"
+#include "agent/ha/away.h"
+#include "agent/ha/maintenance.h"
+#include "agent/ha/manager/private.h"
+#include "agent/ha/placement/reach.h"
+#include "agent/replication/document.h"
+#include "agent/store/document.h"
+#include "agent/task/board.h"
+#include "backend/base/error.h"
+#include "backend/guest/spec/spec.h"
+#include "backend/wire/params/node.h"
+
+/* Sums of all guests stay far below the limit of their type, whatever definitions say. */
+#define MEMORY_MAX (G_GINT64_CONSTANT(1) << 44)
+
+/* ha/status/NODE. trouble: why it can't run guests under high availability. memory: what its
+ * guests without a limit use beyond HA_MEMORY_STEP each. migrating: see
+ * ha_placement_mover(). Version 0.1.0 writes none. */
+#define HA_STATUS(X) X(STRING, trouble) X(INTEGER, memory) X(BOOLEAN, migrating)
+WIRE_STRUCT(HaStatus, ha_status, HA_STATUS)
+
+/* ---- what this node tells the others ---- */
+
+static gint64 unlimited_memory(const HaManager *manager)
+{
+    gint64 steps = 0;
+    GHashTableIter iterator;
+    gpointer value;
+    g_hash_table_iter_init(&iterator, manager->owners);
+    while (g_hash_table_iter_next(&iterator, NULL, &value)) {
+        const HaOwner *owner = value;
+        const Guest *guest = guest_table_find_native(manager->agent->guests, owner->native);
+        if (ha_guest_is_active(guest) && guest->number == owner->number &&
+            !guest->summary->memory_max && guest->figures.memory_used > 0)
+            steps += (gint64)guest->figures.memory_used / HA_MEMORY_STEP;
+    }
+    return steps * HA_MEMORY_STEP;
+}
+
+static gboolean is_migrating(const Agent *agent, gboolean with_plans)
+{
+    g_autoptr(GPtrArray) tasks =
+        task_engine_list(task_board_engine(agent->tasks), TASK_KEPT_IN_MEMORY);
+    for (guint i = 0; i < tasks->len; i++) {
+        const TaskInfo *task = tasks->pdata[i];
+        const TaskKind *kind =
+            task_info_ended(task) ? NULL : task_board_hooks(agent->tasks)->find(task->method);
+        if (kind && kind->migrates && !node_drain_params(task->params).plan &&
+            (with_plans || g_strcmp0(task->object, HA_PLAN_OBJECT) != 0))
+            return TRUE;
+    }
+    return FALSE;
+}
+
+const char *ha_placement_mover(const HaManager *manager, gboolean own_plans)
+{
+    const Agent *agent = manager->agent;
+    const char *node;
+    for (guint i = 0; *(node = ha_manager_name(manager, i)); i++) {
+        g_autofree char *path = g_strconcat(HA_STATUS_FOLDER "/", node, NULL);
+        g_autoptr(json_t) status = document_read(agent->store, path, NULL);
+        if (g_str_equal(node, agent->node)
+                ? is_migrating(agent, own_plans)
+                : ha_status(status).migrating &&
+                      !g_hash_table_contains(cluster_part_lost(agent->cluster), node))
+            return node;
+    }
+    return NULL;
+}
+
+static void on_published(guint64 revision, const GError *error, gpointer user)
+{
+    if (!error || wire_error_code(error) != WIRE_ERROR_CANCELLED)
+        ((HaManager *)user)->is_publishing = FALSE;
+}
+
+void ha_status_publish(HaManager *manager)
+{
+    Store *store = manager->agent->store;
+    if (manager->is_publishing || !manager->has_answered ||
+        !guest_table_is_complete(manager->agent->guests))
+        return;
+    g_autofree char *path = g_strconcat(HA_STATUS_FOLDER "/", manager->agent->node, NULL);
+    g_autoptr(json_t) before = document_read(store, path, NULL);
+    const HaStatus now = {ha_manager_trouble(manager), unlimited_memory(manager),
+                          is_migrating(manager->agent, TRUE), .given.memory = true};
+    g_autoptr(json_t) status = ha_status_json(&now);
+    document_keep_unknown(store, path, status, "trouble memory migrating");
+    if (json_equal(status, before) ||
+        (g_hash_table_size(manager->entries) == 0 && now.memory == ha_status(before).memory &&
+         now.migrating == ha_status(before).migrating))
+        return;
+    manager->is_publishing = TRUE;
+    store_commit(store, document_replace(store, path, status), on_published, manager);
+}
+
+/* ---- guests ---- */
+
+/* The definition is read once after each change, and only when somebody places a guest. */
+static gint64 memory_of(const HaManager *manager, HaOwner *owner)
+{
+    if (owner->memory)
+        return owner->memory;
+    g_autofree char *path =
+        g_strdup_printf(GUEST_DOCUMENTS_FOLDER "/%d/definition", owner->number);
+    const StoreDocument *stored = store_get(manager->agent->store, path);
+    g_autoptr(GBytes) bytes = stored ? store_content_bytes(stored->content) : NULL;
+    g_autofree char *text =
+        bytes ? g_strndup(g_bytes_get_data(bytes, NULL), g_bytes_get_size(bytes)) : NULL;
+    g_autoptr(GuestSpec) spec =
+        text ? guest_driver_of(owner->kind)->read_spec(text, NULL) : NULL;
+    owner->memory = spec && spec->memory > 0 ? MIN(spec->memory, MEMORY_MAX) : HA_MEMORY_STEP;
+    return owner->memory;
+}
+
+static guint32 bit_of(const HaManager *manager, const char *node)
+{
+    guint index = ha_manager_place(manager, node);
+    return index < PLACEMENT_NODES_MAX ? 1U << index : 0;
+}
+
+PlacementGuest ha_placement_guest(const HaManager *manager, int number,
+                                  PlacementPurpose purpose)
+{
+    HaOwner *owner = g_hash_table_lookup(manager->owners, GINT_TO_POINTER(number));
+    const HaEntry *entry = ha_manager_entry(manager, number);
+    const HaGuestDocument *document = entry ? entry->document : NULL;
+    PlacementGuest guest = {
+        .name = "", .number = number, .purpose = purpose, .memory = HA_MEMORY_STEP};
+    if (owner) {
+        guest.name = owner->name;
+        guest.memory = memory_of(manager, owner);
+        guest.runs = guest_state_is_active(owner->state);
+        guest.here = bit_of(manager, owner->node);
+    }
+    if (document) {
+        WireStrings tried = wire_strings(document->tried);
+        guest.ha = TRUE;
+        guest.priority = document->priority;
+        guest.runs = document->wanted;
+        guest.here = bit_of(manager, document->node) | bit_of(manager, document->to);
+        for (gsize i = 0; i < tried.count; i++)
+            guest.tried |= bit_of(manager, wire_strings_at(tried, i));
+    }
+    gboolean is_saved = purpose == PLACEMENT_FAILOVER && owner &&
+                        owner->state == GUEST_STATE_SAVED && !guest.runs;
+    g_autoptr(json_t) replica = replica_document_read(manager->agent->store, number);
+    const char *node;
+    for (guint i = 0; i < PLACEMENT_NODES_MAX && *(node = ha_manager_name(manager, i)); i++) {
+        HaLook look = ha_look(document ? json_object_get(document->lacks, node) : NULL);
+        const HaOwner *namesake = entry   ? ha_entry_namesake(entry, node)
+                                  : owner ? ha_owner_namesake(manager, owner, node)
+                                          : NULL;
+        guest.gaps[i] = (PlacementGaps){
+            .disks = is_saved ? "its saved memory"
+                              : replica_gap(manager->agent, replica, node, look.unreached,
+                                            look.shared),
+            .others = look.lacks,
+            .loss = purpose == PLACEMENT_MIGRATION ? 0 : replica_expected_age(replica, node),
+            .namesake = namesake ? namesake->id : NULL};
+    }
+    return guest;
+}
+
+/* ---- nodes ---- */
+
+static PlacementNode gather_node(const HaManager *manager, const char *name)
+{
+    const Agent *agent = manager->agent;
+    g_autofree char *path = g_strconcat(HA_STATUS_FOLDER "/", name, NULL);
+    g_autoptr(json_t) known = cluster_nodes_find(agent->store, name);
+    g_autoptr(json_t) stored = document_read(agent->store, path, NULL);
+    if (!json_equal(stored, json_object_get(manager->statuses, name)))
+        json_object_set(manager->statuses, name, stored);
+    HaStatus status = ha_status(json_object_get(manager->statuses, name));
+    return (PlacementNode){.name = name,
+                           .lost =
+                               g_hash_table_contains(cluster_part_lost(agent->cluster), name),
+                           .leaving = ha_away_find(agent->store, name) != HA_STAYS,
+                           .maintenance = ha_maintenance_since(agent->store, name) > 0,
+                           .ha_trouble = status.trouble,
+                           .ha_only_running = json_object_size(stored) == 0,
+                           .memory = wire_get_integer(known, "memory", 0),
+                           .running = status.memory};
+}
+
+void ha_placement_cluster(const HaManager *manager, PlacementCluster *cluster)
+{
+    GHashTableIter iterator;
+    gpointer value;
+    const char *name;
+    for (cluster->count = 0; cluster->count < PLACEMENT_NODES_MAX &&
+                             *(name = ha_manager_name(manager, cluster->count));
+         cluster->count++)
+        cluster->nodes[cluster->count] = gather_node(manager, name);
+    ha_rules_apply(manager, NULL, cluster);
+    g_hash_table_iter_init(&iterator, manager->owners);
+    while (g_hash_table_iter_next(&iterator, NULL, &value)) {
+        HaOwner *owner = value;
+        const HaEntry *entry = ha_manager_entry(manager, owner->number);
+        gboolean runs = entry ? entry->document->wanted : guest_state_is_active(owner->state);
+        for (guint i = 0; i < cluster->count && owner->state != GUEST_STATE_TEMPLATE; i++) {
+            PlacementNode *node = &cluster->nodes[i];
+            if (g_str_equal(node->name, entry ? entry->document->node : owner->node))
+                *(runs ? &node->running : &node->stopped) += memory_of(manager, owner);
+        }
+    }
+}

@@ -1,0 +1,159 @@
+/* ha.preview: what the loss of a node would do now. The guests are placed as a failover places
+ * them, from the same facts and in the same order. */
+#include "agent/ha/alone.h"
+#include "agent/ha/freeze.h"
+#include "agent/ha/manager/private.h"
+#include "backend/base/error.h"
+#include "backend/placement/answer.h"
+#include "backend/wire/params/ha.h"
+
+typedef struct {
+    const HaManager *manager;
+    PlacementCluster cluster; /* without the node */
+    guint node;
+    const char *obstacle; /* to every failover; or NULL */
+    char *trouble;        /* the first guest that would not run, or not well; or NULL */
+    guint restarted, unprotected;
+    json_t *rows; /* NULL: not wanted */
+} Loss;
+
+static const char *find_obstacle(const HaManager *manager, const PlacementCluster *cluster)
+{
+    guint left = 0;
+    for (guint i = 0; i < cluster->count; i++)
+        left += cluster->nodes[i].lost ? 0 : 1;
+    if (ha_freeze_until(manager->agent->store))
+        return "high availability is frozen";
+    if (left == 1 && ha_alone_has_device(manager))
+        return ha_alone_obstacle(manager);
+    return left > cluster->count / 2 ? NULL : "no majority would be left";
+}
+
+static void add_row(const Loss *loss, const PlacementGuest *guest, guint node,
+                    const char *outcome, const char *reason)
+{
+    const HaOwner *owner =
+        g_hash_table_lookup(loss->manager->owners, GINT_TO_POINTER(guest->number));
+    const PlacementMoveRow row = {
+        .id = owner->id,
+        .name = owner->name,
+        .from = loss->cluster.nodes[loss->node].name,
+        .node = node == PLACEMENT_NONE ? NULL : loss->cluster.nodes[node].name,
+        .outcome = outcome,
+        .reason = reason};
+    if (loss->rows)
+        json_array_append_new(loss->rows, placement_move_row_json(&row));
+}
+
+static void fail_over(Loss *loss, const PlacementGuest *guest)
+{
+    const Placement placement = placement_choose(&loss->cluster, guest);
+    guint node = loss->obstacle ? PLACEMENT_NONE : placement.node;
+    g_autofree char *reason = loss->obstacle
+                                  ? g_strdup(loss->obstacle)
+                                  : placement_explain(&loss->cluster, guest, &placement);
+    const PlacementNode *target = node == PLACEMENT_NONE ? NULL : &loss->cluster.nodes[node];
+    if (guest->runs && !loss->trouble && !target)
+        loss->trouble = g_strdup_printf("%s would stay down: %s", guest->name, reason);
+    else if (guest->runs && !loss->trouble && target->memory &&
+             placement.ranks[0].free < guest->memory)
+        loss->trouble = g_strdup_printf("%s would have too little memory for %s", target->name,
+                                        guest->name);
+    loss->restarted += guest->runs && target;
+    add_row(loss, guest, node,
+            !target       ? "stays down"
+            : guest->runs ? "starts"
+                          : "moves, stopped",
+            reason);
+    if (target)
+        placement_assign(&loss->cluster, guest, node);
+}
+
+static gint compare_guests(gconstpointer a, gconstpointer b)
+{
+    const PlacementGuest *one = a, *two = b;
+    return one->ha != two->ha ? two->ha - one->ha : placement_compare(one, two);
+}
+
+static GArray *guests_of(const HaManager *manager, const char *node)
+{
+    GArray *guests = g_array_new(FALSE, FALSE, sizeof(PlacementGuest));
+    GHashTableIter iterator;
+    gpointer value;
+    g_hash_table_iter_init(&iterator, manager->owners);
+    while (g_hash_table_iter_next(&iterator, NULL, &value)) {
+        const HaOwner *owner = value;
+        const HaEntry *entry = ha_manager_entry(manager, owner->number);
+        if (!g_str_equal(entry ? entry->document->node : owner->node, node) ||
+            !(entry || guest_state_is_active(owner->state)))
+            continue;
+        PlacementGuest guest = ha_placement_guest(manager, owner->number, PLACEMENT_FAILOVER);
+        g_array_append_val(guests, guest);
+    }
+    g_array_sort(guests, compare_guests);
+    return guests;
+}
+
+static char *summarize(const Loss *loss)
+{
+    GString *text = g_string_new(loss->obstacle ? loss->obstacle : loss->trouble);
+    if (!text->len && loss->restarted)
+        g_string_printf(text, "%u guest%s would start elsewhere", loss->restarted,
+                        loss->restarted == 1 ? "" : "s");
+    if (loss->unprotected)
+        g_string_append_printf(text, "%s%u guest%s without high availability would stay down",
+                               text->len ? "; " : "", loss->unprotected,
+                               loss->unprotected == 1 ? "" : "s");
+    if (!text->len)
+        g_string_append(text, "it runs no guest");
+    return g_string_free(text, FALSE);
+}
+
+static json_t *preview(const HaManager *manager, const PlacementCluster *cluster, guint node,
+                       json_t *rows)
+{
+    Loss loss = {manager, *cluster, node, .rows = rows};
+    loss.cluster.nodes[node].lost = TRUE;
+    loss.obstacle = find_obstacle(manager, &loss.cluster);
+    g_autoptr(GArray) guests = guests_of(manager, cluster->nodes[node].name);
+    for (guint i = 0; i < guests->len; i++) {
+        const PlacementGuest *guest = &g_array_index(guests, PlacementGuest, i);
+        loss.unprotected += !guest->ha;
+        if (guest->ha)
+            fail_over(&loss, guest);
+        else
+            add_row(&loss, guest, PLACEMENT_NONE, "stays down",
+                    "it is not under high availability: see 'gantry guest recover'");
+    }
+    g_autofree char *reason = summarize(&loss);
+    g_autofree char *trouble = loss.trouble;
+    return json_pack("{s:s,s:s,s:o}", "node", cluster->nodes[node].name, "borne",
+                     loss.obstacle || trouble ? "no"
+                     : loss.unprotected       ? "partly"
+                                              : "yes",
+                     "reason", wire_string(reason));
+}
+
+void ha_preview_serve(Request *request)
+{
+    const HaManager *manager = request->agent->ha;
+    const char *only = ha_preview_params(request->params).node;
+    PlacementCluster cluster;
+    GError *error = NULL;
+    if (ha_placement_is_ready(request->agent, &error) && only &&
+        ha_manager_place(manager, only) == PLACEMENT_NONE)
+        wire_error_set_field(&error, WIRE_ERROR_NOT_FOUND, "node",
+                             "%s is no member of the cluster", only);
+    if (error) {
+        request_fail(request, error);
+        return;
+    }
+    json_t *nodes = json_array(), *guests = only ? json_array() : NULL;
+    ha_placement_cluster(manager, &cluster);
+    for (guint i = 0; i < cluster.count; i++)
+        if (only ? g_str_equal(only, cluster.nodes[i].name) : !cluster.nodes[i].lost)
+            json_array_append_new(nodes, preview(manager, &cluster, i, guests));
+    request_answer(request,
+                   json_pack("{s:o,s:o*,s:I}", "nodes", nodes, "guests", guests, "protected",
+                             (json_int_t)g_hash_table_size(manager->entries)));
+}

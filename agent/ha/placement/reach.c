@@ -1,0 +1,173 @@
+#include "agent/ha/placement/reach.h"
+
+#include "agent/cluster/cluster.h"
+#include "agent/ha/manager/private.h"
+#include "agent/peer/session.h"
+#include "backend/wire/params/recovery.h"
+
+enum { DEFINITION_PATIENCE = 15000, ASK_EVERY = 200 }; /* ms */
+
+typedef struct {
+    HaManager *manager;
+    HaQuery query;
+    json_t *answers;
+    GPtrArray *replies;
+    guint open;
+} Round;
+
+/* One node's part. A worker that is late outlives the round. */
+typedef struct {
+    char *own, *node, *awaited;
+    guint port;
+    json_t *calls;
+} Visit;
+
+typedef struct {
+    Round *round;
+    char node[];
+} Reply;
+
+static void visit_free(gpointer data)
+{
+    Visit *visit = data;
+    json_decref(visit->calls);
+    g_free(visit->own);
+    g_free(visit->node);
+    g_free(visit->awaited);
+    g_free(visit);
+}
+
+static json_t *call_all(PeerSession *session, json_t *calls, GError **error)
+{
+    g_autoptr(json_t) answer = json_object();
+    JSON_MEMBERS (method, params, calls) {
+        g_autoptr(GError) failure = NULL;
+        gboolean refused = FALSE;
+        json_t *result =
+            peer_session_call(session, method, json_incref(params), &refused, &failure);
+        if (result) {
+            json_object_set_new(answer, method, result);
+        } else if (!refused) {
+            return wire_pass_null(error, &failure);
+        }
+    }
+    return g_steal_pointer(&answer);
+}
+
+static gpointer run(gpointer data, GError **error)
+{
+    const Visit *visit = data;
+    g_autoptr(PeerBook) book = peer_book_read(error);
+    g_auto(PeerSession) session = {.to = {book, visit->own, visit->node, visit->port, "ha"}};
+    gint64 until = g_get_monotonic_time() + DEFINITION_PATIENCE * G_TIME_SPAN_MILLISECOND;
+    for (;;) {
+        json_t *answer = book ? call_all(&session, visit->calls, error) : NULL;
+        if (json_object_size(answer) == 0 || !visit->awaited ||
+            ha_reach_find(answer, visit->awaited) || g_get_monotonic_time() > until)
+            return answer;
+        json_decref(answer);
+        g_usleep(ASK_EVERY * G_TIME_SPAN_MILLISECOND);
+    }
+}
+
+static void round_free(Round *round)
+{
+    round->manager->rounds = g_slist_remove(round->manager->rounds, round);
+    json_decref(round->query.calls);
+    json_decref(round->answers);
+    g_ptr_array_unref(round->replies);
+    g_free(round);
+}
+
+static void round_release(Round *round)
+{
+    if (--round->open > 0)
+        return;
+    round->query.done(round->answers, round->query.user);
+    round_free(round);
+}
+
+static void on_answer(gpointer answer, const GError *error, gpointer user)
+{
+    const Reply *reply = user;
+    json_object_set_new(reply->round->answers, reply->node,
+                        answer ? answer : wire_string(error->message));
+    round_release(reply->round);
+}
+
+void ha_reach_ask(HaManager *manager, const HaQuery *query)
+{
+    const Agent *agent = manager->agent;
+    Round *round = g_new(Round, 1);
+    *round = (Round){manager, *query, json_object(), g_ptr_array_new_with_free_func(g_free), 1};
+    manager->rounds = g_slist_prepend(manager->rounds, round);
+    const char *node;
+    for (guint i = 0; *(node = ha_manager_name(manager, i)); i++) {
+        if (json_object_size(query->calls) == 0 || g_strcmp0(node, query->except) == 0 ||
+            g_hash_table_contains(cluster_part_lost(agent->cluster), node))
+            continue;
+        g_autofree char *key = g_strconcat("the agent of ", node, NULL);
+        Reply *reply = g_malloc(sizeof *reply + strlen(node) + 1);
+        Visit *visit = g_new(Visit, 1);
+        *visit = (Visit){g_strdup(agent->node), g_strdup(node), g_strdup(query->awaited),
+                         agent->config->cluster_port, json_deep_copy(query->calls)};
+        reply->round = round;
+        (void)g_stpcpy(reply->node, node);
+        g_ptr_array_add(round->replies, reply);
+        round->open++;
+        worker_submit(agent->workers, &(WorkerJob){.key = key,
+                                                   .deadline = query->seconds * 1000,
+                                                   .run = run,
+                                                   .data = visit,
+                                                   .free_data = visit_free,
+                                                   .free_result = wire_json_free,
+                                                   .done = on_answer,
+                                                   .user = reply});
+    }
+    round_release(round);
+}
+
+void ha_reach_drop_request(gpointer request)
+{
+    request_free(request);
+}
+
+void ha_reach_stop(HaManager *manager)
+{
+    while (manager->rounds) {
+        Round *round = manager->rounds->data;
+        if (round->query.drop)
+            round->query.drop(round->query.user);
+        round_free(round);
+    }
+}
+
+json_t *ha_reach_calls(const char *node, const char *guest, gboolean managed)
+{
+    const RecoveryLookParams params = {.node = node, .managed = managed, .guest = guest};
+    return json_pack("{s:o}", "recovery.look", recovery_look_params_json(&params));
+}
+
+const json_t *ha_reach_find(const json_t *answer, const char *guest)
+{
+    const json_t *look = json_object_get(
+        json_object_get(json_object_get(answer, "recovery.look"), "guests"), guest);
+    return ha_look(look).obstacle ? NULL : look;
+}
+
+json_t *ha_reach_merge(const json_t *answers, const HaGuestDocument *before)
+{
+    g_autoptr(json_t) lacks = json_copy(before->lacks);
+    gboolean is_told = FALSE;
+    json_object_del(lacks, before->node);
+    JSON_MEMBERS (node, answer, answers) {
+        const json_t *found = ha_reach_find(answer, before->id);
+        HaLook look = ha_look(found);
+        is_told |= found != NULL;
+        if (look.unreached || look.shared || look.lacks)
+            json_object_set_new(lacks, node, ha_look_json(&look));
+        else if (found)
+            json_object_del(lacks, node);
+    }
+    return is_told ? g_steal_pointer(&lacks) : NULL;
+}

@@ -1,0 +1,165 @@
+/* The leader's watch over the rules: when rule.mend is started, and the alarms for what it
+ * can't mend. */
+#include "agent/cluster/cluster.h"
+#include "agent/cluster/store/store.h"
+#include "agent/core/alarms.h"
+#include "agent/ha/freeze.h"
+#include "agent/ha/manager/private.h"
+#include "agent/ha/placement/rules.h"
+#include "agent/store/document.h"
+#include "backend/placement/answer.h"
+#include "backend/wire/params/cluster.h"
+
+enum {              /* s */
+       SETTLE = 10, /* for a node that is back, and for a person who is not done yet */
+       QUIET = 3,   /* after the last migration: a drain may be about to begin the next */
+       PAUSE_MIN = 30,
+       PAUSE_MAX = 3600
+};
+
+struct HaMending {
+    char *situation;    /* what is broken, and which nodes work; or NULL */
+    gint64 due, pause;  /* of the next try in that situation */
+    char *why;          /* the last try did not mend all; NULL: none has ended */
+    gboolean is_asking; /* for the plan, or for the task */
+    json_t *alarms;     /* their keys */
+};
+
+HaMending *ha_mending_new(void)
+{
+    return g_new0(HaMending, 1);
+}
+
+void ha_mending_free(HaMending *mending)
+{
+    g_free(mending->situation);
+    g_free(mending->why);
+    json_decref(mending->alarms);
+    g_free(mending);
+}
+
+static void set_why(HaMending *mending, const char *why)
+{
+    g_free(mending->why);
+    mending->why = g_strdup(why);
+}
+
+void ha_manager_note_mending(HaManager *manager, const TaskInfo *info)
+{
+    const char *why = info->error;
+    JSON_EACH (row, json_object_get(info->result, "guests"))
+        why = why ? why : wire_get_string(row, "error", NULL);
+    if (manager && why)
+        set_why(manager->mending, why);
+}
+
+static void on_begun(const json_t *result, const GError *error, gpointer user)
+{
+    HaMending *mending = ((HaManager *)user)->mending;
+    mending->is_asking = FALSE;
+    if (error)
+        set_why(mending, error->message);
+}
+
+/* A task is started only for migrations that may work, or people would be told of each try. */
+static void on_planned(const json_t *result, const GError *error, gpointer user)
+{
+    HaManager *manager = user;
+    g_autoptr(GString) why = g_string_new(NULL);
+    JSON_EACH (row, json_object_get(result, "moves")) {
+        const PlacementMoveRow move = placement_move_row(row);
+        if (move.node) {
+            request_call(manager->agent, "ha", "rule.mend", json_object(), on_begun, manager);
+            return;
+        }
+        g_string_append_printf(why, "%s%s can't move: %s", why->len ? ". " : "", move.name,
+                               move.reason);
+    }
+    if (why->len)
+        set_why(manager->mending, why->str);
+    on_begun(NULL, error, manager);
+}
+
+static void set_alarms(HaManager *manager, const PlacementCluster *cluster, const char *why)
+{
+    HaMending *mending = manager->mending;
+    g_autoptr(json_t) before = mending->alarms;
+    mending->alarms = json_array();
+    for (guint i = 0; cluster->rules && i < cluster->rules->rules->len; i++) {
+        const PlacementRule *rule = cluster->rules->rules->pdata[i];
+        gboolean is_hard;
+        g_autofree char *breach = placement_rule_breach(cluster, rule, &is_hard);
+        g_autofree char *key = g_strconcat("ha/rule/", rule->name, NULL);
+        if (!is_hard || !(why || wire_array_has(before, key)))
+            continue;
+        if (why)
+            alarms_raise(manager->agent->alarms, EVENT_WARNING, key, manager->agent->node,
+                         "the rule %s is broken: %s. Not all rules could be mended: %s. See "
+                         "'gantry rule mend --plan'",
+                         rule->name, breach, why);
+        json_array_append_new(mending->alarms, json_string(key));
+    }
+    JSON_EACH (key, before)
+        if (!wire_array_has(mending->alarms, json_string_value(key)))
+            alarms_clear(manager->agent->alarms, json_string_value(key));
+}
+
+/* NULL: no guest should move. */
+static char *describe(const HaManager *manager, const PlacementCluster *cluster)
+{
+    g_autoptr(GString) text = g_string_new(NULL);
+    for (guint i = 0; cluster->rules && i < cluster->rules->rules->len; i++) {
+        const PlacementRule *rule = cluster->rules->rules->pdata[i];
+        gboolean is_hard;
+        g_autofree char *breach = placement_rule_breach(cluster, rule, &is_hard);
+        if (breach && (is_hard || rule->failback))
+            g_string_append(text, breach);
+    }
+    if (!cluster->rules || !text->len)
+        return NULL;
+    for (guint i = 0; i < cluster->count; i++) {
+        const PlacementNode *node = &cluster->nodes[i];
+        g_string_append_printf(text, " %d%d%d%d", node->lost, node->leaving, node->maintenance,
+                               node->ha_trouble != NULL);
+    }
+    for (guint i = 0; i < cluster->rules->members->len; i++)
+        g_string_append_printf(text, " %d", cluster->at[i]);
+    return g_strdup_printf("%s %" G_GUINT64_FORMAT, text->str,
+                           document_revision(manager->agent->store, HA_RULES_PATH));
+}
+
+void ha_mending_review(HaManager *manager)
+{
+    Agent *agent = manager->agent;
+    HaMending *mending = manager->mending;
+    PlacementCluster cluster = {0};
+    gint64 now = ha_clock_now();
+    if (manager->members && store_get(agent->store, HA_RULES_PATH) &&
+        ha_manager_is_current(manager) &&
+        cluster_store_leads(cluster_part_store(agent->cluster))) {
+        ha_rules_sweep(manager);
+        ha_placement_cluster(manager, &cluster);
+    }
+    g_autofree char *situation = describe(manager, &cluster);
+    if (g_strcmp0(situation, mending->situation) != 0) {
+        g_free(mending->situation);
+        mending->situation = g_strdup(situation);
+        mending->due = now + SETTLE * G_TIME_SPAN_SECOND;
+        mending->pause = PAUSE_MIN * G_TIME_SPAN_SECOND;
+        set_why(mending, NULL);
+    }
+    gboolean is_frozen = situation && ha_freeze_until(agent->store);
+    set_alarms(manager, &cluster, is_frozen ? "high availability is frozen" : mending->why);
+    if (!situation || mending->is_asking)
+        return;
+    if (is_frozen || ha_placement_mover(manager, TRUE))
+        mending->due = MAX(mending->due, now + QUIET * G_TIME_SPAN_SECOND);
+    if (now < mending->due)
+        return;
+    mending->due = now + mending->pause;
+    mending->pause = MIN(2 * mending->pause, PAUSE_MAX * G_TIME_SPAN_SECOND);
+    mending->is_asking = TRUE;
+    request_call(agent, "ha", "cluster.moves",
+                 cluster_moves_params_json(&(ClusterMovesParams){.aim = "mend"}), on_planned,
+                 manager);
+}

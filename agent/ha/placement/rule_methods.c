@@ -1,0 +1,266 @@
+/* rule.list, rule.add, rule.set and rule.remove. */
+#include "agent/cluster/nodes.h"
+#include "agent/ha/manager/private.h"
+#include "agent/ha/placement/rules.h"
+#include "agent/store/document.h"
+#include "backend/base/error.h"
+#include "backend/wire/params/rule.h"
+
+#include <string.h>
+
+/* ---- the list ---- */
+
+static json_t *make_row(const PlacementCluster *cluster, const PlacementRule *rule,
+                        json_t *stored)
+{
+    gboolean is_hard;
+    g_autofree char *breach = placement_rule_breach(cluster, rule, &is_hard);
+    json_t *names = json_array();
+    for (guint i = 0; i < rule->members->len; i++) {
+        const PlacementMember *member =
+            cluster->rules->members->pdata[g_array_index(rule->members, guint, i)];
+        json_array_append_new(names, wire_string(member->name));
+    }
+    json_t *row = json_pack("{s:s,s:o,s:s,s:o}", "name", rule->name, "names", names, "state",
+                            is_hard  ? "broken"
+                            : breach ? "elsewhere"
+                                     : "kept",
+                            "reason", wire_string(breach ? breach : ""));
+    json_object_update_missing(row, stored);
+    return row;
+}
+
+void ha_rules_serve_list(Request *request)
+{
+    g_autoptr(json_t) document = document_read(request->agent->store, HA_RULES_PATH, NULL);
+    json_t *rows = json_array();
+    PlacementCluster cluster;
+    ha_placement_cluster(request->agent->ha, &cluster);
+    JSON_MEMBERS (name, stored, json_object_get(document, "rules")) {
+        const PlacementRule *rule = placement_rules_named(cluster.rules, name);
+        if (rule)
+            json_array_append_new(rows, make_row(&cluster, rule, stored));
+    }
+    request_answer(request, json_pack("{s:o}", "rules", rows));
+}
+
+/* ---- changes ---- */
+
+static const char *resolve_guest(const HaManager *manager, const char *text, GError **error)
+{
+    const HaOwner *found = NULL;
+    GHashTableIter iterator;
+    gpointer value;
+    g_hash_table_iter_init(&iterator, manager->owners);
+    while (g_hash_table_iter_next(&iterator, NULL, &value)) {
+        const HaOwner *owner = value;
+        if (!g_str_equal(text, owner->id) && !g_str_equal(text, strchr(owner->id, '/') + 1) &&
+            !g_str_equal(text, owner->name))
+            continue;
+        if (found)
+            return wire_fail_null(error, WIRE_ERROR_AMBIGUOUS, "%s may be %s or %s: say which",
+                                  text, found->id, owner->id);
+        found = owner;
+    }
+    if (!found)
+        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "guests",
+                             "the cluster has no guest %s: see 'gantry cluster guests'", text);
+    return found ? found->id : NULL;
+}
+
+/* member: whether these guests are in the rule afterwards. */
+static gboolean put_guests(const HaManager *manager, WireStrings guests, gboolean member,
+                           json_t *rule, GError **error)
+{
+    json_t *ids = json_object_get(rule, "guests");
+    for (gsize i = 0; i < guests.count; i++) {
+        const char *id = resolve_guest(manager, wire_strings_at(guests, i), error);
+        if (!id)
+            return FALSE;
+        if (member && !wire_array_has(ids, id))
+            json_array_append_new(ids, wire_string(id));
+        for (size_t k = json_array_size(ids); !member && k-- > 0;)
+            if (g_strcmp0(json_string_value(json_array_get(ids, k)), id) == 0)
+                json_array_remove(ids, k);
+    }
+    return TRUE;
+}
+
+static gboolean set_nodes(const HaManager *manager, WireStrings nodes, json_t *rule,
+                          GError **error)
+{
+    guint32 seen = 0;
+    for (gsize i = 0; i < nodes.count; i++) {
+        int priority;
+        const char *text = wire_strings_at(nodes, i);
+        g_autofree char *name = placement_rule_parse_node(text, &priority);
+        guint node = ha_manager_place(manager, name);
+        if (!name)
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "nodes",
+                                   "%s: a priority is a number from 0 to %d, as in node2:10",
+                                   text, PLACEMENT_PRIORITY_MAX);
+        if (node == PLACEMENT_NONE)
+            return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "nodes",
+                                   "%s is no member of the cluster", name);
+        if (seen & 1U << node)
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "nodes", "%s is named twice",
+                                   name);
+        seen |= 1U << node;
+    }
+    json_object_set_new(rule, "nodes", json_deep_copy(nodes.items));
+    return TRUE;
+}
+
+/* params: of rule.set, or of rule.add, which has some of the same. */
+static gboolean fill_rule(const HaManager *manager, const RuleSetParams *params, json_t *rule,
+                          GError **error)
+{
+    PlacementRuleKind kind;
+    if (!placement_rule_kind_from_name(ha_rule(rule).kind, &kind))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "the rule %s is of a later version: change it on a node that has that",
+                         params->name);
+    gboolean has_nodes = placement_rule_has_nodes(kind);
+    if (params->kind && placement_rule_kind_from_name(params->kind, &kind) &&
+        placement_rule_has_nodes(kind) != has_nodes)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "kind",
+                               "a rule of the kind %s can't become one of %s: add another rule",
+                               ha_rule(rule).kind, params->kind);
+    (void)json_object_update_new(
+        rule, ha_rule_json(&(HaRule){.kind = params->kind, .comment = params->comment}));
+    if (!has_nodes && (params->given.nodes || params->given.failback))
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, params->given.nodes ? "nodes" : "failback",
+            "nodes and failback are for the kinds prefer and require: add a second rule");
+    if (params->given.guests)
+        json_object_set_new(rule, "guests", json_array());
+    if (!put_guests(manager, params->guests, TRUE, rule, error) ||
+        !put_guests(manager, params->join, TRUE, rule, error) ||
+        !put_guests(manager, params->leave, FALSE, rule, error) ||
+        (params->given.nodes && !set_nodes(manager, params->nodes, rule, error)))
+        return FALSE;
+    if (has_nodes && (params->given.failback || !ha_rule(rule).given.failback))
+        json_object_set_new(rule, "failback", json_boolean(WIRE_OR(*params, failback, true)));
+    if (has_nodes && ha_rule(rule).nodes.count == 0)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "nodes",
+                               "say which nodes the rule is to %s, as in --nodes node1:2,node2",
+                               placement_rule_kind_name(kind));
+    if (!has_nodes && ha_rule(rule).guests.count < 2)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "guests",
+                               "it takes at least two guests to keep them %s",
+                               placement_rule_kind_name(kind));
+    return TRUE;
+}
+
+static gboolean can_be_kept(const HaManager *manager, const json_t *document, const char *name,
+                            GError **error)
+{
+    g_autoptr(PlacementRules) rules = ha_rules_build(manager, document);
+    PlacementCluster cluster;
+    if (!rules)
+        return wire_fail(error, WIRE_ERROR_LIMIT, "at most %d guests can have rules",
+                         PLACEMENT_RULED_MAX);
+    ha_placement_cluster(manager, &cluster);
+    ha_rules_apply(manager, rules, &cluster);
+    g_autofree char *why =
+        placement_rule_contradiction(&cluster, placement_rules_named(rules, name));
+    return !why || wire_fail(error, WIRE_ERROR_STATE, "%s. Nothing was changed", why);
+}
+
+static StoreTransaction *store_rule(const Request *request, json_t *document, json_t *rule,
+                                    GError **error)
+{
+    const RuleSetParams params = rule_set_params(request->params);
+    const Agent *agent = request->agent;
+    return fill_rule(agent->ha, &params, rule, error) &&
+                   can_be_kept(agent->ha, document, params.name, error)
+               ? document_replace(agent->store, HA_RULES_PATH, document)
+               : NULL;
+}
+
+static StoreTransaction *build_new(const Store *store, gpointer user, GError **error)
+{
+    const Request *request = user;
+    const RuleAddParams params = rule_add_params(request->params);
+    g_autoptr(json_t) document = document_read(store, HA_RULES_PATH, NULL);
+    if (!json_is_object(json_object_get(document, "rules")))
+        json_object_set_new(document, "rules", json_object());
+    json_t *rules = json_object_get(document, "rules");
+    if (json_object_get(rules, params.name))
+        return wire_fail_null(error, WIRE_ERROR_STATE,
+                              "there is a rule %s already: change it with 'gantry rule set %s'",
+                              params.name, params.name);
+    json_object_set_new(
+        rules, params.name,
+        ha_rule_json(&(HaRule){.kind = params.kind, .standing = params.guests.count == 0}));
+    return store_rule(request, document, json_object_get(rules, params.name), error);
+}
+
+static json_t *find_stored(const json_t *document, const Request *request, GError **error)
+{
+    const char *name = rule_remove_params(request->params).name;
+    json_t *rule = json_object_get(json_object_get(document, "rules"), name);
+    if (!rule)
+        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "name",
+                             "there is no rule %s: see 'gantry rule ls'", name);
+    return rule;
+}
+
+static StoreTransaction *build_change(const Store *store, gpointer user, GError **error)
+{
+    g_autoptr(json_t) document = document_read(store, HA_RULES_PATH, NULL);
+    json_t *rule = find_stored(document, user, error);
+    return rule ? store_rule(user, document, rule, error) : NULL;
+}
+
+static StoreTransaction *build_removal(const Store *store, gpointer user, GError **error)
+{
+    const Request *request = user;
+    g_autoptr(json_t) document = document_read(store, HA_RULES_PATH, NULL);
+    json_t *rules = json_object_get(document, "rules");
+    if (!find_stored(document, request, error))
+        return NULL;
+    json_object_del(rules, rule_remove_params(request->params).name);
+    if (json_object_size(rules) == 0)
+        json_object_del(document, "rules");
+    return document_replace(store, HA_RULES_PATH, document);
+}
+
+static gboolean may_change(const Request *request, GError **error)
+{
+    const char *name = rule_set_params(request->params).name;
+    g_autofree char *older = cluster_nodes_older(request->agent->store, "0.2.0", NULL);
+    if (!g_regex_match_simple("\\A[A-Za-z0-9][A-Za-z0-9_.-]*\\z", name, 0, 0))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
+                               "a rule's name has letters, digits, dots, dashes and "
+                               "underscores, and begins with a letter or a digit");
+    if (older)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s runs version 0.1.0, which would not keep rules: upgrade it first",
+                         older);
+    return ha_placement_is_ready(request->agent, error);
+}
+
+static void change(Request *request, DocumentBuild build)
+{
+    GError *error = NULL;
+    if (may_change(request, &error))
+        document_change(request->agent->store, NULL, build, request_on_stored, request);
+    else
+        request_fail(request, error);
+}
+
+void ha_rules_serve_add(Request *request)
+{
+    change(request, build_new);
+}
+
+void ha_rules_serve_set(Request *request)
+{
+    change(request, build_change);
+}
+
+void ha_rules_serve_remove(Request *request)
+{
+    document_change(request->agent->store, NULL, build_removal, request_on_stored, request);
+}

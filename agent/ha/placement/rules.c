@@ -1,0 +1,215 @@
+#include "agent/ha/placement/rules.h"
+
+#include "agent/cluster/cluster.h"
+#include "agent/core/events.h"
+#include "agent/ha/manager/private.h"
+#include "agent/store/document.h"
+#include "backend/base/error.h"
+#include "backend/placement/moves.h"
+
+#include <string.h>
+
+/* The store's rules, and what they were built from. */
+struct HaRules {
+    PlacementRules *built;
+    guint64 revision;
+    json_t *members;
+};
+
+HaRules *ha_rules_new(void)
+{
+    return g_new0(HaRules, 1);
+}
+
+void ha_rules_free(HaRules *rules)
+{
+    placement_rules_free(rules->built);
+    json_decref(rules->members);
+    g_free(rules);
+}
+
+/* ---- for the placement ---- */
+
+static const HaOwner *find_owner(const HaManager *manager, const char *id)
+{
+    GuestKind kind;
+    int number = 0;
+    (void)guest_id_parse(id, &kind, &number);
+    const HaOwner *owner = g_hash_table_lookup(manager->owners, GINT_TO_POINTER(number));
+    return owner && g_str_equal(owner->id, id) ? owner : NULL;
+}
+
+static guint32 find_unfit(const HaManager *manager, int number)
+{
+    const PlacementGuest guest = ha_placement_guest(manager, number, PLACEMENT_FAILOVER);
+    guint32 unfit = 0;
+    for (guint node = 0; node < PLACEMENT_NODES_MAX; node++)
+        if (guest.gaps[node].disks || guest.gaps[node].others || guest.gaps[node].namesake)
+            unfit |= 1U << node;
+    return unfit;
+}
+
+static void read_nodes(const HaManager *manager, WireStrings nodes, PlacementRule *rule)
+{
+    for (gsize i = 0; i < nodes.count; i++) {
+        int priority = 0;
+        g_autofree char *name = placement_rule_parse_node(wire_strings_at(nodes, i), &priority);
+        guint node = ha_manager_place(manager, name);
+        if (node == PLACEMENT_NONE)
+            continue;
+        rule->nodes |= 1U << node;
+        rule->priorities[node] = priority;
+    }
+}
+
+PlacementRules *ha_rules_build(const HaManager *manager, const json_t *document)
+{
+    g_autoptr(PlacementRules) rules = placement_rules_new();
+    JSON_MEMBERS (name, object, json_object_get(document, "rules")) {
+        const HaRule stored = ha_rule(object);
+        PlacementRuleKind kind;
+        if (!placement_rule_kind_from_name(stored.kind, &kind))
+            continue;
+        PlacementRule *rule = placement_rules_add(rules, name, kind);
+        rule->failback = stored.failback;
+        if (placement_rule_has_nodes(kind))
+            read_nodes(manager, stored.nodes, rule);
+        for (gsize i = 0; i < stored.guests.count; i++) {
+            const HaOwner *owner = find_owner(manager, wire_strings_at(stored.guests, i));
+            if (!owner)
+                continue;
+            PlacementMember *member =
+                placement_rules_add_guest(rules, rule, owner->number, owner->name);
+            if (!member)
+                return NULL;
+            if (kind == PLACEMENT_TOGETHER)
+                member->unfit = find_unfit(manager, owner->number);
+        }
+    }
+    placement_rules_seal(rules);
+    return g_steal_pointer(&rules);
+}
+
+static const PlacementRules *present_rules(const HaManager *manager)
+{
+    const Store *store = manager->agent->store;
+    HaRules *cache = manager->rules;
+    if (!store_get(store, HA_RULES_PATH))
+        return NULL;
+    if (cache->revision == store_revision(store) && cache->members == manager->members)
+        return cache->built;
+    g_autoptr(json_t) document = document_read(store, HA_RULES_PATH, NULL);
+    placement_rules_free(cache->built);
+    json_decref(cache->members);
+    *cache = (HaRules){ha_rules_build(manager, document), store_revision(store),
+                       json_incref(manager->members)};
+    return cache->built;
+}
+
+/* One that migrates counts where it is going. */
+static const char *node_of(const HaManager *manager, int number)
+{
+    const HaEntry *entry = ha_manager_entry(manager, number);
+    const HaOwner *owner = g_hash_table_lookup(manager->owners, GINT_TO_POINTER(number));
+    if (entry)
+        return *entry->document->to ? entry->document->to : entry->document->node;
+    return owner ? owner->node : NULL;
+}
+
+void ha_rules_apply(const HaManager *manager, const PlacementRules *rules,
+                    PlacementCluster *cluster)
+{
+    cluster->rules = rules ? rules : present_rules(manager);
+    for (guint i = 0; cluster->rules && i < cluster->rules->members->len; i++) {
+        const PlacementMember *member = cluster->rules->members->pdata[i];
+        cluster->at[i] = (guint8)ha_manager_place(manager, node_of(manager, member->number));
+    }
+}
+
+gboolean ha_manager_lets_place(const HaManager *manager, const char *id, const char *node,
+                               PlacementCompany company, GError **error)
+{
+    const HaOwner *owner = manager ? find_owner(manager, id) : NULL;
+    guint place = owner ? ha_manager_place(manager, node) : PLACEMENT_NONE;
+    PlacementCluster cluster;
+    if (place == PLACEMENT_NONE || !store_get(manager->agent->store, HA_RULES_PATH))
+        return TRUE;
+    ha_placement_cluster(manager, &cluster);
+    PlacementGuest guest = ha_placement_guest(manager, owner->number, PLACEMENT_MIGRATION);
+    guest.company = company;
+    g_autofree char *why = placement_refuse_migration(&cluster, &guest, place);
+    return !why || wire_fail(error, WIRE_ERROR_STATE, "%s %s can't go to %s: %s", id,
+                             owner->name, node, why);
+}
+
+/* ---- what is gone ---- */
+
+static gboolean is_gone(const HaManager *manager, const char *list, const char *item)
+{
+    if (g_str_equal(list, "guests"))
+        return !find_owner(manager, item);
+    g_autofree char *node = g_strndup(item, strcspn(item, ":"));
+    return cluster_part_has_left(manager->agent->cluster, node);
+}
+
+/* Appends their names to gone, and returns how many are left. */
+static size_t drop_gone(const HaManager *manager, json_t *rule, const char *list, GString *gone)
+{
+    json_t *items = json_object_get(rule, list);
+    for (size_t i = json_array_size(items); i-- > 0;) {
+        const char *item = json_string_value(json_array_get(items, i));
+        if (!item || !is_gone(manager, list, item))
+            continue;
+        g_string_append_printf(gone, "%s%.*s", gone->len ? ", " : "", (int)strcspn(item, ":"),
+                               item);
+        json_array_remove(items, i);
+    }
+    return json_array_size(items);
+}
+
+typedef struct {
+    Agent *agent;
+    json_t *texts; /* of the events */
+} Sweep;
+
+static void on_swept(guint64 revision, const GError *error, gpointer user)
+{
+    g_autofree Sweep *sweep = user;
+    JSON_EACH (text, error ? NULL : sweep->texts)
+        event_log_add(sweep->agent->events, EVENT_INFO, NULL, "ha", "%s",
+                      json_string_value(text));
+    json_decref(sweep->texts);
+}
+
+void ha_rules_sweep(const HaManager *manager)
+{
+    Store *store = manager->agent->store;
+    g_autoptr(json_t) document = document_read(store, HA_RULES_PATH, NULL);
+    g_autoptr(json_t) texts = json_array(), kept = json_object();
+    JSON_MEMBERS (name, rule, json_object_get(document, "rules")) {
+        g_autoptr(GString) gone = g_string_new(NULL);
+        PlacementRuleKind kind;
+        gboolean stays = TRUE;
+        if (placement_rule_kind_from_name(ha_rule(rule).kind, &kind)) {
+            size_t guests = drop_gone(manager, rule, "guests", gone);
+            size_t nodes = drop_gone(manager, rule, "nodes", gone);
+            stays = !gone->len || (placement_rule_has_nodes(kind)
+                                       ? (guests > 0 || ha_rule(rule).standing) && nodes > 0
+                                       : guests > 1);
+        }
+        if (stays)
+            json_object_set(kept, name, rule);
+        if (gone->len)
+            json_array_append_new(
+                texts, json_sprintf("the rule %s %s, as the cluster no longer has %s", name,
+                                    stays ? "was changed" : "was removed", gone->str));
+    }
+    if (json_array_size(texts) == 0)
+        return;
+    Sweep *sweep = g_new(Sweep, 1);
+    *sweep = (Sweep){manager->agent, g_steal_pointer(&texts)};
+    json_object_set(document, "rules", kept);
+    if (json_object_size(kept) == 0)
+        json_object_del(document, "rules");
+    store_commit(store, document_replace(store, HA_RULES_PATH, document), on_swept, sweep);
+}

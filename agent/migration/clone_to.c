@@ -1,0 +1,145 @@
+/* guest.clone_to, the task of guest.clone with a target: the clone is made here, and migrates.
+ *
+ * Both steps are tasks of their own. A clone that cannot migrate is deleted. If this task is
+ * killed, the step under way goes on, and the clone stays whole on one of the two nodes.
+ */
+#include "agent/agent.h"
+#include "agent/guest/subject.h"
+#include "agent/migration/route.h"
+#include "agent/task/ask.h"
+#include "agent/task/start.h"
+#include "backend/base/error.h"
+#include "backend/storage/drivers/files.h"
+#include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
+
+enum { CLAIM_TRIES = 120, CLAIM_PAUSE = 500000 /* microseconds */, SILENCE_SECONDS = 60 };
+
+#define MADE(X) X(STRING, task) X(STRING, guest) X(STRING, node)
+WIRE_STRUCT(Made, made_from, MADE)
+
+/* The steps hold the guests. */
+static gboolean check(TaskStart *start, GError **error)
+{
+    const GuestCloneParams params = guest_clone_params(start->params);
+    const Guest *source = guest_of_task(start);
+    if (!params.target)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "target",
+                               "name the node for the clone");
+    task_start_set_object(start, "", params.name, "");
+    json_object_set_new(start->params, "guest", json_string(source->id));
+    return guest_permits(source, GUEST_ACT_CLONE, error);
+}
+
+/* Runs a task of this node to its end. Takes params over. *result may be NULL. */
+static gboolean run_step(const TaskRequest *request, const char *method, json_t *params,
+                         const Job *job, json_t **result, GError **error)
+{
+    g_autoptr(json_t) answer = task_ask(request, method, params, error);
+    if (!answer)
+        return FALSE;
+    g_auto(TaskWatch) watch = task_watch(request, made_from(answer).task);
+    watch.owned = TRUE;
+    job_log(job, "%s %s", method, watch.id);
+    gboolean done = task_await(&watch, 0, job, error);
+    task_pass_warnings(&watch, job, NULL);
+    if (done && result)
+        *result = json_deep_copy(watch.result);
+    return done;
+}
+
+static json_t *call_there(const TaskWatch *watch, const char *method, json_t *params,
+                          GError **error)
+{
+    return move_route_call(watch->user, method, params, error);
+}
+
+/* The other node is busy until the cluster knows the guest as its own. */
+static gboolean start_there(const MoveRoute *route, const char *guest, GError **error)
+{
+    g_autoptr(json_t) answer = NULL;
+    for (int i = 1; !answer; i++) {
+        g_autoptr(GError) failure = NULL;
+        answer = move_route_call(route, "recovery.start",
+                                 made_from_json(&(Made){.guest = guest}), &failure);
+        if (!answer && (wire_error_code(failure) != WIRE_ERROR_BUSY || i == CLAIM_TRIES)) {
+            g_propagate_error(error, g_steal_pointer(&failure));
+            return FALSE;
+        }
+        g_usleep(answer ? 0 : CLAIM_PAUSE);
+    }
+    g_auto(TaskWatch) watch = {.call = call_there,
+                               .user = route,
+                               .id = made_from(answer).task,
+                               .patience = SILENCE_SECONDS};
+    return task_await(&watch, 0, route->job, error);
+}
+
+/* A storage that is not shared means the target's. */
+static gboolean is_shared(const MoveRoute *route, const char *storage)
+{
+    StoragePlace place;
+    const StorageDriver *driver =
+        storage ? storage_place_name(route->settings.storages, storage, &place, NULL) : NULL;
+    return driver && storage_place_is_shared(driver, &place);
+}
+
+static gboolean migrate(const MoveRoute *route, const GuestCloneParams *params,
+                        const char *guest, GError **error)
+{
+    const GuestMigrateParams there = {
+        .guest = guest,
+        .node = params->target,
+        .with_disks = !params->linked,
+        .storage =
+            params->linked || is_shared(route, params->storage) ? NULL : params->storage};
+    const GuestDeleteParams undo = {.guest = guest, .confirm = params->name, .all_disks = true};
+    job_progress(route->job, 50, "migrating the clone");
+    if (run_step(route->request, "guest.migrate", guest_migrate_params_json(&there), route->job,
+                 NULL, error))
+        return TRUE;
+    if (run_step(route->request, "guest.delete", guest_delete_params_json(&undo), NULL, NULL,
+                 NULL))
+        g_prefix_error(error, "no %sclone is made on %s: ", params->linked ? "linked " : "",
+                       params->target);
+    else
+        g_prefix_error(error, "%s %s is made, but may not have reached %s: ", guest,
+                       params->name, params->target);
+    return FALSE;
+}
+
+static gboolean run(const TaskRequest *request, const Job *job, json_t **result, GError **error)
+{
+    const GuestCloneParams params = guest_clone_params(request->params);
+    g_auto(MoveRoute) route = {0};
+    g_autoptr(json_t) made = NULL;
+    /* Nothing is copied for a node that does not answer. */
+    g_autoptr(json_t) tasks =
+        move_route_open(&route, request, job, params.target, error)
+            ? move_route_call(&route, "task.list", json_pack("{s:i}", "limit", 1), error)
+            : NULL;
+    if (!tasks)
+        return FALSE;
+    json_t *here = json_deep_copy(request->params);
+    (void)json_object_del(here, "target");
+    (void)json_object_del(here, "start");
+    if (!params.linked && !is_shared(&route, params.storage))
+        (void)json_object_del(here, "storage");
+    job_progress(job, 0, "cloning");
+    if (!run_step(request, "guest.clone", here, job, &made, error))
+        return FALSE;
+    const char *guest = made_from(made).guest;
+    if (!migrate(&route, &params, guest, error))
+        return FALSE;
+    *result = made_from_json(&(Made){.guest = guest, .node = params.target});
+    if (!params.start || start_there(&route, guest, error))
+        return TRUE;
+    g_prefix_error(error, "%s %s is made on %s, but not started: ", guest, params.name,
+                   params.target);
+    return FALSE;
+}
+
+const TaskKind clone_to_task_kinds[] = {
+    {.method = "guest.clone_to", .lane = TASK_LANE_FREE, .check = check, .run = run},
+    {.method = NULL},
+};

@@ -1,0 +1,90 @@
+#include "agent/migration/connection.h"
+
+#include "agent/migration/calls.h"
+#include "agent/migration/place.h"
+#include "agent/replication/site.h"
+#include "backend/base/error.h"
+#include "backend/peer/relay.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <unistd.h>
+
+enum {
+    INCOMING_SECONDS = 60, /* for a migration that was just asked for to be there */
+    LOOK_MS = 50,
+    ANSWER_SECONDS = 300, /* for libvirt to answer somebody who has gone */
+};
+
+/* Its task may still be waiting for its turn, or be in its first steps. */
+static int open_incoming(const PeerPurpose *purpose, GError **error)
+{
+    g_autofree char *path = move_place_path(purpose->id, MOVE_DOOR);
+    gint64 deadline = g_get_monotonic_time() + (gint64)INCOMING_SECONDS * G_USEC_PER_SEC;
+    while (purpose->fresh && !g_file_test(path, G_FILE_TEST_EXISTS) &&
+           g_get_monotonic_time() < deadline)
+        g_usleep((gulong)LOOK_MS * 1000);
+    return peer_socket_connect(path, error);
+}
+
+static int open_libvirt(const PeerPurpose *purpose, GError **error)
+{
+    static const char *const sockets[] = {"/run/libvirt/libvirt-sock",
+                                          "/run/libvirt/virtqemud-sock"};
+    /* Held until this process ends. */
+    if (move_place_hold(purpose->id) < 0)
+        return wire_fail_negative(error, WIRE_ERROR_NOT_FOUND,
+                                  "there is no incoming migration %s (any more)", purpose->id);
+    int made = peer_socket_connect(sockets[0], NULL);
+    return made >= 0 ? made : peer_socket_connect(sockets[1], error);
+}
+
+static int open_wanted(const PeerPurpose *purpose, GError **error)
+{
+    if (purpose->kind == PEER_PURPOSE_RECEPTION)
+        return open_incoming(purpose, error);
+    if (purpose->kind == PEER_PURPOSE_LIBVIRT)
+        return open_libvirt(purpose, error);
+    if (g_str_equal(purpose->name, REPLICA_SOCKET)) {
+        g_autofree char *path = replica_socket_path(purpose->id);
+        return peer_socket_connect(path, error);
+    }
+    return move_place_connect(purpose->id, purpose->name, error);
+}
+
+static void on_passed(gboolean in, const void *data, gsize size, gpointer calls)
+{
+    move_calls_pass(calls, in, data, size);
+}
+
+/* What libvirt was asked to do it does, whether or not somebody waits for it. */
+static void await_answers(MoveCalls *calls, int libvirt)
+{
+    gint64 deadline = g_get_monotonic_time() + (gint64)ANSWER_SECONDS * G_USEC_PER_SEC;
+    char piece[4096];
+    while (move_calls_waiting(calls) > 0 && g_get_monotonic_time() < deadline) {
+        struct pollfd one = {libvirt, POLLIN, 0};
+        (void)poll(&one, 1, LOOK_MS);
+        ssize_t got = read(libvirt, piece, sizeof piece);
+        if (got > 0) {
+            move_calls_pass(calls, FALSE, piece, (gsize)got);
+            move_calls_keep_alive(calls, libvirt);
+        } else if (got == 0 || (errno != EAGAIN && errno != EINTR)) {
+            return;
+        }
+    }
+}
+
+static gboolean join(const PeerPurpose *purpose, PeerStream *stream, int descriptor,
+                     GError **error)
+{
+    MoveCalls calls = {0};
+    const PeerPumpWatch watch = {on_passed, &calls};
+    if (purpose->kind != PEER_PURPOSE_LIBVIRT)
+        return peer_stream_pump(stream, descriptor, NULL, error);
+    gboolean good = peer_stream_pump(stream, descriptor, &watch, error);
+    await_answers(&calls, descriptor);
+    return good;
+}
+
+const PeerService move_connections = {open_wanted, join};

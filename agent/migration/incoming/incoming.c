@@ -1,0 +1,619 @@
+#include "agent/migration/incoming/incoming.h"
+
+#include "agent/ha/gate.h"
+#include "agent/migration/incoming/plan.h"
+#include "agent/migration/incoming/private.h"
+#include "agent/migration/legacy.h"
+#include "agent/migration/place.h"
+#include "agent/migration/tree.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/guest/hookscript.h"
+#include "backend/guest/migration/activate.h"
+#include "backend/storage/image/copy.h"
+#include "backend/storage/tree/extras.h"
+#include "backend/wire/message.h"
+#include "backend/wire/params/migration.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+gboolean incoming_write_journal(const Incoming *incoming, GError **error)
+{
+    g_autoptr(json_t) journal = incoming_journal_json(&incoming->journal);
+    return job_note(incoming->job, journal, error);
+}
+
+static gboolean enter_step(Incoming *incoming, const char *step, GError **error)
+{
+    incoming->journal.step = step;
+    return incoming_write_journal(incoming, error);
+}
+
+/* ---- the conversation with the source ---- */
+
+enum {
+    LINE_MAX_BYTES = PEER_LINE_MAX,
+    SLICE_MS = 200,
+    COME_SECONDS = 90,
+    CONNECT_SECONDS = 30,
+    WARNINGS_MAX = 100
+};
+
+static gboolean listen_for_source(Incoming *incoming, GError **error)
+{
+    g_autofree char *path = move_place_path(incoming->offer->id, MOVE_DOOR);
+    if (!move_place_make(incoming->offer->id, incoming->uid, incoming->gid, error))
+        return FALSE;
+    incoming->listening = peer_socket_listen(path, 0, 0, error);
+    return incoming->listening >= 0;
+}
+
+/* Until there is something, or the job is cancelled, or the time is over (0: never). */
+static gboolean await(const Incoming *incoming, int descriptor, int seconds, const char *what,
+                      GError **error)
+{
+    gint64 deadline = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC;
+    for (;;) {
+        struct pollfd one = {descriptor, POLLIN, 0};
+        if (!job_continue(incoming->job, error))
+            return FALSE;
+        if (poll(&one, 1, SLICE_MS) > 0)
+            return TRUE;
+        if (seconds && g_get_monotonic_time() > deadline)
+            return wire_fail(error, WIRE_ERROR_TIMEOUT, "%s", what);
+    }
+}
+
+static int accept_one(const Incoming *incoming, int listening, int seconds, GError **error)
+{
+    g_autofree char *what =
+        g_strdup_printf("%s did not come within %d s", incoming->offer->from, seconds);
+    int made = await(incoming, listening, seconds, what, error)
+                   ? accept4(listening, NULL, NULL, SOCK_CLOEXEC)
+                   : -1;
+    if (made < 0 && error && !*error)
+        wire_error_set(error, WIRE_ERROR_FAILED, "accepting a connection: %s",
+                       g_strerror(errno));
+    return made;
+}
+
+static gboolean send_answer(Incoming *incoming, json_t *done, const GError *failure,
+                            GError **error)
+{
+    g_autoptr(json_t) answer = failure
+                                   ? json_pack("{s:{s:s,s:o}}", "error", "code",
+                                               wire_error_name(wire_error_code(failure)),
+                                               "message", wire_string(failure->message))
+                                   : json_pack("{s:o}", "done", done ? done : json_object());
+    if (failure)
+        json_decref(done);
+    if (io_send_line(incoming->control, json_dumps(answer, WIRE_DUMP)))
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_UNREACHABLE, "the connection to %s ended",
+                     incoming->offer->from);
+}
+
+/* A socket of that name; waits for one connection to it. -1. */
+static int accept_at(Incoming *incoming, const char *name, GError **error)
+{
+    g_autofree char *path = move_place_path(incoming->offer->id, name);
+    (void)unlink(path);
+    int listening = peer_socket_listen(path, 0, 0, error);
+    if (listening < 0)
+        return -1;
+    int made = send_answer(incoming, migration_reply_json(&(MigrationReply){name}), NULL, error)
+                   ? accept_one(incoming, listening, CONNECT_SECONDS, error)
+                   : -1;
+    (void)close(listening);
+    (void)unlink(path);
+    return made;
+}
+
+static json_t *take_line(Incoming *incoming, GError **error)
+{
+    const char *end = memchr(incoming->input->str, '\n', incoming->input->len);
+    size_t length = (size_t)(end - incoming->input->str);
+    json_t *line = json_loadb(incoming->input->str, length, JSON_REJECT_DUPLICATES, NULL);
+    g_string_erase(incoming->input, 0, (gssize)length + 1);
+    if (json_is_object(line))
+        return line;
+    json_decref(line);
+    return wire_fail_null(error, WIRE_ERROR_PARSE, "%s sent a line that is no JSON",
+                          incoming->offer->from);
+}
+
+/* Waits for the source, or for its next line. NULL when it has gone (UNREACHABLE). */
+static json_t *receive_command(Incoming *incoming, GError **error)
+{
+    char piece[4096];
+    if (incoming->control < 0) {
+        incoming->control = accept_one(incoming, incoming->listening, COME_SECONDS, error);
+        if (incoming->control < 0)
+            return NULL;
+    }
+    while (!memchr(incoming->input->str, '\n', incoming->input->len)) {
+        if (!await(incoming, incoming->control, 0, NULL, error))
+            return NULL;
+        ssize_t got = read(incoming->control, piece, sizeof piece);
+        if (got <= 0 || incoming->input->len > LINE_MAX_BYTES)
+            return wire_fail_null(error, WIRE_ERROR_UNREACHABLE, "the connection to %s ended",
+                                  incoming->offer->from);
+        g_string_append_len(incoming->input, piece, got);
+    }
+    return take_line(incoming, error);
+}
+
+/* ---- the guest itself ---- */
+
+static GuestHooked hooked(const Incoming *incoming)
+{
+    return (GuestHooked){incoming->driver, incoming->settings, incoming->offer->native,
+                         incoming->offer->number};
+}
+
+/* A live one was started by libvirt and waits; another is started if it shall run. job:
+ * for warnings. */
+static gboolean run_guest(Incoming *incoming, gboolean run, const Job *job, GError **error)
+{
+    const MigrationOffer *offer = incoming->offer;
+    const GuestDriver *driver = incoming->driver;
+    GuestPresence here;
+    if (!driver->mover->look(incoming->settings, offer->native, &here, error))
+        return FALSE;
+    if (offer->mode == MIGRATION_LIVE)
+        driver->mover->complete(incoming->settings, offer);
+    if (here.active ? !here.paused : !run)
+        return TRUE;
+    if (!ha_gate_await(offer->native, error))
+        return FALSE;
+    if (!run) {
+        guest_activate_disks(incoming->settings, offer->native, job);
+        return TRUE;
+    }
+    if (here.active)
+        return driver->mover->resume(incoming->settings, offer->native, error);
+    g_autoptr(json_t) none = json_object(), result = NULL;
+    const GuestHooked guest = hooked(incoming);
+    return guest_hookscript_act(&guest, GUEST_ACT_START, none, incoming->job, &result, error);
+}
+
+/* Removes what is here of it; it never ran here. */
+static gboolean remove_guest(Incoming *incoming, GError **error)
+{
+    return incoming->driver->mover->remove(incoming->settings, incoming->offer->native,
+                                           incoming->job, error);
+}
+
+enum { ASK_AGAIN_US = 2000000, SHUT_US = 100000, SETTLE_US = 500000, SETTLE_SECONDS = 60 };
+
+/* ---- the commands: each answers what is done ---- */
+
+static json_t *do_verdict(Incoming *incoming, const MigrationCommand *command, GError **error)
+{
+    /* The copies that are made have their addresses in it. */
+    if (!incoming->verdict)
+        incoming->verdict = incoming_plan(incoming->settings, incoming->offer, error);
+    return incoming->verdict ? migration_verdict_json(incoming->verdict) : NULL;
+}
+
+/* Nothing is made for a guest that this node has not found good. */
+static gboolean is_agreed(const Incoming *incoming, GError **error)
+{
+    if (incoming->verdict)
+        return migration_verdict_allows(incoming->verdict, incoming->offer->name, error);
+    return wire_fail(error, WIRE_ERROR_STATE, "the verdict was not asked for");
+}
+
+static json_t *do_images(Incoming *incoming, const MigrationCommand *command, GError **error)
+{
+    const MigrationOffer *offer = incoming->offer;
+    if (!legacy_admit_preview(&incoming->route, offer, incoming->gid, error))
+        return NULL;
+    for (guint i = 0; i < offer->disks->len; i++)
+        if (migration_is_mirrored(offer, incoming->verdict, offer->disks->pdata[i]) &&
+            !incoming_allocate(incoming, offer->disks->pdata[i], error))
+            return NULL;
+    const GuestHooked guest = hooked(incoming);
+    if (offer->mode == MIGRATION_LIVE &&
+        !guest_hookscript_expect(&guest, offer->definition, incoming->job, error))
+        return NULL;
+    return migration_verdict_json(incoming->verdict);
+}
+
+/* A job whose warnings go to the source: its task is the one that the user follows. */
+typedef struct {
+    const Job *task;
+    json_t *warnings;
+} Relay;
+
+static void relay_log(const char *line, gpointer user)
+{
+    const Relay *relay = user;
+    job_log(relay->task, "%s", line);
+    if (g_str_has_prefix(line, JOB_WARNING) && json_array_size(relay->warnings) < WARNINGS_MAX)
+        json_array_append_new(relay->warnings, wire_string(line + strlen(JOB_WARNING)));
+}
+
+static gboolean relay_cancelled(gpointer user)
+{
+    return !job_continue(((const Relay *)user)->task, NULL);
+}
+
+static const JobEvents relay_events = {.log = relay_log, .cancelled = relay_cancelled};
+
+static gboolean receive_tree(Incoming *incoming, const MigrationDisk *disk,
+                             const MigrationCommand *command, int stream, const Job *job,
+                             GError **error)
+{
+    const MigrationDestination *to = migration_verdict_copy(incoming->verdict, disk->target);
+    if (!move_tree_receive(to->address.path, command->extras, stream, incoming->job, error))
+        return FALSE;
+    if (!command->last)
+        return TRUE;
+    if (!tree_extras_apply(to->address.path, command->extras, job, error))
+        return FALSE;
+    incoming_limit_tree(incoming, disk, (guint64)MAX(command->limit, 0), job);
+    /* rsync leaves its files in the page cache, and the source is about to delete its own. */
+    int problem = storage_copy_settle(to->address.path);
+    return !problem ||
+           wire_fail(error, WIRE_ERROR_STORAGE, "%s cannot be written to its disk: %s",
+                     to->address.path, g_strerror(problem));
+}
+
+/* "volume", "file" and "tree". */
+static json_t *do_copy(Incoming *incoming, const MigrationCommand *command, GError **error)
+{
+    gboolean tree = g_str_equal(command->do_, "tree");
+    const char *target = WIRE_OR(*command, target, "rootfs");
+    const MigrationDisk *disk = migration_offer_find(incoming->offer, target);
+    const MigrationDestination *to = migration_verdict_copy(incoming->verdict, target);
+    if (!disk || !to || !peer_socket_name_is_valid(target) ||
+        (tree && to->address.format != STORAGE_TREE))
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "there is no such disk to copy");
+    g_autofree char *name = tree ? g_strdup("tree") : g_strconcat("file-", target, NULL);
+    int stream = !tree || incoming_allocate(incoming, disk, error)
+                     ? accept_at(incoming, name, error)
+                     : -1;
+    if (stream < 0)
+        return NULL;
+    g_autoptr(json_t) warnings = json_array();
+    const Job job = {&relay_events, &(Relay){incoming->job, warnings}};
+    gboolean good = tree ? receive_tree(incoming, disk, command, stream, &job, error)
+                    : g_str_equal(command->do_, "file")
+                        ? incoming_receive_file(incoming, disk, stream, error)
+                        : incoming_receive_volume(incoming, disk, stream, &job, error);
+    (void)close(stream);
+    return good ? migration_reply_json(&(MigrationReply){.warnings = wire_strings(warnings)})
+                : NULL;
+}
+
+static json_t *do_replica(Incoming *incoming, const MigrationCommand *command, GError **error)
+{
+    int stream = accept_at(incoming, "run", error);
+    if (stream < 0)
+        return NULL;
+    gboolean good = incoming_receive_run(incoming, stream, error);
+    (void)close(stream);
+    return good ? json_object() : NULL;
+}
+
+static json_t *do_open(Incoming *incoming, const MigrationCommand *command, GError **error)
+{
+    return incoming_open_replica(incoming, error) ? json_object() : NULL;
+}
+
+static json_t *do_define(Incoming *incoming, const MigrationCommand *command, GError **error)
+{
+    const MigrationOffer *offer = incoming->offer;
+    const GuestMover *mover = incoming->driver->mover;
+    g_autofree char *definition =
+        incoming_make_directory(incoming, error)
+            ? mover->placed(incoming->settings, offer, incoming->verdict, error)
+            : NULL;
+    return definition && mover->define(incoming->settings, offer->native, definition,
+                                       offer->autostart, error)
+               ? json_object()
+               : NULL;
+}
+
+static json_t *do_commit(Incoming *incoming, const MigrationCommand *command, GError **error)
+{
+    gboolean run = incoming->journal.run = command->run;
+    gboolean live = incoming->offer->mode == MIGRATION_LIVE;
+    /* What came live is nowhere else any more: whoever recovers from here on knows it. */
+    if (live && !enter_step(incoming, "committed", error))
+        return NULL;
+    g_autoptr(json_t) warnings = json_array();
+    const Job job = {&relay_events, &(Relay){incoming->job, warnings}};
+    if (!run_guest(incoming, run, &job, error)) {
+        /* One that can't be started here is given back before the source hears of it. */
+        if (!live && !remove_guest(incoming, NULL))
+            job_log(incoming->job, "it could not be removed either");
+        return NULL;
+    }
+    job_log(incoming->job, "%s is this node's%s", incoming->offer->name,
+            run ? ", and runs here" : "");
+    /* A refusal now would make the source start it too. Without the step, recovery asks. */
+    if (!live)
+        (void)enter_step(incoming, "committed", NULL);
+    incoming_end_replica(incoming, TRUE);
+    const GuestHooked guest = hooked(incoming);
+    if (live)
+        guest_hookscript_welcome(&guest, &job);
+    return migration_reply_json(&(MigrationReply){.warnings = wire_strings(warnings)});
+}
+
+static const struct {
+    const char *word;
+    json_t *(*run)(Incoming *incoming, const MigrationCommand *command, GError **error);
+    gboolean agreed; /* only after a verdict without obstacles */
+    gboolean last;   /* a success ends the task */
+} commands[] = {
+    {"verdict", do_verdict, FALSE, FALSE}, {"images", do_images, TRUE, FALSE},
+    {"volume", do_copy, TRUE, FALSE},      {"file", do_copy, TRUE, FALSE},
+    {"tree", do_copy, TRUE, FALSE},        {"define", do_define, TRUE, FALSE},
+    {"replica", do_replica, TRUE, FALSE},  {"open", do_open, TRUE, FALSE},
+    {"commit", do_commit, TRUE, TRUE},
+};
+
+/* TRUE: go on, unless *done. FALSE: the migration has failed. */
+static gboolean serve(Incoming *incoming, MigrationCommand command, gboolean *done,
+                      GError **error)
+{
+    const char *word = WIRE_OR(command, do_, "");
+    g_autoptr(GError) failure = NULL;
+    for (size_t i = 0; i < G_N_ELEMENTS(commands); i++) {
+        if (strcmp(commands[i].word, word) != 0)
+            continue;
+        json_t *result = commands[i].agreed && !is_agreed(incoming, &failure)
+                             ? NULL
+                             : commands[i].run(incoming, &command, &failure);
+        *done = result && commands[i].last;
+        gboolean told = send_answer(incoming, result, failure, *done ? NULL : error);
+        if (failure)
+            g_propagate_error(error && *error ? NULL : error, g_steal_pointer(&failure));
+        return *done || (told && result);
+    }
+    return wire_fail(error, WIRE_ERROR_METHOD, "an incoming migration has no command '%s'",
+                     word);
+}
+
+/* ---- the task ---- */
+
+static void incoming_clear(Incoming *incoming)
+{
+    if (incoming->control >= 0)
+        (void)close(incoming->control);
+    if (incoming->listening >= 0)
+        (void)close(incoming->listening);
+    if (incoming->input)
+        g_string_free(incoming->input, TRUE);
+    move_route_clear(&incoming->route);
+    migration_offer_free(incoming->offer);
+    migration_verdict_free(incoming->verdict);
+    json_decref(incoming->volumes);
+    json_decref(incoming->replica);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Incoming, incoming_clear)
+
+/* journal: of the run that is recovered, or NULL. */
+static gboolean incoming_open(Incoming *incoming, const TaskRequest *request,
+                              const json_t *journal, const Job *job, GError **error)
+{
+    *incoming = (Incoming){.job = job,
+                           .settings = &incoming->route.settings,
+                           .listening = -1,
+                           .control = -1,
+                           .input = g_string_new(NULL),
+                           .journal = incoming_journal(journal)};
+    if (!journal)
+        incoming->journal.offer = migration_receive_params(request->params).offer;
+    incoming->volumes =
+        incoming->journal.files ? json_deep_copy(incoming->journal.files) : json_array();
+    incoming->journal.files = incoming->volumes;
+    const char *text = incoming->journal.offer ? incoming->journal.offer : "";
+    incoming->offer = migration_offer_parse(text, strlen(text), error);
+    if (!incoming->offer)
+        return FALSE;
+    if (!peer_id_is_valid(incoming->offer->id))
+        return wire_fail(error, WIRE_ERROR_PARAMS, "the migration has no identifier");
+    incoming->driver = guest_driver_of(incoming->offer->kind);
+    return move_route_open(&incoming->route, request, job, incoming->offer->from, error);
+}
+
+static gboolean find_owner(Incoming *incoming, GError **error)
+{
+    const GuestMover *mover = incoming->driver->mover;
+    return !mover->owner ||
+           mover->owner(incoming->settings, &incoming->uid, &incoming->gid, error);
+}
+
+/* Unless it is done its place stays, for the recovery to see who is still in. */
+gboolean incoming_run(const TaskRequest *request, const Job *job, json_t **result,
+                      GError **error)
+{
+    g_auto(Incoming) incoming = {.listening = -1, .control = -1};
+    if (!incoming_open(&incoming, request, NULL, job, error) || !find_owner(&incoming, error) ||
+        !enter_step(&incoming, "begun", error) || !listen_for_source(&incoming, error))
+        return FALSE;
+    job_progress(job, -1, "receiving");
+    for (gboolean done = FALSE; !done;) {
+        g_autoptr(json_t) command = receive_command(&incoming, error);
+        if (!command || !serve(&incoming, migration_command(command), &done, error))
+            return FALSE;
+    }
+    move_place_remove(incoming.offer->id);
+    return TRUE;
+}
+
+/* ---- recovery ---- */
+
+typedef enum { SOURCE_KEEPS, SOURCE_GAVE_UP, SOURCE_LOST } SourceAnswer;
+
+/* Asks until there is an answer: nothing may be guessed. */
+static gboolean ask_source(Incoming *incoming, SourceAnswer *source, GError **error)
+{
+    const MigrationOffer *offer = incoming->offer;
+    for (gboolean told = FALSE;;) {
+        g_autoptr(GError) failure = NULL;
+        MigrationOutcome found = {0};
+        gboolean answer =
+            move_route_outcome(&incoming->route, offer->kind, offer->native,
+                               offer->streams ? offer->id : NULL, &found, &failure);
+        gboolean has = WIRE_OR(found, defined, true);
+        /* While its task is at work it may be about to give the guest up. */
+        if (answer && !(has && found.busy)) {
+            *source = found.withdrawn || has ? SOURCE_KEEPS : SOURCE_GAVE_UP;
+            return TRUE;
+        }
+        if (!answer && move_route_is_given(&incoming->route, offer->native)) {
+            *source = SOURCE_LOST;
+            return TRUE;
+        }
+        if (!told)
+            job_log(incoming->job, "asking %s whether %s is there: %s", offer->from,
+                    offer->name, failure ? failure->message : "its task is still at work");
+        told = TRUE;
+        job_progress(incoming->job, -1, "waiting for the other node to say where it is");
+        if (!job_continue(incoming->job, error)) {
+            g_prefix_error(error,
+                           "%s waits here, stopped, until %s says whether it has it still; ",
+                           offer->name, offer->from);
+            return FALSE;
+        }
+        g_usleep(ASK_AGAIN_US);
+    }
+}
+
+/* Shuts the door and waits until all who came in through it have gone, and libvirt has
+ * answered what they asked: what they have begun may come to be here until then. */
+static gboolean shut_door(Incoming *incoming, GError **error)
+{
+    while (!move_place_shut(incoming->offer->id)) {
+        job_progress(incoming->job, -1, "waiting for libvirt to end what was coming in");
+        if (!job_continue(incoming->job, error))
+            return FALSE;
+        g_usleep(SHUT_US);
+    }
+    return TRUE;
+}
+
+/* *here: something of it is. */
+static gboolean look_here(Incoming *incoming, gboolean *here, GError **error)
+{
+    const GuestDriver *driver = incoming->driver;
+    g_autoptr(GError) failure = NULL;
+    GuestPresence found;
+    /* The other node named the guest's directory: only one that this task made may be touched.
+     */
+    gboolean foreign = driver->mover->make && !incoming->journal.directory;
+    for (int waited = 0; waited < SETTLE_SECONDS * 1000000; waited += SETTLE_US) {
+        g_clear_error(&failure);
+        if ((foreign ||
+             driver->settle(incoming->settings, incoming->offer->native, &failure)) &&
+            driver->mover->look(incoming->settings, incoming->offer->native, &found,
+                                &failure)) {
+            *here = found.defined;
+            return TRUE;
+        }
+        g_usleep(SETTLE_US);
+    }
+    g_propagate_error(error, g_steal_pointer(&failure));
+    return FALSE;
+}
+
+/* libvirt ends by itself what was coming in when the connection breaks. Whichever of the two
+ * is later finds it not running, not to be undefined, locked or not there: only what is left
+ * counts, so it is tried until that is nothing. */
+static gboolean remove_all(Incoming *incoming, GError **error)
+{
+    gint64 deadline = g_get_monotonic_time() + (gint64)SETTLE_SECONDS * G_USEC_PER_SEC;
+    for (gboolean told = FALSE;; told = TRUE) {
+        g_autoptr(GError) failure = NULL;
+        if (remove_guest(incoming, &failure) && incoming_release(incoming, &failure))
+            return TRUE;
+        if (!told)
+            job_log(incoming->job, "not all of it could be removed yet: %s",
+                    failure ? failure->message : "it is not said why");
+        if (g_get_monotonic_time() > deadline) {
+            g_propagate_error(error, g_steal_pointer(&failure));
+            return FALSE;
+        }
+        g_usleep(SETTLE_US);
+    }
+}
+
+static gboolean take_back(Incoming *incoming, char **outcome, GError **error)
+{
+    if (!remove_all(incoming, error))
+        return FALSE;
+    incoming_end_replica(incoming, FALSE);
+    *outcome = g_strdup_printf("%s stays on %s; nothing of it is left here",
+                               incoming->offer->name, incoming->offer->from);
+    return TRUE;
+}
+
+static gboolean keep_here(Incoming *incoming, gboolean run, char **outcome, GError **error)
+{
+    incoming_end_replica(incoming, TRUE);
+    if (!run_guest(incoming, run, incoming->job, error))
+        return FALSE;
+    *outcome = g_strdup_printf("%s is on this node now%s", incoming->offer->name,
+                               run ? ", and runs" : "");
+    return TRUE;
+}
+
+/* Memory that is older than the disks would corrupt them. */
+static gboolean discard_memory(const Incoming *incoming, GError **error)
+{
+    const char *native = incoming->offer->native;
+    GuestPresence here;
+    g_autoptr(json_t) none = json_object(), result = NULL;
+    if (!incoming->driver->mover->look(incoming->settings, native, &here, error))
+        return FALSE;
+    if (!here.paused)
+        return TRUE;
+    job_warn(incoming->job, "%s boots anew: it may have run on before %s was lost",
+             incoming->offer->name, incoming->offer->from);
+    return incoming->driver->act(incoming->settings, native, GUEST_ACT_STOP, none,
+                                 incoming->job, &result, error);
+}
+
+static gboolean settle(Incoming *incoming, char **outcome, GError **error)
+{
+    gboolean here = FALSE;
+    SourceAnswer source = SOURCE_KEEPS;
+    const MigrationOffer *offer = incoming->offer;
+    gboolean committed = g_strcmp0(incoming->journal.step, "committed") == 0;
+    if ((!committed && !shut_door(incoming, error)) || !look_here(incoming, &here, error))
+        return FALSE;
+    if (here && committed)
+        return keep_here(incoming, incoming->journal.run, outcome, error);
+    if (committed)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s was handed over, but is not defined here; its volumes are kept",
+                         offer->name);
+    if ((here && !ask_source(incoming, &source, error)) ||
+        (source == SOURCE_LOST && !discard_memory(incoming, error)))
+        return FALSE;
+    gboolean run =
+        offer->mode == MIGRATION_RESTART || (offer->mode == MIGRATION_LIVE && !offer->paused);
+    return source != SOURCE_KEEPS ? keep_here(incoming, run, outcome, error)
+                                  : take_back(incoming, outcome, error);
+}
+
+gboolean incoming_recover(const TaskRequest *request, const json_t *note, const Job *job,
+                          char **outcome, GError **error)
+{
+    g_auto(Incoming) incoming = {.listening = -1, .control = -1};
+    if (!incoming_open(&incoming, request, note, job, error))
+        return FALSE;
+    if (!settle(&incoming, outcome, error))
+        return FALSE;
+    move_place_remove(incoming.offer->id);
+    return TRUE;
+}

@@ -1,0 +1,432 @@
+#include "agent/migration/incoming/plan.h"
+
+#include "agent/guest/create/volumes.h"
+#include "agent/storage/ask.h"
+#include "agent/storage/catalog.h"
+#include "backend/guest/passthrough.h"
+#include "backend/storage/device.h"
+#include "backend/storage/drivers/files.h"
+#include "backend/storage/handle.h"
+#include "backend/wire/message.h"
+#include "backend/wire/values/volume_name.h"
+
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
+enum { ASK_SECONDS = 10 };
+
+#define CHOOSE "choose a storage with --storage; gantry storage ls lists them"
+
+/* A storage or a directory that gets disks. */
+typedef struct {
+    char *name;
+    guint64 free, needed; /* bytes */
+    GHashTable *volumes;  /* of a storage: the names that are taken */
+} Space;
+
+typedef struct {
+    const json_t *catalog;
+    const MigrationOffer *offer;
+    MigrationVerdict *verdict;
+    GPtrArray *spaces;
+} Planner;
+
+/* ---- free space and free names ---- */
+
+static void space_free(gpointer data)
+{
+    Space *space = data;
+    g_free(space->name);
+    g_hash_table_unref(space->volumes);
+    g_free(space);
+}
+
+static Space *find_space(const Planner *planner, const char *name)
+{
+    for (guint i = 0; i < planner->spaces->len; i++)
+        if (g_str_equal(((Space *)planner->spaces->pdata[i])->name, name))
+            return planner->spaces->pdata[i];
+    return NULL;
+}
+
+static Space *add_space(const Planner *planner, const char *name, guint64 free)
+{
+    Space *space = g_new(Space, 1);
+    *space = (Space){g_strdup(name), free, 0,
+                     g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL)};
+    g_ptr_array_add(planner->spaces, space);
+    return space;
+}
+
+static Space *storage_space(const Planner *planner, const char *storage, GError **error)
+{
+    Space *space = find_space(planner, storage);
+    if (space)
+        return space;
+    g_autoptr(json_t) room =
+        storage_ask("measure", storage, planner->catalog, ASK_SECONDS, error);
+    g_autoptr(json_t) listing =
+        room ? storage_ask("list", storage, planner->catalog, ASK_SECONDS, error) : NULL;
+    if (!listing)
+        return NULL;
+    gint64 free = wire_get_integer(room, "total", 0) - wire_get_integer(room, "used", 0);
+    const json_t *volumes = json_object_get(listing, "volumes");
+    space = add_space(planner, storage, (guint64)MAX(free, 0));
+    for (size_t i = 0; i < json_array_size(volumes); i++) {
+        const json_t *volume = json_array_get(volumes, i);
+        const char *name = wire_get_string(volume, "name", "");
+        const char *dot = strchr(name, '.');
+        g_hash_table_add(space->volumes, g_strdup(name));
+        /* A snapshot of a tree that is gone holds on to its name. */
+        if (dot && g_str_equal(wire_get_string(volume, "format", ""), "tree"))
+            g_hash_table_add(space->volumes, g_strndup(name, (gsize)(dot - name)));
+    }
+    return space;
+}
+
+/* What QEMU mirrors shares no blocks with the snapshots that went ahead. */
+static guint64 space_needed(const Planner *planner, const MigrationDisk *disk)
+{
+    gboolean twice =
+        disk->snapshots->len && migration_is_mirrored(planner->offer, planner->verdict, disk);
+    return disk->allocation * (twice ? 2 : 1);
+}
+
+static void reserve_in_directory(const Planner *planner, const char *directory, guint64 bytes)
+{
+    struct statvfs status;
+    Space *space = find_space(planner, directory);
+    if (!space && statvfs(directory, &status) == 0)
+        space = add_space(planner, directory, (guint64)status.f_bavail * status.f_frsize);
+    if (space)
+        space->needed += bytes;
+}
+
+static void check_spaces(const Planner *planner)
+{
+    for (guint i = 0; i < planner->spaces->len; i++) {
+        const Space *space = planner->spaces->pdata[i];
+        g_autofree char *needed = g_format_size_full(space->needed, G_FORMAT_SIZE_IEC_UNITS);
+        g_autofree char *free = g_format_size_full(space->free, G_FORMAT_SIZE_IEC_UNITS);
+        if (space->free < space->needed)
+            migration_verdict_add(planner->verdict,
+                                  "choose another storage with --storage, or free some space",
+                                  "the disks need %s in %s%s, which has %s free", needed,
+                                  *space->name == '/' ? "" : "storage ", space->name, free);
+    }
+}
+
+/* ---- one disk ---- */
+
+static void refuse(const Planner *planner, const MigrationDisk *disk, const char *fix,
+                   const char *why)
+{
+    migration_verdict_add(planner->verdict, fix, "disk %s can't be copied: %s", disk->target,
+                          why);
+}
+
+static void refuse_taken(const Planner *planner, const MigrationDisk *disk, const char *path)
+{
+    g_autofree char *why = g_strdup_printf("%s is there already", path);
+    refuse(planner, disk, "choose a storage with --storage, or delete it if nobody needs it",
+           why);
+}
+
+/* vm-101-disk-0 of images/vm-101-disk-0.qcow2 */
+static char *stem_of(const char *volume)
+{
+    char *name = g_path_get_basename(volume);
+    if (g_str_has_suffix(name, ".qcow2") || g_str_has_suffix(name, ".raw"))
+        *strrchr(name, '.') = '\0';
+    return name;
+}
+
+/* The directory that must be there for a file at that path: a storage's images/ and the folder
+ * of a VM in it are made with the first thing in them. The caller frees it. */
+static char *home_of(const Planner *planner, const char *path)
+{
+    g_autofree char *volume = NULL;
+    char *directory = g_path_get_dirname(path);
+    if (!storage_name_at(planner->catalog, path, &volume))
+        return directory;
+    if (volume_name_folder(volume))
+        *strrchr(directory, '/') = '\0';
+    if (g_str_has_suffix(directory, "/images") && strchr(volume, '/'))
+        *strrchr(directory, '/') = '\0';
+    return directory;
+}
+
+/* to->format is NULL for what is copied byte for byte. */
+static void place_at_path(const Planner *planner, const MigrationDisk *disk,
+                          MigrationDestination *to)
+{
+    struct stat status;
+    g_autofree char *directory = g_path_get_dirname(to->path);
+    to->kind = g_strdup(storage_driver_dir.kind);
+    if (migration_target_goes_along(disk->target))
+        return;
+    /* The guest's own directory is made with it. */
+    g_autofree char *home = migration_disk_is_within(planner->offer, disk)
+                                ? g_path_get_dirname(directory)
+                                : home_of(planner, to->path);
+    g_autofree char *why = g_strdup_printf("there is no directory %s", home);
+    if (!migration_disk_is_within(planner->offer, disk) && lstat(to->path, &status) == 0)
+        refuse_taken(planner, disk, to->path);
+    else if (!g_file_test(home, G_FILE_TEST_IS_DIR))
+        refuse(planner, disk, "make the directory, or choose a storage with --storage", why);
+    else
+        reserve_in_directory(planner, home, space_needed(planner, disk));
+}
+
+/* A plain file in a storage's directory, for what cannot become a volume. */
+static void place_as_file(const Planner *planner, const MigrationDisk *disk,
+                          const StoragePlace *place, MigrationDestination *to)
+{
+    g_autofree char *top = storage_files_path(place);
+    g_autofree char *name =
+        disk->volume || !g_str_has_suffix(disk->path, "/disk.raw")
+            ? g_path_get_basename(disk->path)
+            : g_strdup_printf("vm-%d-%s.raw", planner->offer->number, disk->target);
+    g_free(to->path);
+    to->path = g_build_filename(top, name, NULL);
+    place_at_path(planner, disk, to);
+}
+
+static gboolean holds_files(const StorageDriver *driver)
+{
+    return (driver->contents & STORAGE_ISO) != 0;
+}
+
+static StorageFormat choose_format(const StorageDriver *driver, const MigrationDisk *disk,
+                                   StorageFormat own)
+{
+    const StorageAbility *ability = storage_driver_ability(driver, own);
+    gboolean fits =
+        ability && (!disk->snapshots->len || ability->stopped & STORAGE_CAN_SNAPSHOT);
+    return fits || own == STORAGE_TREE ? own : driver->abilities[0].format;
+}
+
+static char *volume_for(const StorageDriver *driver, int folder, const char *name,
+                        StorageFormat format)
+{
+    return driver->name(&(VolumeSpec){.name = name, .format = format, .folder = folder});
+}
+
+/* A disk that lies in a VM's folder and gets a new place goes into its own VM's: the folder
+ * says who owns it, and the VM may have had another number. */
+static int new_folder(const Planner *planner, const MigrationDisk *disk)
+{
+    return volume_name_folder(disk->volume) ? planner->offer->number : 0;
+}
+
+/* The disk's own name, if it says whose the volume is; then the guest's names by number. */
+static char *choose_name(const Planner *planner, const MigrationDisk *disk,
+                         const StorageDriver *driver, const Space *space, StorageFormat format)
+{
+    const MigrationOffer *offer = planner->offer;
+    g_autofree char *owner =
+        g_strdup_printf("%s-%d-", guest_kind_name(offer->kind), offer->number);
+    char *name = stem_of(disk->volume ? disk->volume : disk->path);
+    for (guint number = 0;; number++) {
+        g_autofree char *flat = volume_for(driver, 0, name, format);
+        g_autofree char *inside = volume_for(driver, offer->number, name, format);
+        if (g_str_has_prefix(name, owner) && !strchr(name, '.') &&
+            !g_hash_table_contains(space->volumes, flat) &&
+            !g_hash_table_contains(space->volumes, inside))
+            return name;
+        g_free(name);
+        name = g_strdup_printf("%s%s-%u", owner, disk->seed ? "cloudinit" : "disk", number);
+    }
+}
+
+/* name NULL: any that is free, in a storage that may hold such volumes. */
+static void place_in_storage(const Planner *planner, const MigrationDisk *disk,
+                             const char *storage, const char *name, MigrationDestination *to)
+{
+    g_autoptr(GError) failure = NULL;
+    StoragePlace place;
+    gboolean tree = to->address.format == STORAGE_TREE;
+    const StorageDriver *driver =
+        name ? storage_place_find(planner->catalog, storage, &place, &failure)
+             : guest_volumes_place(planner->catalog, storage,
+                                   tree ? STORAGE_ROOTDIR : STORAGE_IMAGES, &place, &failure);
+    /* A source of 0.1.0 sends a VM's disks as files, and must know their paths beforehand. */
+    if (driver && !name && !tree && (!to->format || !planner->offer->streams)) {
+        if (holds_files(driver))
+            place_as_file(planner, disk, &place, to);
+        else
+            refuse(planner, disk, "choose a storage that holds files",
+                   to->format ? "its node runs Gantry 0.1.0, which sends only files"
+                              : "only qcow2 and raw disks can become volumes");
+        return;
+    }
+    Space *space = driver ? storage_space(planner, storage, &failure) : NULL;
+    if (!space) {
+        refuse(planner, disk, CHOOSE, failure->message);
+        return;
+    }
+    StorageFormat format =
+        name ? to->address.format : choose_format(driver, disk, to->address.format);
+    to->storage = g_strdup(storage);
+    to->kind = g_strdup(driver->kind);
+    to->name = name ? g_strdup(name) : choose_name(planner, disk, driver, space, format);
+    to->address.format = format;
+    g_free(to->format);
+    to->format = g_strdup(storage_format_name(format));
+    int folder = name ? volume_name_folder(disk->path) : new_folder(planner, disk);
+    char *volume = volume_for(driver, folder, to->name, format);
+    if (!name) {
+        g_free(to->path);
+        to->path = driver->where(&place, volume, format);
+    }
+    if (!g_hash_table_add(space->volumes, volume))
+        refuse_taken(planner, disk, to->path);
+    space->needed += space_needed(planner, disk);
+}
+
+/* The storage here that would have a volume at the disk's very path, and its *name. */
+static const char *storage_for_path(const Planner *planner, const MigrationDisk *disk,
+                                    StorageFormat format, char **name)
+{
+    StoragePlace place;
+    g_autofree char *volume = NULL;
+    const char *storage = storage_name_at(planner->catalog, disk->path, &volume);
+    const StorageDriver *driver =
+        storage ? storage_place_name(planner->catalog, storage, &place, NULL) : NULL;
+    if (!driver || !storage_driver_ability(driver, format))
+        return NULL;
+    *name = stem_of(volume);
+    g_autofree char *usual = volume_for(driver, volume_name_folder(volume), *name, format);
+    g_autofree char *where = driver->where(&place, usual, format);
+    /* ZFS would take any file in a dataset for that dataset. */
+    gboolean same = g_str_equal(where, disk->path) ||
+                    (holds_files(driver) && g_str_has_prefix(disk->path, where));
+    return same && g_str_equal(usual, volume) ? storage : NULL;
+}
+
+static gboolean has_directory(const Planner *planner, const MigrationDisk *disk)
+{
+    g_autofree char *home = home_of(planner, disk->path);
+    return g_file_test(home, G_FILE_TEST_IS_DIR);
+}
+
+/* It keeps its path if it can; else a storage that holds files takes it. */
+static void place_snapshot_file(const Planner *planner, const MigrationDisk *disk,
+                                MigrationDestination *to)
+{
+    g_autoptr(GPtrArray) names = storage_names(planner->catalog);
+    for (guint i = 0; i < names->len && !has_directory(planner, disk); i++) {
+        StoragePlace place;
+        const StorageDriver *driver = guest_volumes_place(planner->catalog, names->pdata[i],
+                                                          STORAGE_IMAGES, &place, NULL);
+        if (driver && holds_files(driver)) {
+            place_as_file(planner, disk, &place, to);
+            return;
+        }
+    }
+    place_at_path(planner, disk, to);
+}
+
+static void place_copy(const Planner *planner, const MigrationDisk *disk,
+                       MigrationDestination *to)
+{
+    const MigrationOffer *offer = planner->offer;
+    g_autofree char *name = NULL;
+    if (storage_format_from_name(disk->format, &to->address.format))
+        to->format = g_strdup(disk->format);
+    else if (offer->mode == MIGRATION_LIVE)
+        refuse(planner, disk, "migrate it with a restart",
+               "only qcow2 and raw are copied live");
+    const char *same =
+        to->format ? storage_for_path(planner, disk, to->address.format, &name) : NULL;
+    gboolean plain =
+        disk->address.kind == STORAGE_AT_FILE && to->address.format != STORAGE_TREE;
+    gboolean namesake = disk->storage && json_object_get(planner->catalog, disk->storage);
+    if (offer->storage)
+        place_in_storage(planner, disk, offer->storage, NULL, to);
+    else if (same)
+        place_in_storage(planner, disk, same, name, to);
+    else if (migration_disk_is_within(offer, disk) ||
+             (plain && (!namesake || has_directory(planner, disk))))
+        place_at_path(planner, disk, to);
+    else if (namesake)
+        place_in_storage(planner, disk, disk->storage, NULL, to);
+    else
+        migration_verdict_add(planner->verdict, CHOOSE,
+                              "%s is in no storage that is there, too", disk->path);
+}
+
+static void check_medium(const Planner *planner, const MigrationDisk *disk)
+{
+    struct stat status;
+    gboolean there = stat(disk->path, &status) == 0;
+    if (!there ||
+        (S_ISREG(status.st_mode) && disk->size && (guint64)status.st_size != disk->size))
+        migration_verdict_add(planner->verdict, "eject it, or put the same file there",
+                              "the medium in %s, %s, is %s there", disk->target, disk->path,
+                              there ? "another one" : "not");
+}
+
+/* The source may have a volume group of its own by the name of a shared one. */
+static gboolean is_shared_device(const Planner *planner, const MigrationDisk *disk)
+{
+    g_autofree char *volume = NULL;
+    const char *storage = storage_name_at(planner->catalog, disk->path, &volume);
+    const json_t *document = storage ? json_object_get(planner->catalog, storage) : NULL;
+    return document && !json_object_get(document, "trouble") &&
+           storage_catalog_has_node(document, planner->offer->from) &&
+           storage_device_is_reached(disk->path);
+}
+
+/* An image of Ceph is copied only to get it to a node that lacks its storage. */
+static gboolean is_shared(const Planner *planner, const MigrationDisk *disk)
+{
+    if (disk->address.kind == STORAGE_AT_BLOCK)
+        return is_shared_device(planner, disk);
+    if (disk->address.kind != STORAGE_AT_NETWORK)
+        return migration_disk_is_shared(disk);
+    return !planner->offer->storage || !disk->storage ||
+           json_object_get(planner->catalog, disk->storage);
+}
+
+static void plan_disk(const Planner *planner, const MigrationDisk *disk)
+{
+    gboolean shared = disk->replicated || is_shared(planner, disk);
+    MigrationDestination *to = migration_verdict_place(planner->verdict, disk->target,
+                                                       !shared && !disk->readonly, disk->path);
+    if (shared)
+        return;
+    if (disk->readonly)
+        check_medium(planner, disk);
+    else if (disk->of_snapshot)
+        place_snapshot_file(planner, disk, to);
+    else if (migration_disk_is_state(disk))
+        place_at_path(planner, disk, to);
+    else if (planner->offer->with_disks)
+        place_copy(planner, disk, to);
+    else
+        migration_verdict_add(planner->verdict, "copy it, with --with-disks",
+                              "disk %s (%s) is on storage that only %s has", disk->target,
+                              disk->path, planner->offer->from);
+}
+
+MigrationVerdict *incoming_plan(const GuestSettings *settings, const MigrationOffer *offer,
+                                GError **error)
+{
+    g_autoptr(MigrationVerdict) verdict = migration_verdict_new();
+    g_autoptr(GPtrArray) spaces = g_ptr_array_new_with_free_func(space_free);
+    const Planner planner = {settings->storages, offer, verdict, spaces};
+    verdict->streams = TRUE;
+    if (offer->storage && !json_object_get(settings->storages, offer->storage))
+        migration_verdict_add(verdict, "see gantry storage ls for those it has",
+                              "there is no storage %s there", offer->storage);
+    else
+        for (guint i = 0; i < offer->disks->len; i++)
+            plan_disk(&planner, offer->disks->pdata[i]);
+    check_spaces(&planner);
+    guest_passthrough_accept(settings, offer, verdict);
+    return guest_driver_of(offer->kind)->mover->check(settings, offer, verdict, error)
+               ? g_steal_pointer(&verdict)
+               : NULL;
+}

@@ -1,0 +1,65 @@
+/* A guest comes to its replica: see outgoing/replica.c. */
+#include "agent/migration/incoming/private.h"
+#include "agent/replication/receive.h"
+#include "agent/replication/tasks.h"
+#include "backend/base/error.h"
+
+gboolean incoming_is_replicated(const Incoming *incoming)
+{
+    for (guint i = 0; i < incoming->offer->disks->len; i++)
+        if (((const MigrationDisk *)incoming->offer->disks->pdata[i])->replicated)
+            return TRUE;
+    return FALSE;
+}
+
+static json_t *note(const Incoming *incoming, const char *what, GError **error)
+{
+    const TaskRequest *request = incoming->route.request;
+    g_auto(ReplicaSite) site = replica_task_site(request, NULL, incoming->job);
+    g_autoptr(json_t) answer =
+        replica_task_note(&site, (ReplicaNoteParams){request->object, what}, error);
+    return json_incref(json_object_get(answer, "document"));
+}
+
+gboolean incoming_receive_run(Incoming *incoming, int stream, GError **error)
+{
+    if (!incoming->replica)
+        incoming->replica = note(incoming, "read", error);
+    if (!incoming->replica)
+        return FALSE;
+    const ReplicaCopy copy = replica_document_copy(incoming->replica, incoming->route.own);
+    if (!copy.state || replica_copy_is(copy, REPLICA_KEPT) ||
+        g_strcmp0(replica_document(incoming->replica).source, incoming->offer->from) != 0)
+        return wire_fail(error, WIRE_ERROR_STATE, "it has no replica of %s from %s",
+                         incoming->offer->name, incoming->offer->from);
+    g_auto(ReplicaSite) site =
+        replica_task_site(incoming->route.request, incoming->replica, incoming->job);
+    return replica_receive(&site, stream, TRUE, error);
+}
+
+gboolean incoming_open_replica(const Incoming *incoming, GError **error)
+{
+    g_auto(ReplicaSite) site = replica_task_site(incoming->route.request, NULL, incoming->job);
+    if (!incoming->replica || !replica_record(site.record).whole)
+        return wire_fail(error, WIRE_ERROR_STATE, "it has no whole replica of %s",
+                         incoming->offer->name);
+    replica_set_open(site.number, TRUE);
+    return replica_roll_back(&site, error);
+}
+
+/* Should the store not take it now, the agent turns the direction when it can. */
+void incoming_end_replica(const Incoming *incoming, gboolean stays)
+{
+    g_autoptr(GError) error = NULL;
+    if (!incoming_is_replicated(incoming))
+        return;
+    g_auto(ReplicaSite) site = replica_task_site(incoming->route.request, NULL, incoming->job);
+    if (!stays) {
+        replica_set_open(site.number, FALSE);
+        return;
+    }
+    g_autoptr(json_t) document = note(incoming, "arrive", &error);
+    if (!document || !replica_arrive(&site, TRUE, &error))
+        job_warn(incoming->job, "its replication has not turned round yet: %s",
+                 error ? error->message : "there is no answer");
+}

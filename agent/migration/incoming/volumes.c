@@ -1,0 +1,284 @@
+#include "agent/migration/file.h"
+#include "agent/migration/incoming/private.h"
+#include "agent/migration/volume.h"
+#include "backend/base/error.h"
+#include "backend/guest/file.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/image/copy.h"
+#include "backend/storage/transfer.h"
+#include "backend/wire/values/volume_name.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* A volume that is being made. */
+typedef struct {
+    Incoming *incoming;
+    const MigrationDisk *disk;
+    MigrationDestination *to;
+    StorageHandle handle; /* its address is not known yet */
+    VolumeSpec spec;
+    size_t index; /* in the journal */
+} Copy;
+
+static void copy_clear(Copy *copy)
+{
+    storage_handle_clear(&copy->handle);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Copy, copy_clear)
+
+static GuestNeeds *needs_of_others(const Incoming *incoming, GError **error)
+{
+    return guest_needs_here(incoming->settings, NULL, incoming->offer->kind,
+                            incoming->offer->native, error);
+}
+
+/* Frees the name for a file that comes: what has it is renamed, if nobody here needs it. */
+static gboolean put_aside(const Incoming *incoming, const char *path, GError **error)
+{
+    g_autofree char *aside = g_strdup_printf("%s.before-%s", path, incoming->offer->id);
+    struct stat status;
+    if (lstat(path, &status) < 0)
+        return TRUE;
+    g_autoptr(GuestNeeds) here = needs_of_others(incoming, error);
+    if (!here)
+        return FALSE;
+    g_autofree char *whom = guest_needs_find(here, path);
+    if (whom)
+        return wire_fail(error, WIRE_ERROR_BUSY, "%s is there already, and used by %s", path,
+                         whom);
+    if (rename(path, aside) < 0)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "%s is there already: %s", path,
+                         g_strerror(errno));
+    job_log(incoming->job, "%s was there already: it is %s now", path, aside);
+    return TRUE;
+}
+
+static const StorageDriver *activate(const Incoming *incoming, const char *storage,
+                                     StoragePlace *place, GError **error)
+{
+    const StorageDriver *driver =
+        storage_place_find(incoming->settings->storages, storage, place, error);
+    return driver && driver->activate(place, error) ? driver : NULL;
+}
+
+/* Its directory serves as its storage. A storage that it lies in must be online. */
+static gboolean find_at_path(Copy *copy, GError **error)
+{
+    const Incoming *incoming = copy->incoming;
+    char *path = copy->to->path;
+    g_autofree char *directory = g_path_get_dirname(path), *volume = NULL;
+    const char *storage = storage_name_at(incoming->settings->storages, path, &volume);
+    if (storage && !activate(incoming, storage, &(StoragePlace){0}, error))
+        return FALSE;
+    if (!guest_directories_make(directory))
+        return wire_fail(error, WIRE_ERROR_STORAGE, "the directory %s can't be made: %s",
+                         directory, g_strerror(errno));
+    storage_handle_adhoc(&(StorageAddress){.path = path}, &copy->handle);
+    copy->spec.name = copy->spec.volume = copy->handle.volume;
+    return !migration_target_goes_along(copy->disk->target) || put_aside(incoming, path, error);
+}
+
+static gboolean find_in_storage(Copy *copy, GError **error)
+{
+    StorageHandle *handle = &copy->handle;
+    handle->driver = activate(copy->incoming, copy->to->storage, &handle->place, error);
+    handle->volume = handle->driver ? handle->driver->name(&copy->spec) : NULL;
+    return handle->driver != NULL;
+}
+
+static gboolean write_entry(const Copy *copy, gboolean made, GError **error)
+{
+    json_t *volumes = copy->incoming->volumes;
+    g_autoptr(json_t) snapshots =
+        copy->spec.format == STORAGE_TREE ? migration_disk_snapshots(copy->disk) : NULL;
+    JournalVolume entry = {.path = copy->to->path,
+                           .storage = copy->to->storage,
+                           .volume = copy->handle.volume,
+                           .snapshots = wire_strings(snapshots)};
+    if (made)
+        journal_volume_identify(&entry);
+    (void)json_array_remove(volumes, copy->index);
+    json_array_append_new(volumes, journal_volume_json(&entry));
+    return incoming_write_journal(copy->incoming, error);
+}
+
+/* Its name is free and in the journal afterwards. A tree gets its limit when it is whole. */
+static gboolean copy_begin(Copy *copy, Incoming *incoming, const MigrationDisk *disk,
+                           GError **error)
+{
+    MigrationDestination *to = migration_verdict_copy(incoming->verdict, disk->target);
+    gboolean tree = to->address.format == STORAGE_TREE;
+    *copy = (Copy){incoming, disk, to,
+                   .spec = {.name = to->name,
+                            .folder = volume_name_folder(to->path),
+                            .format = to->address.format,
+                            .size = tree ? 0 : MAX(disk->size, 1),
+                            .uid = disk->owner,
+                            .gid = disk->owner,
+                            .reserve = 1},
+                   .index = json_array_size(incoming->volumes)};
+    const StorageHandle *handle = &copy->handle;
+    if (!incoming_make_directory(incoming, error) ||
+        !(to->storage ? find_in_storage(copy, error) : find_at_path(copy, error)) ||
+        !storage_name_is_free(handle->driver, &handle->place, handle->volume, error))
+        return FALSE;
+    job_log(incoming->job, "making %s for %s", to->path, disk->target);
+    return write_entry(copy, FALSE, error);
+}
+
+/* failure, which is taken, says how making it went. */
+static gboolean copy_end(Copy *copy, GError *failure, GError **error)
+{
+    const StorageHandle *handle = &copy->handle;
+    StorageAddress *address = &copy->to->address;
+    if (!failure) {
+        if (!handle->driver->locate(&handle->place, handle->volume, address, error))
+            return FALSE;
+        address->format = copy->spec.format;
+        return write_entry(copy, TRUE, error);
+    }
+    /* Somebody was faster with that name: it is not this migration's to release. */
+    if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_STATE) &&
+        handle->driver->sweep(&handle->place, handle->volume, NULL) &&
+        json_array_remove(copy->incoming->volumes, copy->index) == 0)
+        (void)incoming_write_journal(copy->incoming, NULL);
+    g_propagate_error(error, failure);
+    return FALSE;
+}
+
+gboolean incoming_allocate(Incoming *incoming, const MigrationDisk *disk, GError **error)
+{
+    g_auto(Copy) copy = {0};
+    g_auto(StorageHandle) part = {0};
+    GError *failure = NULL;
+    MigrationDestination *to = migration_verdict_copy(incoming->verdict, disk->target);
+    if (to->address.path || to->address.network)
+        return TRUE;
+    if (!copy_begin(&copy, incoming, disk, error))
+        return FALSE;
+    const StorageDriver *driver = copy.handle.driver;
+    if (driver->begin(&copy.handle.place, &copy.spec, &part, &failure))
+        (void)driver->commit(&part, &copy.spec, &failure);
+    if (!copy_end(&copy, failure, error))
+        return FALSE;
+    to->address.stale_block = part.address.stale_block;
+    return copy.spec.format != STORAGE_RAW ||
+           storage_image_size(&to->address, &to->size, error);
+}
+
+gboolean incoming_receive_volume(Incoming *incoming, const MigrationDisk *disk, int stream,
+                                 const Job *job, GError **error)
+{
+    g_auto(Copy) copy = {0};
+    GError *failure = NULL;
+    StorageChannel channel = {
+        .descriptor = stream, .what = disk->target, .to = 100, .job = job};
+    if (!copy_begin(&copy, incoming, disk, error))
+        return FALSE;
+    (void)storage_receive(copy.handle.driver, &copy.handle.place, &copy.spec, &channel,
+                          &failure);
+    if (!copy_end(&copy, failure, error))
+        return FALSE;
+    incoming_limit_tree(incoming, disk, disk->limit, job);
+    return !migration_is_mirrored(incoming->offer, incoming->verdict, disk) ||
+           storage_image_size(&copy.to->address, &copy.to->size, error);
+}
+
+static gboolean fill_file(const Copy *copy, const StorageHandle *part, int stream,
+                          GError **error)
+{
+    const MoveFile what = {
+        .path = copy->to->path, .what = copy->disk->target, .job = copy->incoming->job};
+    if (part->address.kind != STORAGE_AT_FILE || part->address.format == STORAGE_TREE)
+        return wire_fail(error, WIRE_ERROR_PARAMS, "%s is no file", what.path);
+    int file = open(part->address.path, O_RDWR | O_TRUNC | O_NOFOLLOW | O_CLOEXEC);
+    gboolean good = file >= 0 && fchmod(file, 0600) == 0
+                        ? move_file_receive(&what, stream, file, error)
+                        : wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written: %s",
+                                    what.path, g_strerror(errno));
+    if (file >= 0)
+        (void)close(file);
+    return good;
+}
+
+gboolean incoming_receive_file(Incoming *incoming, const MigrationDisk *disk, int stream,
+                               GError **error)
+{
+    g_auto(Copy) copy = {0};
+    g_auto(StorageHandle) part = {0};
+    GError *failure = NULL;
+    if (!copy_begin(&copy, incoming, disk, error))
+        return FALSE;
+    const StorageDriver *driver = copy.handle.driver;
+    if (driver->begin(&copy.handle.place, &copy.spec, &part, &failure) &&
+        fill_file(&copy, &part, stream, &failure))
+        (void)driver->commit(&part, &copy.spec, &failure);
+    return copy_end(&copy, failure, error);
+}
+
+void incoming_limit_tree(const Incoming *incoming, const MigrationDisk *disk, guint64 limit,
+                         const Job *job)
+{
+    const MigrationDestination *to = migration_verdict_copy(incoming->verdict, disk->target);
+    g_auto(StorageHandle) volume = {0};
+    g_autoptr(GError) failure = NULL;
+    if (limit &&
+        (!storage_handle_at(incoming->settings->storages, &to->address, &volume, &failure) ||
+         !storage_driver_permits(volume.driver, STORAGE_TREE, STORAGE_CAN_RESIZE, FALSE,
+                                 &failure) ||
+         !volume.driver->resize(&volume, limit, &failure)))
+        job_warn(job, "%s has lost its size limit: %s", to->path, failure->message);
+}
+
+gboolean incoming_make_directory(Incoming *incoming, GError **error)
+{
+    struct stat status;
+    const char *path = incoming->offer->native;
+    if (incoming->journal.directory || !incoming->driver->mover->make)
+        return TRUE;
+    if (!incoming->driver->mover->make(path, error))
+        return FALSE;
+    incoming->journal.directory = path;
+    incoming->journal.inode = stat(path, &status) == 0 ? (gint64)status.st_ino : 0;
+    return incoming_write_journal(incoming, error);
+}
+
+/* Somebody may have come to use what was half made. */
+static gboolean is_unused(const Incoming *incoming, GError **error)
+{
+    size_t count = json_array_size(incoming->volumes);
+    if (!count && !incoming->journal.directory)
+        return TRUE;
+    g_autoptr(GuestNeeds) here = needs_of_others(incoming, error);
+    for (size_t i = 0; here && i <= count; i++) {
+        const char *path = i < count ? journal_volume(json_array_get(incoming->volumes, i)).path
+                                     : incoming->journal.directory;
+        g_autofree char *whom = path ? guest_needs_find(here, path) : NULL;
+        if (whom)
+            return wire_fail(error, WIRE_ERROR_BUSY, "%s is used by %s by now", path, whom);
+    }
+    return here != NULL;
+}
+
+gboolean incoming_release(const Incoming *incoming, GError **error)
+{
+    const char *directory = incoming->journal.directory;
+    struct stat status;
+    if (!is_unused(incoming, error))
+        return FALSE;
+    for (size_t i = 0; i < json_array_size(incoming->volumes); i++) {
+        const JournalVolume volume = journal_volume(json_array_get(incoming->volumes, i));
+        if (!journal_volume_release(incoming->settings->storages, volume, error))
+            return FALSE;
+        job_log(incoming->job, "removed %s", WIRE_OR(volume, path, "nothing"));
+    }
+    if (!directory || !g_str_equal(directory, incoming->offer->native) ||
+        lstat(directory, &status) < 0 || (gint64)status.st_ino != incoming->journal.inode)
+        return TRUE;
+    job_log(incoming->job, "removing %s", directory);
+    return incoming->driver->mover->clear(directory, error);
+}

@@ -1,0 +1,104 @@
+#include "agent/migration/legacy.h"
+
+#include "agent/migration/place.h"
+#include "backend/base/error.h"
+#include "backend/guest/spec/check.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/tree/extras.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define UPGRADE                                                                                \
+    "upgrade that node first: its guests run on meanwhile, and can migrate to upgraded nodes"
+
+/* It has its sockets elsewhere, and knows neither a container's volumes nor the files that go
+ * along with a VM. */
+gboolean legacy_preview_takes(const MigrationOffer *offer, const char *node,
+                              MigrationVerdict *verdict)
+{
+    gboolean takes = offer->mode != MIGRATION_LIVE;
+    for (guint i = 0; takes && i < offer->disks->len; i++) {
+        const MigrationDisk *disk = offer->disks->pdata[i];
+        takes = !disk->seed && !migration_disk_is_state(disk) &&
+                (!migration_offer_tree(offer) || migration_disk_is_within(offer, disk));
+    }
+    if (!takes)
+        migration_verdict_add(verdict, UPGRADE,
+                              "%s runs the preview of Gantry, from before 0.1.0, which cannot "
+                              "receive this migration from a later version",
+                              node);
+    return takes;
+}
+
+void legacy_check_target(const GuestDriver *driver, const MigrationOffer *offer,
+                         const char *node, MigrationVerdict *verdict)
+{
+    g_autoptr(GuestSpec) spec = driver->read_spec(offer->definition, NULL);
+    const char *ignored = spec ? guest_spec_find_hooked(spec) : NULL;
+    if (ignored)
+        migration_verdict_add(verdict, UPGRADE,
+                              "%s runs Gantry 0.1.0, which would ignore its %s", node, ignored);
+    gboolean has_snapshots = json_array_size(offer->snapshots) > 0;
+    /* A container's record of them is not in its definition. */
+    gboolean loses_snapshots = has_snapshots && migration_offer_tree(offer);
+    for (guint i = 0; i < offer->disks->len; i++) {
+        const MigrationDisk *disk = offer->disks->pdata[i];
+        if (!migration_verdict_copy(verdict, disk->target))
+            continue;
+        loses_snapshots |= (has_snapshots && !migration_target_goes_along(disk->target)) ||
+                           (disk->snapshots->len && disk->address.format != STORAGE_QCOW2);
+        if (disk->address.kind != STORAGE_AT_FILE ||
+            (disk->linked && offer->mode != MIGRATION_LIVE))
+            migration_verdict_add(
+                verdict, UPGRADE,
+                "%s runs Gantry 0.1.0, which cannot receive disk %s, as it %s", node,
+                disk->target, disk->linked ? "stands on another image" : "is no file");
+    }
+    if (loses_snapshots)
+        migration_verdict_add(verdict, "upgrade that node first, or delete them",
+                              "%s runs Gantry 0.1.0, which cannot receive its snapshots", node);
+}
+
+gboolean legacy_check_extras(const MoveRoute *route, const MigrationDisk *disk,
+                             const json_t *extras, GError **error)
+{
+    if (tree_extras_need_flags(extras))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "files in %s have flags (see lsattr) that the older gantryd of %s "
+                         "would drop: upgrade that node first",
+                         disk->path, route->node);
+    if (json_array_size(extras) || disk->limit)
+        job_warn(route->job,
+                 "%s has all its files, but no size limit, nested subvolumes or btrfs flags on "
+                 "%s, whose gantryd is older",
+                 disk->path, route->node);
+    return TRUE;
+}
+
+/* Later sources name their host. */
+gboolean legacy_admit_preview(const MoveRoute *route, const MigrationOffer *offer, gid_t gid,
+                              GError **error)
+{
+    g_auto(PeerSession) session = {.to = move_route_target(route)};
+    gboolean preview;
+    return offer->host || (peer_session_is_preview(&session, &preview, error) &&
+                           (!preview || move_place_share(offer->id, gid, error)));
+}
+
+/* It noted the inode before it wrote anything: without one, only what is empty is its own. */
+gboolean legacy_find_volume(const json_t *catalog, JournalVolume volume, StorageHandle *handle,
+                            GError **error)
+{
+    struct stat status;
+    if (lstat(volume.path, &status) < 0)
+        return TRUE;
+    if (!volume.inode && S_ISDIR(status.st_mode))
+        (void)rmdir(volume.path);
+    if (!volume.inode && (!S_ISREG(status.st_mode) || status.st_size != 0))
+        return TRUE;
+    const StorageAddress address = {.path = (char *)(gintptr)volume.path,
+                                    .format =
+                                        S_ISDIR(status.st_mode) ? STORAGE_TREE : STORAGE_RAW};
+    return storage_handle_at(catalog, &address, handle, error);
+}

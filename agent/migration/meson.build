@@ -1,0 +1,31 @@
+# Guests on their way from one node to another.
+move_deps = [peer_client, guest, client, membership, task]
+move_lib = static_library('move',
+  'calls.c',
+  'file.c',
+  'legacy.c',
+  'mirror.c',
+  'place.c',
+  'route.c',
+  'switchover.c',
+  'tree.c',
+  'volume.c',
+  'withdrawn.c',
+  '../guest/disks/task_needs.c',
+  'incoming/incoming.c',
+  'incoming/plan.c',
+  'incoming/replica.c',
+  'incoming/volumes.c',
+  'outgoing/outgoing.c',
+  'outgoing/probe.c',
+  'outgoing/replica.c',
+  'outgoing/transfer.c',
+  'outgoing/volumes.c',
+  include_directories: root_inc, dependencies: move_deps)
+move = declare_dependency(link_with: move_lib, dependencies: move_deps)
+agent_sources += files(
+  'clone_to.c',
+  'connection.c',
+  'methods.c',
+  'tasks.c',
+)

@@ -1,0 +1,250 @@
+/* migration.*: what the agents of other nodes ask, and tasks of this one. What libvirt must be
+ * asked is asked in a worker. */
+#include "agent/agent.h"
+#include "agent/guest/change/mappings.h"
+#include "agent/guest/inventory/guests.h"
+#include "agent/ha/manager/manager.h"
+#include "agent/migration/incoming/plan.h"
+#include "agent/migration/place.h"
+#include "agent/migration/protocol.h"
+#include "agent/migration/withdrawn.h"
+#include "agent/rpc/handlers.h"
+#include "agent/storage/catalog.h"
+#include "agent/task/board.h"
+#include "agent/task/start.h"
+#include "backend/base/error.h"
+#include "backend/guest/driver.h"
+#include "backend/wire/message.h"
+#include "backend/wire/params/migration.h"
+
+#include <string.h>
+
+enum { CHECK_DEADLINE = 30000, LOOK_DEADLINE = 15000 /* ms */ };
+
+static void send_guest(Request *request, PlacementCompany company)
+{
+    const MigrationSendParams params = migration_send_params(request->params);
+    GError *error = NULL;
+    if (ha_manager_lets_place(request->agent->ha, params.guest, params.node, company, &error))
+        task_start_serve_as(request, params.plan ? "guest.plan" : "guest.migrate");
+    else
+        request_fail(request, error);
+}
+
+/* A node may have guests brought to it, and this one's own task may send them away; no
+ * node sends another's to a third. */
+static void serve_send(Request *request)
+{
+    const MigrationSendParams params = migration_send_params(request->params);
+    GError *error = NULL;
+    if (g_strcmp0(request->peer, request->agent->node) != 0 &&
+        g_strcmp0(request->peer, params.node) != 0) {
+        wire_error_set_field(&error, WIRE_ERROR_NOT_ALLOWED, "node",
+                             "%s may have guests of %s brought to itself only", request->peer,
+                             request->agent->node);
+        request_fail(request, error);
+        return;
+    }
+    send_guest(request, PLACEMENT_WITH_NODE);
+}
+
+/* A step of a plan for the whole cluster, which any member may run. Its rules are checked when
+ * it is run, since an earlier step may have to make room for it. */
+static void serve_arrange(Request *request)
+{
+    if (migration_send_params(request->params).plan)
+        task_start_serve_as(request, "guest.plan");
+    else
+        send_guest(request, PLACEMENT_WITH_GROUP);
+}
+
+static void serve_cancel(Request *request)
+{
+    GError *error = NULL;
+    TaskEngine *engine = task_board_engine(request->agent->tasks);
+    const char *id = migration_cancel_params(request->params).task;
+    const TaskInfo *task = task_engine_find(engine, id);
+    const TaskKind *kind =
+        task ? task_board_hooks(request->agent->tasks)->find(task->method) : NULL;
+    if (task && !(kind && kind->peers_cancel))
+        wire_error_set_field(&error, WIRE_ERROR_NOT_ALLOWED, "task", "%s moves no guest", id);
+    else
+        (void)task_engine_cancel(engine, id, request->user, &error);
+    request_finish(request, error ? NULL : json_object(), error);
+}
+
+typedef struct {
+    GuestSettings settings;
+    char *uri;
+    GStrv paths;
+    MigrationOffer *offer; /* of a check */
+    json_t *catalog, *mappings;
+    GuestKind kind; /* of a look */
+    char *native, *state, *migration;
+} Question;
+
+static Question *question_new(const Request *request)
+{
+    const AgentConfig *config = request->agent->config;
+    Question *question = g_new0(Question, 1);
+    question->uri = g_strdup(config->libvirt_uri);
+    question->paths = g_strdupv(config->lxc_paths);
+    question->settings = (GuestSettings){question->uri, (const char *const *)question->paths};
+    return question;
+}
+
+static void question_free(gpointer data)
+{
+    Question *question = data;
+    migration_offer_free(question->offer);
+    g_strfreev(question->paths);
+    g_free(question->uri);
+    json_decref(question->catalog);
+    json_decref(question->mappings);
+    g_free(question->native);
+    g_free(question->state);
+    g_free(question->migration);
+    g_free(question);
+}
+
+static void ask(Request *request, Question *question, WorkerFunction run, guint deadline,
+                WorkerDone done)
+{
+    worker_submit(request->agent->workers, &(WorkerJob){.key = "moves of other nodes",
+                                                        .deadline = deadline,
+                                                        .run = run,
+                                                        .data = question,
+                                                        .free_data = question_free,
+                                                        .free_result = wire_json_free,
+                                                        .done = done,
+                                                        .user = request});
+}
+
+static MigrationOffer *read_offer(const Request *request, GError **error)
+{
+    const char *text = migration_check_params(request->params).offer;
+    return migration_offer_parse(text, strlen(text), error);
+}
+
+static gpointer run_check(gpointer data, GError **error)
+{
+    const Question *question = data;
+    g_autoptr(MigrationVerdict) verdict =
+        incoming_plan(&question->settings, question->offer, error);
+    return verdict ? migration_verdict_json(verdict) : NULL;
+}
+
+static void serve_check(Request *request)
+{
+    GError *error = NULL;
+    MigrationOffer *offer = read_offer(request, &error);
+    if (!offer) {
+        request_fail(request, error);
+        return;
+    }
+    Question *question = question_new(request);
+    question->offer = offer;
+    g_autoptr(json_t) catalog = storage_catalog(request->agent);
+    question->settings.storages = question->catalog = json_deep_copy(catalog);
+    question->settings.mappings = question->mappings = mappings_here(request->agent);
+    ask(request, question, run_check, CHECK_DEADLINE, request_on_worked);
+}
+
+static gpointer run_look(gpointer data, GError **error)
+{
+    const Question *question = data;
+    GuestPresence here;
+    if (!guest_driver_of(question->kind)
+             ->mover->look(&question->settings, question->native, &here, error))
+        return NULL;
+    gboolean withdrawn =
+        question->migration && move_withdrawn_has(question->state, question->migration);
+    return migration_outcome_json(&(MigrationOutcome){here.working, here.defined, here.active,
+                                                      here.paused, .withdrawn = withdrawn,
+                                                      .given = {true, true, true, true}});
+}
+
+/* Whether a task is at work on it is looked at after where it is: see incoming/incoming.c. */
+static void on_looked(gpointer result, const GError *error, gpointer user)
+{
+    Request *request = user;
+    const TaskEngine *engine = task_board_engine(request->agent->tasks);
+    const char *native = migration_outcome_params(request->params).native;
+    if (!result) {
+        request_fail(request, g_error_copy(error));
+        return;
+    }
+    g_autoptr(GPtrArray) tasks = task_engine_list(engine, TASK_KEPT_IN_MEMORY);
+    gboolean busy = FALSE;
+    for (guint i = 0; i < tasks->len && !busy; i++) {
+        const TaskInfo *task = tasks->pdata[i];
+        busy = !task_info_ended(task) && g_strcmp0(task->native, native) == 0;
+    }
+    json_object_update_new(
+        result, migration_outcome_json(&(MigrationOutcome){.busy = busy, .given.busy = true}));
+    request_answer(request, result);
+}
+
+static void serve_outcome(Request *request)
+{
+    Question *question = question_new(request);
+    const MigrationOutcomeParams params = migration_outcome_params(request->params);
+    (void)guest_kind_from_name(params.kind, &question->kind);
+    question->native = g_strdup(params.native);
+    question->state = g_strdup(request->agent->config->state);
+    if (params.migration && peer_id_is_valid(params.migration))
+        question->migration = g_strdup(params.migration);
+    ask(request, question, run_look, LOOK_DEADLINE, on_looked);
+}
+
+typedef struct {
+    Request *request;
+    int number;
+} Receiving;
+
+static void on_receiving(const char *task, const GError *error, gpointer user)
+{
+    g_autofree Receiving *receiving = user;
+    request_finish(receiving->request,
+                   task ? migration_receipt_json(&(MigrationReceipt){task, receiving->number})
+                        : NULL,
+                   error ? g_error_copy(error) : NULL);
+}
+
+static void serve_receive(Request *request)
+{
+    GError *error = NULL;
+    g_autoptr(MigrationOffer) offer = read_offer(request, &error);
+    if (offer && !peer_id_is_valid(offer->id))
+        wire_error_set_field(&error, WIRE_ERROR_PARAMS, "offer",
+                             "the migration has no identifier");
+    if (!offer || error) {
+        request_fail(request, error);
+        return;
+    }
+    /* Before it comes, or it would get a number of its own. */
+    Receiving *receiving = g_new(Receiving, 1);
+    receiving->request = request;
+    receiving->number = offer->number;
+    guest_table_expect_move(request->agent->guests, offer->kind, offer->number, offer->native,
+                            offer->name);
+    request->object = g_strdup_printf("%s/%d", guest_kind_name(offer->kind), receiving->number);
+    task_engine_submit(task_board_engine(request->agent->tasks),
+                       &(TaskSubmission){.method = request->method->name,
+                                         .object = request->object,
+                                         .name = offer->name,
+                                         .native = offer->native,
+                                         .params = request->params,
+                                         .caller = request->caller},
+                       on_receiving, receiving);
+}
+
+const HandlerRow handlers_move[] = {
+    {"migration.check", serve_check},
+    {"migration.receive", serve_receive},
+    {"migration.outcome", serve_outcome},
+    {"migration.send", serve_send},
+    {"migration.arrange", serve_arrange},
+    {"migration.cancel", serve_cancel},
+    {NULL, NULL},
+};

@@ -1,0 +1,239 @@
+#include "agent/migration/mirror.h"
+
+#include "backend/base/io.h"
+#include "backend/peer/relay.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* The first four bytes of what a client sends. */
+enum { OPTION = 0x49484156, REQUEST = 0x25609513, EXTENDED_REQUEST = 0x21e41c71 };
+enum { OPTION_EXPORT_NAME = 1, OPTION_GO = 7 };
+enum { WRITE = 1, TRIM = 4, WRITE_ZEROES = 6 };
+enum {
+    PAYLOAD_MAX = 32 << 20, /* QEMU's own limit */
+    BLOCK_BITS = 16,        /* what was written is known by blocks of 64 KiB, */
+    DISK_BITS = 46,         /* for disks of up to 64 TiB */
+    CONNECTIONS_MAX = 1024
+};
+
+struct MirrorFilter {
+    char *upstream;
+    int listening;
+    GThread *thread;
+    GPtrArray *connections; /* of Connection; the listening thread's until it has ended */
+    GMutex lock;
+    GHashTable *exports; /* of GBytes: those that a client has asked for */
+};
+
+typedef struct {
+    MirrorFilter *filter;
+    int client, server;
+    GThread *requests, *replies;
+    gboolean fresh;      /* no connection before it had the same disk */
+    GByteArray *written; /* a bit for each block */
+    GByteArray *payload;
+} Connection;
+
+static guint64 get_number(const guint8 *bytes, int count)
+{
+    guint64 value = 0;
+    for (int i = 0; i < count; i++)
+        value = value << 8 | bytes[i];
+    return value;
+}
+
+static void cut(const Connection *connection)
+{
+    (void)shutdown(connection->client, SHUT_RDWR);
+    (void)shutdown(connection->server, SHUT_RDWR);
+}
+
+/* ---- what was written ---- */
+
+static gboolean is_untouched(const Connection *connection, guint64 first, guint64 last)
+{
+    const GByteArray *bits = connection->written;
+    for (guint64 block = first; block <= last && block / 8 < bits->len; block++)
+        if (bits->data[block / 8] & 1u << block % 8)
+            return FALSE;
+    return TRUE;
+}
+
+static void mark_written(const Connection *connection, guint64 first, guint64 last)
+{
+    GByteArray *bits = connection->written;
+    guint had = bits->len;
+    if (last / 8 >= had) {
+        g_byte_array_set_size(bits, (guint)(last / 8 + 1));
+        memset(bits->data + had, 0, bits->len - had);
+    }
+    for (guint64 block = first; block <= last; block++)
+        bits->data[block / 8] |= (guint8)(1u << block % 8);
+}
+
+/* Whether the disk is the same without this write, whose data is the payload. */
+static gboolean is_needless(Connection *connection, guint64 offset, guint64 length)
+{
+    const GByteArray *data = connection->payload;
+    if ((offset | length | (offset + length)) >> DISK_BITS)
+        connection->fresh = FALSE;
+    if (!connection->fresh || !length)
+        return FALSE;
+    guint64 first = offset >> BLOCK_BITS, last = (offset + length - 1) >> BLOCK_BITS;
+    if (!data->len || (!*data->data && memcmp(data->data, data->data + 1, data->len - 1) == 0))
+        return is_untouched(connection, first, last);
+    mark_written(connection, first, last);
+    return FALSE;
+}
+
+/* ---- from the client ---- */
+
+static gboolean read_payload(const Connection *connection, guint64 length)
+{
+    return length <= PAYLOAD_MAX && g_byte_array_set_size(connection->payload, (guint)length) &&
+           io_read_all(connection->client, connection->payload->data, length);
+}
+
+static gboolean forward(const Connection *connection, const guint8 *head, size_t length)
+{
+    return io_send_all(connection->server, head, length) &&
+           io_send_all(connection->server, connection->payload->data, connection->payload->len);
+}
+
+/* magic 8, option 4, length 4 */
+static gboolean pass_option(Connection *connection, guint8 *head)
+{
+    MirrorFilter *filter = connection->filter;
+    if (!io_read_all(connection->client, head + 4, 12) ||
+        !read_payload(connection, get_number(head + 12, 4)))
+        return FALSE;
+    guint64 option = get_number(head + 8, 4);
+    if (option == OPTION_GO || option == OPTION_EXPORT_NAME) {
+        g_mutex_lock(&filter->lock);
+        connection->fresh = g_hash_table_add(
+            filter->exports, g_bytes_new(connection->payload->data, connection->payload->len));
+        g_mutex_unlock(&filter->lock);
+    }
+    return forward(connection, head, 16);
+}
+
+/* magic 4, flags 2, type 2, cookie 8, offset 8, length 4 or 8 */
+static gboolean pass_request(Connection *connection, guint8 *head, int length_bytes)
+{
+    size_t size = 24 + (size_t)length_bytes;
+    if (!io_read_all(connection->client, head + 4, size - 4))
+        return FALSE;
+    guint64 type = get_number(head + 6, 2), length = get_number(head + 24, length_bytes);
+    if (!read_payload(connection, type == WRITE ? length : 0))
+        return FALSE;
+    if ((type == WRITE || type == WRITE_ZEROES) &&
+        is_needless(connection, get_number(head + 16, 8), length)) {
+        memcpy(head + 4, (const guint8[]){0, 0, 0, TRIM}, 4);
+        g_byte_array_set_size(connection->payload, 0);
+    }
+    return forward(connection, head, size);
+}
+
+static gpointer pass_requests(gpointer data)
+{
+    Connection *connection = data;
+    guint8 head[32];
+    /* The client's flags come first. */
+    gboolean good = io_read_all(connection->client, head, 4) && forward(connection, head, 4);
+    while (good && io_read_all(connection->client, head, 4)) {
+        guint64 magic = get_number(head, 4);
+        good = magic == OPTION             ? pass_option(connection, head)
+               : magic == REQUEST          ? pass_request(connection, head, 4)
+               : magic == EXTENDED_REQUEST ? pass_request(connection, head, 8)
+                                           : FALSE;
+    }
+    (void)shutdown(connection->server, SHUT_WR);
+    return NULL;
+}
+
+/* ---- from the server ---- */
+
+static gpointer pass_replies(gpointer data)
+{
+    const Connection *connection = data;
+    guint8 piece[1 << 14];
+    for (ssize_t got; (got = read(connection->server, piece, sizeof piece)) != 0;)
+        if (got < 0 ? errno != EINTR : !io_send_all(connection->client, piece, (size_t)got))
+            break;
+    cut(connection);
+    return NULL;
+}
+
+/* ---- connections ---- */
+
+static void connection_free(gpointer data)
+{
+    Connection *connection = data;
+    cut(connection);
+    g_thread_join(connection->requests);
+    g_thread_join(connection->replies);
+    (void)close(connection->client);
+    (void)close(connection->server);
+    g_byte_array_unref(connection->written);
+    g_byte_array_unref(connection->payload);
+    g_free(connection);
+}
+
+static gpointer accept_connections(gpointer data)
+{
+    MirrorFilter *filter = data;
+    while (filter->connections->len < CONNECTIONS_MAX) {
+        int client = accept4(filter->listening, NULL, NULL, SOCK_CLOEXEC);
+        if (client < 0 && errno == EINTR)
+            continue;
+        int server = client < 0 ? -1 : peer_socket_connect(filter->upstream, NULL);
+        if (server < 0) {
+            if (client >= 0)
+                (void)close(client);
+            break;
+        }
+        Connection *connection = g_new(Connection, 1);
+        *connection = (Connection){filter, client, server, .written = g_byte_array_new(),
+                                   .payload = g_byte_array_sized_new(1)};
+        connection->requests = g_thread_new("mirror-requests", pass_requests, connection);
+        connection->replies = g_thread_new("mirror-replies", pass_replies, connection);
+        g_ptr_array_add(filter->connections, connection);
+    }
+    (void)shutdown(filter->listening, SHUT_RDWR);
+    return NULL;
+}
+
+MirrorFilter *mirror_filter_new(const char *path, uid_t uid, gid_t gid, const char *upstream,
+                                GError **error)
+{
+    int listening = peer_socket_listen(path, uid, gid, error);
+    if (listening < 0)
+        return NULL;
+    MirrorFilter *filter = g_new(MirrorFilter, 1);
+    *filter =
+        (MirrorFilter){.upstream = g_strdup(upstream),
+                       .listening = listening,
+                       .connections = g_ptr_array_new_with_free_func(connection_free),
+                       .exports = g_hash_table_new_full(g_bytes_hash, g_bytes_equal,
+                                                        (GDestroyNotify)g_bytes_unref, NULL)};
+    g_mutex_init(&filter->lock);
+    filter->thread = g_thread_new("mirror-listen", accept_connections, filter);
+    return filter;
+}
+
+void mirror_filter_free(MirrorFilter *filter)
+{
+    if (!filter)
+        return;
+    (void)shutdown(filter->listening, SHUT_RDWR);
+    g_thread_join(filter->thread);
+    g_ptr_array_unref(filter->connections);
+    (void)close(filter->listening);
+    g_hash_table_unref(filter->exports);
+    g_mutex_clear(&filter->lock);
+    g_free(filter->upstream);
+    g_free(filter);
+}

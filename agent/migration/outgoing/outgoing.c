@@ -1,0 +1,504 @@
+#include "agent/migration/outgoing/outgoing.h"
+
+#include "agent/guest/tasks.h"
+#include "agent/migration/legacy.h"
+#include "agent/migration/outgoing/private.h"
+#include "agent/migration/place.h"
+#include "agent/migration/withdrawn.h"
+#include "backend/base/error.h"
+#include "backend/guest/migration/activate.h"
+#include "backend/storage/handle.h"
+#include "backend/wire/params/migration.h"
+
+#include <string.h>
+
+enum {
+    COMMAND_SECONDS = 120,
+    COMMIT_SECONDS = 240, /* a container's start takes its time */
+    SHUTDOWN_SECONDS = 180,
+    AGAIN_US = 1000000,
+    ENDING_US = 50000,
+    ENDING_SECONDS = 20,   /* for the target's task to end after the commit */
+    LIBVIRT_SECONDS = 300, /* for a daemon that was killed to be there again */
+    TARGET_SECONDS = 900   /* for the other node to be reached, in one recovery */
+};
+
+gboolean outgoing_write_journal(const Outgoing *outgoing, GError **error)
+{
+    g_autoptr(json_t) journal = outgoing_journal_json(&outgoing->journal);
+    return job_note(outgoing->job, journal, error);
+}
+
+/* The target answers some commands only when the guest's hookscript has ended. */
+static int script_seconds(const Outgoing *outgoing)
+{
+    return guest_hookscript_start_seconds(outgoing->driver, outgoing->journal.definition);
+}
+
+json_t *outgoing_command(const Outgoing *outgoing, MigrationCommand command, GError **error)
+{
+    return move_command(outgoing->control, &outgoing->route, migration_command_json(&command),
+                        COMMAND_SECONDS + script_seconds(outgoing), NULL, error);
+}
+
+/* ---- beginning and end ---- */
+
+static void clear_handle(gpointer handle)
+{
+    storage_handle_clear(handle);
+}
+
+/* journal: of the run that is recovered, or NULL. */
+static gboolean outgoing_open(Outgoing *outgoing, const TaskRequest *request,
+                              const json_t *journal, const Job *job, GError **error)
+{
+    GuestKind kind;
+    *outgoing = (Outgoing){.request = request,
+                           .job = job,
+                           .params = guest_migrate_params(request->params),
+                           .context = migration_context(request->params),
+                           .settings = &outgoing->route.settings,
+                           .handles = g_array_new(FALSE, TRUE, sizeof(StorageHandle)),
+                           .journal = outgoing_journal(journal),
+                           .volumes = json_array(),
+                           .probes = json_array()};
+    g_array_set_clear_func(outgoing->handles, clear_handle);
+    for (size_t i = 0; i < json_array_size(outgoing->journal.files); i++)
+        json_array_append(outgoing->volumes, json_array_get(outgoing->journal.files, i));
+    outgoing->journal.files = outgoing->volumes;
+    outgoing->journal.probes = outgoing->probes;
+    if (!guest_id_parse(request->object, &kind, &outgoing->number))
+        return wire_fail(error, WIRE_ERROR_INTERNAL, "%s is no guest", request->object);
+    outgoing->driver = guest_driver_of(kind);
+    return move_route_open(&outgoing->route, request, job,
+                           WIRE_OR(outgoing->journal, node, outgoing->params.node), error);
+}
+
+static void outgoing_clear(Outgoing *outgoing)
+{
+    peer_stream_free(outgoing->control);
+    if (outgoing->id)
+        move_place_remove(outgoing->id);
+    move_route_clear(&outgoing->route);
+    g_clear_pointer(&outgoing->handles, g_array_unref);
+    migration_offer_free(outgoing->offer);
+    migration_verdict_free(outgoing->verdict);
+    json_decref(outgoing->volumes);
+    json_decref(outgoing->probes);
+    g_free(outgoing->id);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Outgoing, outgoing_clear)
+
+/* ---- the guest here ---- */
+
+static gboolean act(const Outgoing *outgoing, GuestAct what, json_t *params, GError **error)
+{
+    g_autoptr(json_t) given = params, result = NULL;
+    const GuestHooked guest =
+        guest_task_hooked(outgoing->request, outgoing->driver, outgoing->settings);
+    return guest_hookscript_act(&guest, what, given, outgoing->job, &result, error);
+}
+
+static gboolean look(const Outgoing *outgoing, GuestPresence *here, GError **error)
+{
+    return outgoing->driver->mover->look(outgoing->settings, outgoing->request->native, here,
+                                         error);
+}
+
+/* Where it is here, when libvirt answers and works on it no more: a job that is still at work
+ * is given up. */
+static gboolean look_here(const Outgoing *outgoing, GuestPresence *found, GError **error)
+{
+    gint64 deadline = g_get_monotonic_time() + (gint64)LIBVIRT_SECONDS * G_USEC_PER_SEC;
+    for (;;) {
+        g_autoptr(GError) failure = NULL;
+        gboolean told = look(outgoing, found, &failure);
+        if (told && !found->working)
+            return TRUE;
+        if (told && outgoing->mode == MIGRATION_LIVE)
+            outgoing->driver->mover->abort(outgoing->settings, outgoing->request->native);
+        if (!job_continue(outgoing->job, error))
+            return FALSE;
+        if (g_get_monotonic_time() > deadline)
+            return wire_fail(error, WIRE_ERROR_TIMEOUT,
+                             "it is not known whether %s is here: %s", outgoing->request->name,
+                             failure ? failure->message : "libvirt still works on it");
+        job_progress(outgoing->job, -1, "waiting for libvirt");
+        g_usleep(AGAIN_US);
+    }
+}
+
+gboolean outgoing_stop_guest(Outgoing *outgoing, GError **error)
+{
+    const GuestShutdownParams params = {.timeout = SHUTDOWN_SECONDS, .then = "stop"};
+    outgoing->stopped_at = g_get_monotonic_time();
+    job_progress(outgoing->job, migration_offer_tree(outgoing->offer) ? 70 : 8,
+                 "shutting it down");
+    job_log(outgoing->job, "shutting it down");
+    return act(outgoing, GUEST_ACT_SHUTDOWN, guest_shutdown_params_json(&params), error);
+}
+
+/* It is this node's no more. After a live migration libvirt has seen to that, unless its last
+ * step has failed, which it does not report: the VM is then still here, paused or shut off. */
+static gboolean give_up(const Outgoing *outgoing, GError **error)
+{
+    GuestPresence here = {0};
+    gboolean live = outgoing->mode == MIGRATION_LIVE;
+    if (!(live ? look_here : look)(outgoing, &here, error))
+        return FALSE;
+    if (here.active && !(live && here.paused))
+        return wire_fail(error, WIRE_ERROR_CONFLICT,
+                         "%s was started during its migration: it stays here",
+                         outgoing->request->name);
+    if (live && !here.defined)
+        return TRUE;
+    if (live)
+        job_log(outgoing->job, "libvirt has left the VM on this node, too: removing it");
+    return outgoing->driver->mover->remove(outgoing->settings, outgoing->request->native,
+                                           outgoing->job, error);
+}
+
+/* After a refused commit: it is here again, and stopped. */
+static gboolean take_back(const Outgoing *outgoing, GError **error)
+{
+    const OutgoingJournal *journal = &outgoing->journal;
+    return outgoing->driver->mover->take_back(outgoing->settings, outgoing->request->native,
+                                              journal->definition ? journal->definition : "",
+                                              journal->autostart, error);
+}
+
+/* ---- the check ---- */
+
+static gboolean take_verdict(const Outgoing *outgoing, json_t *answer, GError **error)
+{
+    g_autoptr(json_t) taken = answer;
+    g_autoptr(MigrationVerdict) theirs = taken ? migration_verdict_parse(taken, error) : NULL;
+    if (theirs)
+        migration_verdict_merge(outgoing->verdict, theirs);
+    return theirs != NULL;
+}
+
+static void check_destinations(const Outgoing *outgoing)
+{
+    if (!outgoing->verdict->streams)
+        legacy_check_target(outgoing->driver, outgoing->offer, outgoing->route.node,
+                            outgoing->verdict);
+    outgoing_check_volumes(outgoing);
+}
+
+static gboolean check_target(const Outgoing *outgoing, GError **error)
+{
+    g_auto(PeerSession) session = {.to = move_route_target(&outgoing->route)};
+    gboolean preview;
+    if (!peer_session_is_preview(&session, &preview, error))
+        return FALSE;
+    if (preview &&
+        !legacy_preview_takes(outgoing->offer, outgoing->route.node, outgoing->verdict))
+        return TRUE;
+    g_autofree char *text = migration_offer_text(outgoing->offer);
+    json_t *params = migration_check_params_json(&(MigrationCheckParams){.offer = text});
+    if (!take_verdict(outgoing,
+                      peer_session_call(&session, "migration.check", params, NULL, error),
+                      error))
+        return FALSE;
+    check_destinations(outgoing);
+    return TRUE;
+}
+
+/* The verdict of both; the probes are still there. */
+static gboolean check(Outgoing *outgoing, GError **error)
+{
+    MigrationMode mode;
+    outgoing->id = peer_id_new();
+    outgoing->verdict = migration_verdict_new();
+    outgoing->journal.step = "check";
+    const MigrationOptions options = {
+        .id = outgoing->id,
+        .node = outgoing->route.node,
+        .from = outgoing->route.own,
+        .number = outgoing->number,
+        .mode = migration_mode_from_name(outgoing->params.mode, &mode) ? (int)mode : -1,
+        .with_disks = outgoing->params.with_disks,
+        .storage = outgoing->params.storage};
+    job_progress(outgoing->job, 2, "checking");
+    MigrationOffer *offer = outgoing->offer = outgoing->driver->mover->offer(
+        outgoing->settings, outgoing->request->native, &options, outgoing->verdict, error);
+    if (!offer || !outgoing_find_volumes(outgoing, error) ||
+        !outgoing_check_replica(outgoing, error) || !outgoing_write_journal(outgoing, error))
+        return FALSE;
+    outgoing->mode = offer->mode;
+    offer->document = json_deep_copy(outgoing->context.document);
+    offer->streams = TRUE;
+    outgoing_write_probes(outgoing);
+    return check_target(outgoing, error);
+}
+
+static json_t *make_plan(Outgoing *outgoing)
+{
+    const MigrationOffer *offer = outgoing->offer;
+    guint64 bytes = migration_verdict_bytes(outgoing->verdict, offer);
+    /* As fast as the last one there; before any it is a guess of a gigabit, which most networks
+     * of clusters have. */
+    double pace = outgoing->context.pace > 0 ? outgoing->context.pace : 110 * 1048576.0;
+    if (outgoing->params.bandwidth)
+        pace = MIN(pace, (double)outgoing->params.bandwidth * 1048576.0);
+    double sent = (double)bytes + (offer->mode == MIGRATION_LIVE ? (double)offer->memory : 0);
+    outgoing_list_volumes(outgoing);
+    g_autoptr(json_t) verdict = migration_verdict_json(outgoing->verdict);
+    g_autoptr(json_t) kept = outgoing_kept(outgoing);
+    MigrationPlan plan = migration_plan(verdict); /* its obstacles and disks */
+    plan.guest = outgoing->request->object;
+    plan.name = outgoing->request->name;
+    plan.from = outgoing->route.own;
+    plan.node = outgoing->route.node;
+    plan.mode = migration_mode_name(offer->mode);
+    plan.disk_bytes = (gint64)bytes;
+    plan.memory_bytes = (gint64)offer->memory;
+    plan.given.disk_bytes = plan.given.memory_bytes = true;
+    plan.seconds = (gint64)(2 + sent / pace);
+    plan.kept = kept;
+    return migration_plan_json(&plan);
+}
+
+gboolean outgoing_plan_run(const TaskRequest *request, const Job *job, json_t **result,
+                           GError **error)
+{
+    g_auto(Outgoing) outgoing = {0};
+    gboolean good =
+        outgoing_open(&outgoing, request, NULL, job, error) && check(&outgoing, error);
+    outgoing_remove_probes(outgoing.probes);
+    if (good)
+        *result = make_plan(&outgoing);
+    return good;
+}
+
+/* ---- the migration ---- */
+
+/* From here on a recovery finds out where it is. */
+static gboolean begin_journal(Outgoing *outgoing, GError **error)
+{
+    OutgoingJournal *journal = &outgoing->journal;
+    journal->step = "move";
+    journal->id = outgoing->id;
+    journal->node = outgoing->route.node;
+    journal->mode = migration_mode_name(outgoing->mode);
+    journal->paused = outgoing->offer->paused;
+    journal->autostart = outgoing->offer->autostart;
+    journal->definition = outgoing->offer->definition;
+    return outgoing_write_journal(outgoing, error);
+}
+
+gboolean outgoing_ask_verdict(Outgoing *outgoing, const char *command, GError **error)
+{
+    return take_verdict(outgoing,
+                        outgoing_command(outgoing, (MigrationCommand){command}, error), error);
+}
+
+/* What is released here in the end follows from the verdict that the target acts on. */
+static gboolean begin_at_target(Outgoing *outgoing, GError **error)
+{
+    g_autofree char *text = migration_offer_text(outgoing->offer);
+    g_autoptr(json_t) answer = move_route_call(
+        &outgoing->route, "migration.receive",
+        migration_receive_params_json(&(MigrationReceiveParams){.offer = text}), error);
+    if (!answer)
+        return FALSE;
+    const MigrationReceipt receipt = migration_receipt(answer);
+    int number = (int)WIRE_OR(receipt, number, outgoing->number);
+    if (number != outgoing->number)
+        job_log(outgoing->job, "its number %d is another guest's on %s: it will be %d there",
+                outgoing->number, outgoing->route.node, number);
+    outgoing->number = number;
+    job_log(outgoing->job, "%s receives it by its task %s", outgoing->route.node,
+            WIRE_OR(receipt, task, "?"));
+    outgoing->control = move_route_control(&outgoing->route, outgoing->id, TRUE, error);
+    if (!outgoing->control || !outgoing_ask_verdict(outgoing, "verdict", error))
+        return FALSE;
+    check_destinations(outgoing);
+    outgoing_list_volumes(outgoing);
+    return migration_verdict_allows(outgoing->verdict, outgoing->route.node, error) &&
+           outgoing_write_journal(outgoing, error);
+}
+
+/* TRUE: the target has it and is done. *refused: it could not, and gave it back. */
+static gboolean commit(const Outgoing *outgoing, PeerStream *control, gboolean *refused,
+                       GError **error)
+{
+    const MigrationCommand command = {
+        "commit", .run = outgoing->mode == MIGRATION_RESTART ||
+                         (outgoing->mode == MIGRATION_LIVE && !outgoing->journal.paused)};
+    g_autoptr(json_t) done =
+        move_command(control, &outgoing->route, migration_command_json(&command),
+                     COMMIT_SECONDS + script_seconds(outgoing), refused, error);
+    const char *warning;
+    for (gsize i = 0; (warning = wire_strings_at(migration_reply(done).warnings, i)); i++)
+        job_warn(outgoing->job, "%s", warning);
+    return done != NULL;
+}
+
+static gboolean hand_over(Outgoing *outgoing, GError **error)
+{
+    gboolean refused = FALSE;
+    job_progress(outgoing->job, 92, "handing it over");
+    if (!give_up(outgoing, error))
+        return FALSE;
+    if (commit(outgoing, outgoing->control, &refused, error)) {
+        if (outgoing->stopped_at)
+            outgoing->statistics.downtime_ms =
+                (g_get_monotonic_time() - outgoing->stopped_at) / 1000;
+        return TRUE;
+    }
+    if (refused && outgoing->mode != MIGRATION_LIVE && !take_back(outgoing, NULL))
+        job_log(outgoing->job, "it could not be taken back at once");
+    return FALSE;
+}
+
+static gboolean migrate(Outgoing *outgoing, GError **error)
+{
+    if (!migration_verdict_allows(outgoing->verdict, "it can't be moved", error) ||
+        !begin_journal(outgoing, error) ||
+        (outgoing->context.managed &&
+         !move_route_let_move(&outgoing->route, outgoing->request->object, error)) ||
+        !begin_at_target(outgoing, error))
+        return FALSE;
+    outgoing_remove_probes(outgoing->probes);
+    return job_continue(outgoing->job, error) && outgoing_transfer(outgoing, error) &&
+           hand_over(outgoing, error);
+}
+
+/* The target's task answers the commit before it ends, and holds the guest until then: whoever
+ * acts on the guest right after this task would be refused. */
+static void await_target(const Outgoing *outgoing)
+{
+    gint64 deadline = g_get_monotonic_time() + (gint64)ENDING_SECONDS * G_USEC_PER_SEC;
+    MigrationOutcome there;
+    while (move_route_outcome(&outgoing->route, outgoing->driver->kind,
+                              outgoing->request->native, NULL, &there, NULL) &&
+           there.busy && g_get_monotonic_time() < deadline)
+        g_usleep(ENDING_US);
+}
+
+gboolean outgoing_run(const TaskRequest *request, const Job *job, json_t **result,
+                      GError **error)
+{
+    g_auto(Outgoing) outgoing = {0};
+    if (!outgoing_open(&outgoing, request, NULL, job, error) || !check(&outgoing, error) ||
+        !migrate(&outgoing, error))
+        return FALSE;
+    job_progress(job, 96, "removing what was copied");
+    g_autoptr(json_t) kept = outgoing_release(&outgoing);
+    await_target(&outgoing);
+    job_log(job, "%s is on %s", request->name, outgoing.route.node);
+    *result = migration_result_json(
+        &(MigrationResult){.node = outgoing.route.node,
+                           .number = outgoing.number,
+                           .ms = outgoing.statistics.ms,
+                           .downtime_ms = outgoing.statistics.downtime_ms,
+                           .bytes = outgoing.statistics.bytes,
+                           .kept = json_array_size(kept) ? kept : NULL,
+                           .given.downtime_ms = outgoing.stopped_at || outgoing.statistics.ms});
+    return TRUE;
+}
+
+/* ---- recovery ---- */
+
+/* Whether the other node has it for good: it is defined there and nobody is receiving. */
+static gboolean is_there(const Outgoing *outgoing, GError **error)
+{
+    MigrationOutcome found;
+    return move_route_outcome(&outgoing->route, outgoing->driver->kind,
+                              outgoing->request->native, NULL, &found, error) &&
+           found.defined && !found.busy;
+}
+
+/* It has been given up: the other node is told so until it hears it. *refused: it has
+ * given it back. */
+static gboolean push_through(const Outgoing *outgoing, gboolean *refused, GError **error)
+{
+    const MoveRoute *route = &outgoing->route;
+    gint64 deadline = g_get_monotonic_time() + (gint64)TARGET_SECONDS * G_USEC_PER_SEC;
+    for (;;) {
+        g_autoptr(GError) failure = NULL;
+        if (is_there(outgoing, &failure))
+            return TRUE;
+        g_autoptr(PeerStream) control =
+            failure ? NULL : move_route_control(route, outgoing->id, FALSE, &failure);
+        if (control && commit(outgoing, control, refused, &failure))
+            return TRUE;
+        if (*refused)
+            return FALSE;
+        if (outgoing->context.managed && move_route_is_given(route, outgoing->request->native))
+            return wire_fail(error, WIRE_ERROR_UNREACHABLE,
+                             "%s was lost while it received the guest, which starts here again",
+                             route->node);
+        if (!job_continue(outgoing->job, error))
+            return FALSE;
+        if (g_get_monotonic_time() > deadline)
+            return wire_fail(error, WIRE_ERROR_UNREACHABLE,
+                             "%s has been given to %s, which does not answer: %s; it will run "
+                             "there when the nodes reach each other",
+                             outgoing->request->name, route->node,
+                             failure ? failure->message : "no answer");
+        job_progress(outgoing->job, -1, "waiting for the other node");
+        g_usleep(AGAIN_US);
+    }
+}
+
+/* Lets it go on, or starts it again where the migration had stopped it. */
+static gboolean stay_here(const Outgoing *outgoing, char **outcome, GError **error)
+{
+    GuestPresence here;
+    g_autoptr(GError) failure = NULL;
+    if (!look(outgoing, &here, error))
+        return FALSE;
+    if (here.defined && !move_withdrawn_add(outgoing->route.state, outgoing->id, &failure))
+        job_warn(outgoing->job, "keep it on this node until %s has dropped its copy: %s",
+                 outgoing->route.node, failure->message);
+    if (outgoing->mode == MIGRATION_LIVE && here.active && here.paused) {
+        const char *native = outgoing->request->native;
+        if (outgoing->journal.paused)
+            guest_activate_disks(outgoing->settings, native, outgoing->job);
+        else if (!outgoing->driver->mover->resume(outgoing->settings, native, error))
+            return FALSE;
+    }
+    if (outgoing->mode == MIGRATION_RESTART && !here.active &&
+        !act(outgoing, GUEST_ACT_START, json_object(), error))
+        return FALSE;
+    *outcome = g_strdup_printf(
+        "%s stays on %s%s", outgoing->request->name, outgoing->route.own,
+        outgoing->mode == MIGRATION_LIVE && !here.active ? ", and is shut off" : "");
+    return TRUE;
+}
+
+gboolean outgoing_recover(const TaskRequest *request, const json_t *note, const Job *job,
+                          char **outcome, GError **error)
+{
+    g_auto(Outgoing) outgoing = {0};
+    const OutgoingJournal journal = outgoing_journal(note);
+    gboolean refused = FALSE;
+    GuestPresence here = {0};
+    outgoing_remove_probes(journal.probes);
+    if (g_strcmp0(journal.step, "move") != 0) {
+        *outcome = g_strdup("nothing was begun");
+        return TRUE;
+    }
+    if (!outgoing_open(&outgoing, request, note, job, error))
+        return FALSE;
+    if (!peer_id_is_valid(journal.id) ||
+        !migration_mode_from_name(journal.mode, &outgoing.mode))
+        return wire_fail(error, WIRE_ERROR_PARSE, "the journal of the migration is damaged");
+    outgoing.id = g_strdup(journal.id); /* its sockets go at the end */
+    if (!look_here(&outgoing, &here, error))
+        return FALSE;
+    if (here.defined) {
+        outgoing_sweep(&outgoing);
+        return stay_here(&outgoing, outcome, error);
+    }
+    if (push_through(&outgoing, &refused, error)) {
+        json_decref(outgoing_release(&outgoing));
+        *outcome = g_strdup_printf("%s is on %s now", request->name, outgoing.route.node);
+        return TRUE;
+    }
+    return refused && outgoing.mode != MIGRATION_LIVE && take_back(&outgoing, error) &&
+           stay_here(&outgoing, outcome, error);
+}

@@ -1,0 +1,87 @@
+/* outgoing/private - an outgoing migration while it is at work, shared by its files. */
+#pragma once
+
+#include "agent/migration/protocol.h"
+#include "agent/migration/route.h"
+#include "backend/guest/migration/migration.h"
+#include "backend/storage/transfer.h"
+#include "backend/wire/params/guest.h"
+
+/* step: "check", when there are only probes; then "move". files: of JournalVolume (volume.h),
+ * the originals of what is copied. probes: paths. */
+/* clang-format off */
+#define OUTGOING_JOURNAL(X)                                                                    \
+    X(STRING, step) X(STRING, id) X(STRING, node) X(STRING, mode) X(BOOLEAN, paused)           \
+    X(BOOLEAN, autostart) X(STRING, definition) X(JSON, files) X(JSON, probes)
+/* clang-format on */
+WIRE_STRUCT(OutgoingJournal, outgoing_journal, OUTGOING_JOURNAL)
+
+typedef struct {
+    const TaskRequest *request;
+    const Job *job;
+    GuestMigrateParams params;
+    MigrationContext context;
+    MoveRoute route;
+    const GuestSettings *settings;
+    const GuestDriver *driver;
+    int number;
+    char *id;
+    MigrationMode mode; /* once there is an offer, or a journal */
+    MigrationOffer *offer;
+    GArray *handles;           /* of StorageHandle, one for each disk of the offer */
+    MigrationVerdict *verdict; /* of both nodes */
+    PeerStream *control;
+    OutgoingJournal journal;
+    json_t *volumes, *probes; /* the journal's arrays */
+    MigrationStatistics statistics;
+    gint64 stopped_at; /* monotonic microseconds; 0: it was not stopped for this */
+} Outgoing;
+
+gboolean outgoing_write_journal(const Outgoing *outgoing, GError **error);
+/* One command to the target (incoming/incoming.h); see move_command(). */
+json_t *outgoing_command(const Outgoing *outgoing, MigrationCommand command, GError **error);
+/* Has the target judge again, or make the disks: its destinations hold from then on. */
+gboolean outgoing_ask_verdict(Outgoing *outgoing, const char *command, GError **error);
+gboolean outgoing_stop_guest(Outgoing *outgoing, GError **error);
+
+/* ---- probe.c: proof of shared storage ---- */
+
+void outgoing_write_probes(Outgoing *outgoing);
+void outgoing_remove_probes(const json_t *probes);
+
+/* ---- volumes.c: the disks as volumes ---- */
+
+/* Finds each disk's volume, and tells the offer of it. */
+gboolean outgoing_find_volumes(Outgoing *outgoing, GError **error);
+/* Adds an obstacle for each that cannot go where the verdict says with all that it has. */
+void outgoing_check_volumes(const Outgoing *outgoing);
+/* Sends the disk with that index to the stream, by storage_send(). */
+gboolean outgoing_send_volume(Outgoing *outgoing, guint index, StorageChannel *channel,
+                              GError **error);
+/* Puts those that are copied into the journal, which is not written. */
+void outgoing_list_volumes(Outgoing *outgoing);
+/* Removes what a storage_send() that was killed has left on the journal's volumes. */
+void outgoing_sweep(const Outgoing *outgoing);
+/* Warns of the guest's unused volumes, which stay. */
+void outgoing_warn_unused(const Outgoing *outgoing);
+/* What of the journal's volumes and the guest's directory must stay here, since others need it
+ * or that is not known: a new array of MigrationKept. */
+json_t *outgoing_kept(const Outgoing *outgoing);
+/* Releases the others. Returns outgoing_kept(). */
+json_t *outgoing_release(const Outgoing *outgoing);
+
+/* ---- replica.c: only for a target that has a replica ---- */
+
+/* Marks the disks of the offer that it has, and adds obstacles. Any target will do. */
+gboolean outgoing_check_replica(Outgoing *outgoing, GError **error);
+/* runs: the guest does, so that a long run is followed by another. */
+gboolean outgoing_update_replica(Outgoing *outgoing, gboolean runs, GError **error);
+/* Its volumes are as the last run left them, and the guest may start on them. */
+gboolean outgoing_open_replica(Outgoing *outgoing, GError **error);
+/* A SwitchoverStep: sends what the VM has written since. */
+gboolean outgoing_finish_replica(gpointer user, GError **error);
+
+/* ---- transfer.c ---- */
+
+/* Sends its memory and disks; on success it is defined there (live: paused there). */
+gboolean outgoing_transfer(Outgoing *outgoing, GError **error);

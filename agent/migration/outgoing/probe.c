@@ -1,0 +1,59 @@
+/* A file with a random word beside each disk: whoever reads the word has the same storage. */
+#include "agent/migration/outgoing/private.h"
+#include "agent/migration/place.h"
+#include "backend/base/io.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#define PROBE ".gantry-probe-"
+
+static gboolean write_one(const char *path, const char *token)
+{
+    int file = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (file < 0)
+        return FALSE;
+    gboolean good = io_write_text(file, token) && fsync(file) == 0;
+    (void)close(file);
+    return good;
+}
+
+/* One file a directory, whatever number of disks is in it. */
+void outgoing_write_probes(Outgoing *outgoing)
+{
+    g_autoptr(GHashTable) tokens =
+        g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
+    for (guint i = 0; i < outgoing->offer->disks->len; i++) {
+        MigrationDisk *disk = outgoing->offer->disks->pdata[i];
+        g_autofree char *directory = g_path_get_dirname(disk->path);
+        g_autofree char *name = g_strconcat(PROBE, outgoing->id, NULL);
+        g_autofree char *path = g_build_filename(directory, name, NULL);
+        if (migration_disk_is_within(outgoing->offer, disk) || disk->readonly ||
+            disk->address.kind != STORAGE_AT_FILE)
+            continue;
+        if (!g_hash_table_contains(tokens, path)) {
+            g_autofree char *one = peer_id_new(), *two = peer_id_new();
+            char *token = g_strconcat(one, two, NULL);
+            json_array_append_new(outgoing->probes, wire_string(path));
+            if (!outgoing_write_journal(outgoing, NULL) || !write_one(path, token))
+                g_clear_pointer(&token, g_free);
+            g_hash_table_insert(tokens, g_strdup(path), token);
+        }
+        const char *token = g_hash_table_lookup(tokens, path);
+        disk->probe = token ? g_strdup(path) : NULL;
+        disk->token = g_strdup(token);
+    }
+}
+
+void outgoing_remove_probes(const json_t *probes)
+{
+    for (size_t i = 0; i < json_array_size(probes); i++) {
+        const char *path = json_string_value(json_array_get(probes, i));
+        g_autofree char *name = path ? g_path_get_basename(path) : NULL;
+        if (name && g_str_has_prefix(name, PROBE))
+            (void)unlink(path);
+    }
+}

@@ -1,0 +1,99 @@
+/* A migration to a node that has a replica: runs (agent/replication/send.h) bring that up to
+ * date, the last of them when the guest has stopped, and no disk is copied. The disks stay
+ * here, and become the replica. */
+#include "agent/migration/outgoing/private.h"
+#include "agent/migration/place.h"
+#include "agent/replication/lock.h"
+#include "agent/replication/send.h"
+#include "agent/replication/tasks.h"
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+
+#include <unistd.h>
+
+enum { ANSWER_SECONDS = 3600, RUNS_MAX = 3, FEW_BYTES = 16 << 20 };
+
+#define WHOLE "'gantry replica rm' first, and it is copied whole"
+
+gboolean outgoing_check_replica(Outgoing *outgoing, GError **error)
+{
+    const json_t *document = outgoing->context.replica;
+    const MigrationOffer *offer = outgoing->offer;
+    const char *node = outgoing->route.node;
+    g_auto(ReplicaSurvey) survey = {0};
+    if (!document)
+        return TRUE;
+    g_auto(ReplicaSite) site = replica_task_site(outgoing->request, document, outgoing->job);
+    if (!replica_survey(&site, offer->kind, offer->native, &survey, error))
+        return FALSE;
+    g_autofree char *drop = g_strdup_printf("when nobody needs that: gantry replica drop %s %s",
+                                            outgoing->request->object, node);
+    if (replica_copy_is(replica_document_copy(document, node), REPLICA_KEPT))
+        migration_verdict_add(outgoing->verdict, drop,
+                              "%s keeps what it wrote there after its last run", node);
+    if (offer->storage)
+        migration_verdict_add(outgoing->verdict, "leave out --storage, or run " WHOLE,
+                              "it has a replica on %s, in the storages that it has here", node);
+    if (survey.has_snapshots && !survey.streams)
+        migration_verdict_add(outgoing->verdict, "delete them, or run " WHOLE,
+                              "its replica on %s does not have its snapshots", node);
+    for (guint i = 0; i < offer->disks->len; i++) {
+        MigrationDisk *disk = offer->disks->pdata[i];
+        disk->replicated =
+            disk->of_snapshot ||
+            wire_array_find(replica_moment(survey.moment).disks, "where", disk->path);
+    }
+    return TRUE;
+}
+
+static gboolean make_run(Outgoing *outgoing, ReplicaRun *run, GError **error)
+{
+    g_autofree char *socket = move_place_path(outgoing->id, "run");
+    g_autoptr(json_t) ready = outgoing_command(outgoing, (MigrationCommand){"replica"}, error);
+    g_autoptr(PeerRelay) relay =
+        ready ? move_route_relay(&outgoing->route, outgoing->id, migration_reply(ready).socket,
+                                 socket, 0, 0, error)
+              : NULL;
+    int connection = relay ? peer_socket_connect(socket, error) : -1;
+    if (connection < 0)
+        return FALSE;
+    g_auto(ReplicaSite) site =
+        replica_task_site(outgoing->request, outgoing->context.replica, outgoing->job);
+    run->node = outgoing->route.node;
+    run->bandwidth = run->last ? 0 : (guint)outgoing->params.bandwidth;
+    gboolean good = replica_send_over(&site, outgoing->driver->kind, outgoing->request->native,
+                                      run, connection, error);
+    (void)close(connection);
+    outgoing->statistics.bytes += (gint64)run->bytes;
+    g_autoptr(json_t) done = good ? move_command(outgoing->control, &outgoing->route, NULL,
+                                                 ANSWER_SECONDS, NULL, error)
+                                  : NULL;
+    return done != NULL;
+}
+
+gboolean outgoing_update_replica(Outgoing *outgoing, gboolean runs, GError **error)
+{
+    (void)replica_lock_work(outgoing->number, TRUE);
+    job_log(outgoing->job, "bringing its replica on %s up to date", outgoing->route.node);
+    for (int i = 0; i < (runs ? RUNS_MAX : 1); i++) {
+        ReplicaRun run = {.tracks = outgoing->mode == MIGRATION_LIVE};
+        if (!make_run(outgoing, &run, error))
+            return FALSE;
+        if (run.bytes < FEW_BYTES)
+            break;
+    }
+    return TRUE;
+}
+
+gboolean outgoing_open_replica(Outgoing *outgoing, GError **error)
+{
+    g_autoptr(json_t) done = move_command(outgoing->control, &outgoing->route,
+                                          migration_command_json(&(MigrationCommand){"open"}),
+                                          ANSWER_SECONDS, NULL, error);
+    return done != NULL;
+}
+
+gboolean outgoing_finish_replica(gpointer user, GError **error)
+{
+    return make_run(user, &(ReplicaRun){.last = TRUE}, error);
+}

@@ -1,0 +1,305 @@
+/* How a guest's data gets to the target. Each disk that is copied goes in one of four ways:
+ *
+ *   QEMU's mirror    a disk of a live migration (mirror.h); its snapshots go ahead of it
+ *   rsync            a tree without snapshots, so that most of it goes while it runs (tree.h)
+ *   byte for byte    what is no raw or qcow2 disk, and any disk for 0.1.0 (file.h)
+ *   storage_send()   all others, with their snapshots
+ */
+#include "agent/migration/file.h"
+#include "agent/migration/legacy.h"
+#include "agent/migration/mirror.h"
+#include "agent/migration/outgoing/private.h"
+#include "agent/migration/place.h"
+#include "agent/migration/switchover.h"
+#include "agent/migration/tree.h"
+#include "backend/base/error.h"
+#include "backend/storage/tree/extras.h"
+
+#include <sys/socket.h>
+#include <unistd.h>
+
+enum { COPY_SECONDS = 3600 /* for the last answer after a copy: fsync of slow disks */ };
+
+/* One round over the disks. */
+typedef struct {
+    const char *doing; /* for trees */
+    double from, to;   /* percent of the job's progress */
+    gboolean early;    /* the container runs, and another pass follows */
+} Pass;
+
+/* One disk of a pass. */
+typedef struct {
+    Outgoing *outgoing;
+    guint index;
+    const MigrationDisk *disk;
+    Pass pass; /* with its own part of the progress */
+    char *socket;
+    PeerRelay *relay;
+    json_t *reply; /* the second answer */
+} Transfer;
+
+static void transfer_clear(Transfer *transfer)
+{
+    peer_relay_free(transfer->relay);
+    g_free(transfer->socket);
+    json_decref(transfer->reply);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Transfer, transfer_clear)
+
+/* The target listens at a socket of that name then, and one here leads to it. */
+static gboolean transfer_begin(Transfer *transfer, MigrationCommand command, const char *name,
+                               GError **error)
+{
+    const Outgoing *outgoing = transfer->outgoing;
+    command.target = transfer->disk->target;
+    g_autoptr(json_t) ready = outgoing_command(outgoing, command, error);
+    transfer->socket = move_place_path(outgoing->id, name);
+    transfer->relay = ready ? move_route_relay(&outgoing->route, outgoing->id, name,
+                                               transfer->socket, 0, 0, error)
+                            : NULL;
+    return transfer->relay != NULL;
+}
+
+/* failure, which is taken, says how sending went. Where only the connection broke, or rsync
+ * ended, the target is nearer to the cause. */
+static gboolean transfer_end(Transfer *transfer, GError *failure, GError **error)
+{
+    const Outgoing *outgoing = transfer->outgoing;
+    g_autoptr(GError) own = failure;
+    const char *warning;
+    if (!own || g_error_matches(own, WIRE_ERROR, WIRE_ERROR_UNREACHABLE) ||
+        g_error_matches(own, WIRE_ERROR, WIRE_ERROR_FAILED)) {
+        transfer->reply =
+            move_command(outgoing->control, &outgoing->route, NULL, COPY_SECONDS, NULL, error);
+        if (!transfer->reply && own && own->code == WIRE_ERROR_FAILED)
+            job_log(outgoing->job, "%s", own->message);
+        if (!transfer->reply)
+            return FALSE;
+    }
+    for (gsize i = 0; (warning = wire_strings_at(migration_reply(transfer->reply).warnings, i));
+         i++)
+        job_warn(outgoing->job, "%s", warning);
+    if (own)
+        g_propagate_error(error, g_error_copy(own));
+    return !own;
+}
+
+/* ---- disks and files ---- */
+
+static gboolean send_stream(Transfer *transfer, gboolean as_file, GError **error)
+{
+    Outgoing *outgoing = transfer->outgoing;
+    const MigrationDisk *disk = transfer->disk;
+    g_autofree char *name = g_strconcat("file-", disk->target, NULL);
+    GError *failure = NULL;
+    if (!transfer_begin(transfer, (MigrationCommand){as_file ? "file" : "volume"}, name, error))
+        return FALSE;
+    StorageChannel channel = {.descriptor = peer_socket_connect(transfer->socket, error),
+                              .limit = (guint64)outgoing->params.bandwidth << 20,
+                              .what = disk->target,
+                              .from = transfer->pass.from,
+                              .to = transfer->pass.to,
+                              .job = outgoing->job};
+    const MoveFile file = {.path = disk->path,
+                           .what = disk->target,
+                           .bandwidth = (guint)outgoing->params.bandwidth,
+                           .from = channel.from,
+                           .to = channel.to,
+                           .job = outgoing->job};
+    if (channel.descriptor < 0)
+        return FALSE;
+    job_log(outgoing->job, "copying %s to %s", disk->path,
+            migration_verdict_copy(outgoing->verdict, disk->target)->path);
+    (void)(as_file ? move_file_send(&file, channel.descriptor, &channel.bytes, &failure)
+                   : outgoing_send_volume(outgoing, transfer->index, &channel, &failure));
+    (void)shutdown(channel.descriptor, SHUT_WR);
+    gboolean good = transfer_end(transfer, failure, error);
+    (void)close(channel.descriptor);
+    outgoing->statistics.bytes += (gint64)channel.bytes;
+    return good;
+}
+
+/* ---- trees ---- */
+
+static gboolean send_tree(Transfer *transfer, GError **error)
+{
+    const Outgoing *outgoing = transfer->outgoing;
+    const MigrationDisk *disk = transfer->disk;
+    GError *failure = NULL;
+    g_autoptr(json_t) extras = tree_extras_read(disk->path, outgoing->job, error);
+    if (!extras)
+        return FALSE;
+    if (json_dumpb(extras, NULL, 0, JSON_COMPACT) > PEER_LINE_MAX / 2)
+        return wire_fail(
+            error, WIRE_ERROR_LIMIT,
+            "%s has %zu subvolumes and files with flags (see lsattr), too many for "
+            "a migration: move it to a shared storage first",
+            disk->path, json_array_size(extras));
+    const MigrationCommand command = {"tree", .extras = extras, .limit = (gint64)disk->limit,
+                                      .last = !transfer->pass.early};
+    if (!transfer_begin(transfer, command, "tree", error))
+        return FALSE;
+    job_log(outgoing->job, "%s", transfer->pass.doing);
+    (void)move_tree_send(&(MoveTree){.path = disk->path,
+                                     .socket = transfer->socket,
+                                     .bandwidth = (guint)outgoing->params.bandwidth,
+                                     .from = transfer->pass.from,
+                                     .to = transfer->pass.to,
+                                     .doing = transfer->pass.doing,
+                                     .job = outgoing->job},
+                         &failure);
+    return transfer_end(transfer, failure, error) &&
+           (migration_reply(transfer->reply).given.warnings ||
+            legacy_check_extras(&outgoing->route, disk, extras, error));
+}
+
+/* ---- all disks ---- */
+
+static gboolean send_disk(Transfer *transfer, const MigrationDestination *to, GError **error)
+{
+    const MigrationDisk *disk = transfer->disk;
+    if (disk->address.format == STORAGE_TREE && !disk->snapshots->len)
+        return send_tree(transfer, error);
+    return transfer->pass.early || send_stream(transfer, !to->format, error);
+}
+
+/* All that are copied; of those that QEMU mirrors, only the snapshots. */
+static gboolean send_disks(Outgoing *outgoing, Pass pass, GError **error)
+{
+    const MigrationOffer *offer = outgoing->offer;
+    double total = (double)MAX(migration_verdict_bytes(outgoing->verdict, offer), 1);
+    double at = pass.from;
+    for (guint i = 0; i < offer->disks->len; i++) {
+        const MigrationDisk *disk = offer->disks->pdata[i];
+        const MigrationDestination *to =
+            migration_verdict_copy(outgoing->verdict, disk->target);
+        gboolean mirrored = migration_is_mirrored(offer, outgoing->verdict, disk);
+        if (!to || (mirrored && !disk->snapshots->len))
+            continue;
+        if (mirrored)
+            job_warn(outgoing->job,
+                     "disk %s takes more space on %s: after a live migration it shares no "
+                     "blocks with its snapshots",
+                     disk->target, outgoing->route.node);
+        g_auto(Transfer) transfer = {outgoing, i, disk, pass};
+        transfer.pass.from = at;
+        transfer.pass.to = at += (pass.to - pass.from) * (double)disk->allocation / total;
+        if (!send_disk(&transfer, to, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* A container that runs is copied twice: the second time, stopped, only what differs. */
+static gboolean transfer_stopped(Outgoing *outgoing, GError **error)
+{
+    gboolean restart = outgoing->mode == MIGRATION_RESTART;
+    gboolean twice = restart && migration_offer_tree(outgoing->offer);
+    const Pass first = {"copying its files while it runs", 10, 70, TRUE};
+    const Pass last = twice ? (Pass){"copying what has changed meanwhile", 75, 90}
+                            : (Pass){"copying its files", 10, 90};
+    gboolean replica = outgoing->context.replica != NULL;
+    if ((twice && !send_disks(outgoing, first, error)) ||
+        (restart && replica && !outgoing_update_replica(outgoing, TRUE, error)) ||
+        (restart && !outgoing_stop_guest(outgoing, error)) ||
+        (replica && (!outgoing_update_replica(outgoing, FALSE, error) ||
+                     !outgoing_open_replica(outgoing, error))) ||
+        !send_disks(outgoing, last, error) || !job_continue(outgoing->job, error))
+        return FALSE;
+    g_autoptr(json_t) done = outgoing_command(outgoing, (MigrationCommand){"define"}, error);
+    return done != NULL;
+}
+
+/* ---- live ---- */
+
+/* Whether zeros need not be written to the new disks. */
+static gboolean reads_as_zeros(const Outgoing *outgoing)
+{
+    for (guint i = 0; i < outgoing->verdict->destinations->len; i++) {
+        const MigrationDestination *to = outgoing->verdict->destinations->pdata[i];
+        if (!to->address.stale_block)
+            continue;
+        job_warn(outgoing->job,
+                 "its disks take their full size on %s, since storage %s does not zero new "
+                 "blocks; fstrim in the guest frees what it does not use",
+                 outgoing->route.node, to->storage);
+        return FALSE;
+    }
+    return TRUE;
+}
+
+static gboolean prepare_live(Outgoing *outgoing, GError **error)
+{
+    if (!send_disks(outgoing, (Pass){NULL, 5, 10}, error) ||
+        (outgoing->context.replica && (!outgoing_update_replica(outgoing, TRUE, error) ||
+                                       !outgoing_open_replica(outgoing, error))))
+        return FALSE;
+    if (outgoing->verdict->streams)
+        return outgoing_ask_verdict(outgoing, "images", error);
+    g_autoptr(json_t) done = outgoing_command(outgoing, (MigrationCommand){"images"}, error);
+    return done != NULL;
+}
+
+static gboolean move_live(Outgoing *outgoing, GuestLiveMigration live, GError **error)
+{
+    const GuestMover *mover = outgoing->driver->mover;
+    if (!outgoing->context.replica)
+        return mover->live(outgoing->settings, &live, &outgoing->statistics, error);
+    g_autofree char *filtered = move_place_path(outgoing->id, "switchover");
+    Switchover *switchover =
+        switchover_new(filtered, live.target, outgoing_finish_replica, outgoing, error);
+    if (!switchover)
+        return FALSE;
+    g_autoptr(GError) failure = NULL;
+    live.target = filtered;
+    gboolean good = mover->live(outgoing->settings, &live, &outgoing->statistics, &failure);
+    g_autoptr(GError) cause = switchover_end(switchover);
+    return good || (cause ? wire_pass(error, &cause) : wire_pass(error, &failure));
+}
+
+/* The relays live as long as libvirt needs them, and end with this process. */
+static gboolean transfer_live(Outgoing *outgoing, GError **error)
+{
+    const MoveRoute *route = &outgoing->route;
+    const char *id = outgoing->id, *name = outgoing->offer->name;
+    g_autofree char *memory_name = move_place_socket("memory", name);
+    g_autofree char *disk_name = move_place_socket("disks", name);
+    g_autofree char *memory = move_place_path(id, memory_name);
+    g_autofree char *disks = move_place_path(id, disk_name);
+    g_autofree char *libvirt = move_place_path(id, "libvirt");
+    g_autofree char *filtered = move_place_path(id, "filtered");
+    uid_t uid = 0;
+    gid_t gid = 0;
+    if (!prepare_live(outgoing, error) ||
+        !outgoing->driver->mover->owner(outgoing->settings, &uid, &gid, error))
+        return FALSE;
+    gboolean thin = reads_as_zeros(outgoing);
+    g_autoptr(PeerRelay) one = move_route_relay(route, id, NULL, libvirt, 0, 0, error);
+    g_autoptr(PeerRelay) two =
+        one ? move_route_relay(route, id, memory_name, memory, uid, gid, error) : NULL;
+    g_autoptr(PeerRelay) three =
+        !two   ? NULL
+        : thin ? move_route_relay(route, id, disk_name, filtered, 0, 0, error)
+               : move_route_relay(route, id, disk_name, disks, uid, gid, error);
+    g_autoptr(MirrorFilter) filter =
+        three && thin ? mirror_filter_new(disks, uid, gid, filtered, error) : NULL;
+    if (!three || (thin && !filter))
+        return FALSE;
+    job_progress(outgoing->job, 10, "moving its memory");
+    const GuestLiveMigration live = {.offer = outgoing->offer,
+                                     .verdict = outgoing->verdict,
+                                     .target = libvirt,
+                                     .memory_socket = memory,
+                                     .disk_socket = disks,
+                                     .bandwidth = (guint)outgoing->params.bandwidth,
+                                     .job = outgoing->job};
+    return move_live(outgoing, live, error);
+}
+
+gboolean outgoing_transfer(Outgoing *outgoing, GError **error)
+{
+    outgoing_warn_unused(outgoing);
+    return move_place_make(outgoing->id, 0, 0, error) &&
+           (outgoing->mode == MIGRATION_LIVE ? transfer_live(outgoing, error)
+                                             : transfer_stopped(outgoing, error));
+}

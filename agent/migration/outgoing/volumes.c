@@ -1,0 +1,241 @@
+#include "agent/guest/disks/unused.h"
+#include "agent/migration/outgoing/private.h"
+#include "agent/migration/volume.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/tool.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+static StorageHandle *handle_of(const Outgoing *outgoing, guint index)
+{
+    return &g_array_index(outgoing->handles, StorageHandle, index);
+}
+
+/* ---- what there is ---- */
+
+/* Only its storage knows how much of a device is in use. */
+static gboolean read_allocation(const StorageHandle *volume, MigrationDisk *disk,
+                                GError **error)
+{
+    StorageListing listing = {0};
+    if (!volume->driver->list(&volume->place, &listing, error))
+        return FALSE;
+    for (guint i = 0; i < listing.volumes->len; i++) {
+        const StorageVolume *one = listing.volumes->pdata[i];
+        if (g_str_equal(one->name, volume->volume))
+            disk->allocation = one->allocation;
+    }
+    storage_listing_clear(&listing);
+    disk->size = disk->size ? disk->size : volume->size;
+    return TRUE;
+}
+
+static gboolean describe(const StorageHandle *volume, MigrationDisk *disk, GError **error)
+{
+    gboolean file = volume->address.kind == STORAGE_AT_FILE;
+    if (!volume->adhoc) {
+        disk->storage = g_strdup(volume->place.name);
+        disk->volume = g_strdup(volume->volume);
+    }
+    if (volume->address.format == STORAGE_TREE)
+        disk->limit = volume->size;
+    if (!file && volume->adhoc)
+        return TRUE;
+    GPtrArray *snapshots = storage_history(volume, error);
+    if (!snapshots)
+        return FALSE;
+    g_ptr_array_extend_and_steal(disk->snapshots, snapshots);
+    return file || read_allocation(volume, disk, error);
+}
+
+/* No storage is asked for a disk that cannot be copied anyway, or is not there. */
+gboolean outgoing_find_volumes(Outgoing *outgoing, GError **error)
+{
+    const MigrationOffer *offer = outgoing->offer;
+    g_array_set_size(outgoing->handles, offer->disks->len);
+    for (guint i = 0; i < offer->disks->len; i++) {
+        MigrationDisk *disk = offer->disks->pdata[i];
+        StorageHandle *volume = handle_of(outgoing, i);
+        if (!offer->with_disks || disk->readonly || migration_disk_is_state(disk))
+            storage_handle_adhoc(&disk->address, volume);
+        else if (!storage_handle_at(outgoing->settings->storages, &disk->address, volume,
+                                    error) ||
+                 !describe(volume, disk, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* ---- sending ---- */
+
+/* Without its history a linked clone is made whole. */
+static StorageSendOptions send_options(const Outgoing *outgoing, const MigrationDisk *disk,
+                                       const MigrationDestination *to)
+{
+    return (StorageSendOptions){
+        .kind = to->kind,
+        .format = to->address.format,
+        .history = !disk->linked,
+        .in_use = migration_is_mirrored(outgoing->offer, outgoing->verdict, disk)};
+}
+
+static void check_volume(const Outgoing *outgoing, const MigrationDisk *disk,
+                         const StorageHandle *volume, const MigrationDestination *to)
+{
+    MigrationVerdict *verdict = outgoing->verdict;
+    const StorageSendOptions options = send_options(outgoing, disk, to);
+    g_autoptr(GError) failure = NULL;
+    guint count = disk->snapshots->len;
+    if (outgoing->offer->with_disks && volume->adhoc && disk->address.kind != STORAGE_AT_FILE)
+        migration_verdict_add(verdict, "move it into a storage with 'gantry guest disk-move'",
+                              "disk %s (%s) is a device of this node that is in no storage",
+                              disk->target, disk->path);
+    else if (count && options.in_use && (!verdict->streams || !volume->driver->snapshot_locate))
+        migration_verdict_add(verdict, "migrate it with --restart or shut down, or delete them",
+                              "disk %s has %u snapshot%s, which a live migration would lose",
+                              disk->target, count, count == 1 ? "" : "s");
+    else if (count && disk->linked)
+        migration_verdict_add(verdict, "delete them first",
+                              "disk %s is a linked clone, whose snapshots a copy would lose",
+                              disk->target);
+    else if (count && to->kind && to->format && !storage_send_check(volume, &options, &failure))
+        migration_verdict_add(verdict, "choose another storage with --storage, or delete them",
+                              "%s", failure->message);
+}
+
+void outgoing_check_volumes(const Outgoing *outgoing)
+{
+    for (guint i = 0; i < outgoing->offer->disks->len; i++) {
+        const MigrationDisk *disk = outgoing->offer->disks->pdata[i];
+        const MigrationDestination *to =
+            migration_verdict_copy(outgoing->verdict, disk->target);
+        if (to)
+            check_volume(outgoing, disk, handle_of(outgoing, i), to);
+    }
+}
+
+gboolean outgoing_send_volume(Outgoing *outgoing, guint index, StorageChannel *channel,
+                              GError **error)
+{
+    const MigrationDisk *disk = outgoing->offer->disks->pdata[index];
+    const StorageSendOptions options =
+        send_options(outgoing, disk, migration_verdict_copy(outgoing->verdict, disk->target));
+    return storage_send(handle_of(outgoing, index), &options, channel, error);
+}
+
+/* ---- what stays and what goes ---- */
+
+void outgoing_list_volumes(Outgoing *outgoing)
+{
+    const MigrationOffer *offer = outgoing->offer;
+    json_array_clear(outgoing->volumes);
+    for (guint i = 0; i < offer->disks->len; i++) {
+        const MigrationDisk *disk = offer->disks->pdata[i];
+        if (!migration_verdict_copy(outgoing->verdict, disk->target) ||
+            migration_disk_is_within(offer, disk))
+            continue;
+        g_autoptr(json_t) snapshots =
+            disk->address.format == STORAGE_TREE ? migration_disk_snapshots(disk) : NULL;
+        JournalVolume entry = {.path = disk->path,
+                               .storage = disk->storage,
+                               .volume = handle_of(outgoing, i)->volume,
+                               .snapshots = wire_strings(snapshots)};
+        journal_volume_identify(&entry);
+        json_array_append_new(outgoing->volumes, journal_volume_json(&entry));
+    }
+}
+
+void outgoing_sweep(const Outgoing *outgoing)
+{
+    for (size_t i = 0; i < json_array_size(outgoing->volumes); i++) {
+        const JournalVolume entry = journal_volume(json_array_get(outgoing->volumes, i));
+        g_auto(StorageHandle) volume = {0};
+        g_autoptr(GError) error = NULL;
+        if (entry.storage && entry.volume &&
+            storage_handle_open(outgoing->settings->storages, entry.storage, entry.volume,
+                                &volume, NULL) &&
+            volume.driver->stream &&
+            !volume.driver->snapshot_release(&volume, STORAGE_SEND_SNAPSHOT, &error))
+            job_warn(outgoing->job, "%s keeps the snapshot " STORAGE_SEND_SNAPSHOT ": %s",
+                     entry.path, error->message);
+    }
+}
+
+void outgoing_warn_unused(const Outgoing *outgoing)
+{
+    const GuestOwner guest = {outgoing->driver, outgoing->settings,
+                              outgoing->settings->storages, outgoing->request->object,
+                              outgoing->request->native};
+    g_autoptr(json_t) unused = guest_unused_recorded(&guest, NULL);
+    const char *name;
+    json_t *volume;
+    json_object_foreach(unused, name, volume)
+    {
+        StoragePlace place;
+        const char *text = json_string_value(volume);
+        g_autofree char *storage = g_strndup(text, strcspn(text, ":"));
+        const StorageDriver *driver = storage_place_name(guest.catalog, storage, &place, NULL);
+        if (driver && !driver->shared && !wire_get_boolean(place.parameters, "shared", FALSE))
+            job_warn(outgoing->job, "%s is not migrated: %s stays on %s", name, text,
+                     outgoing->route.own);
+    }
+}
+
+json_t *outgoing_kept(const Outgoing *outgoing)
+{
+    g_autoptr(GPtrArray) paths = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(GError) error = NULL;
+    json_t *kept = json_array();
+    for (size_t i = 0; i < json_array_size(outgoing->volumes); i++) {
+        const JournalVolume volume = journal_volume(json_array_get(outgoing->volumes, i));
+        g_ptr_array_add(paths, g_strdup(WIRE_OR(volume, path, "")));
+    }
+    if (outgoing->driver->mover->clear)
+        g_ptr_array_add(paths, g_strdup(outgoing->request->native));
+    const GuestNeedsQuestion question = {.paths = paths,
+                                         .kind = outgoing->driver->kind,
+                                         .native = outgoing->request->native,
+                                         .beside = outgoing->route.node};
+    g_autoptr(GPtrArray) users =
+        paths->len ? guest_needs_ask(outgoing->settings, &question, &error) : NULL;
+    for (guint i = 0; i < paths->len; i++) {
+        const char *whom = users ? users->pdata[i] : NULL;
+        g_autofree char *why = whom ? g_strdup_printf("it is also used by %s", whom) : NULL;
+        if (why || error)
+            json_array_append_new(kept, migration_kept_json(&(MigrationKept){
+                                            paths->pdata[i], why ? why : error->message}));
+    }
+    return kept;
+}
+
+/* volume NULL: the path is the guest's directory. */
+static void release(const Outgoing *outgoing, const json_t *kept, const char *path,
+                    const JournalVolume *volume)
+{
+    g_autoptr(GError) error = NULL;
+    for (size_t i = 0; i < json_array_size(kept); i++) {
+        const MigrationKept one = migration_kept(json_array_get(kept, i));
+        if (g_str_equal(one.path, path)) {
+            job_log(outgoing->job, "%s stays here: %s", path, one.why);
+            return;
+        }
+    }
+    if (volume ? journal_volume_release(outgoing->settings->storages, *volume, &error)
+               : outgoing->driver->mover->clear(path, &error))
+        job_log(outgoing->job, "removed %s, which is on %s now", path, outgoing->route.node);
+    else
+        job_warn(outgoing->job, "%s stays here: %s", path, error->message);
+}
+
+json_t *outgoing_release(const Outgoing *outgoing)
+{
+    json_t *kept = outgoing_kept(outgoing);
+    for (size_t i = 0; i < json_array_size(outgoing->volumes); i++) {
+        const JournalVolume volume = journal_volume(json_array_get(outgoing->volumes, i));
+        release(outgoing, kept, WIRE_OR(volume, path, ""), &volume);
+    }
+    if (outgoing->driver->mover->clear)
+        release(outgoing, kept, outgoing->request->native, NULL);
+    return kept;
+}

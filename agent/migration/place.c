@@ -1,0 +1,121 @@
+#include "agent/migration/place.h"
+
+#include "backend/base/error.h"
+#include "backend/peer/relay.h"
+#include "backend/storage/tree/tree.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#define QEMU   "qemu"
+#define MEMORY "memory"
+#define DISKS  "disks"
+
+/* By what move_place_socket() makes of a kind. */
+static gboolean is_of_qemu(const char *name)
+{
+    return name && (g_str_has_prefix(name, MEMORY) || g_str_has_prefix(name, DISKS));
+}
+
+char *move_place_path(const char *id, const char *name)
+{
+    return is_of_qemu(name) ? g_build_filename(MOVE_DIRECTORY, id, QEMU, name, NULL)
+                            : g_build_filename(MOVE_DIRECTORY, id, name, NULL);
+}
+
+char *move_place_socket(const char *kind, const char *guest)
+{
+    g_autofree char *name = g_strdup_printf("%s.tunnelmigrate.dest.%s", kind, guest);
+    size_t room = sizeof(((struct sockaddr_un *)0)->sun_path) - strlen(MOVE_DIRECTORY) -
+                  (size_t)2 * PEER_ID_BYTES - strlen(QEMU) - 4;
+    return peer_socket_name_is_valid(name) && strlen(name) <= room ? g_steal_pointer(&name)
+                                                                   : g_strdup(kind);
+}
+
+gboolean move_place_make(const char *id, uid_t uid, gid_t gid, GError **error)
+{
+    g_autofree char *path = move_place_path(id, NULL);
+    g_autofree char *qemu = g_build_filename(path, QEMU, NULL);
+    if (g_mkdir_with_parents(MOVE_DIRECTORY, 0711) == 0 && chmod(MOVE_DIRECTORY, 0711) == 0 &&
+        mkdir(path, 0711) == 0 && chmod(path, 0711) == 0 && mkdir(qemu, 0711) == 0 &&
+        chmod(qemu, uid ? 0700 : 0711) == 0 && lchown(qemu, uid, gid) == 0)
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_FAILED, "making the directory %s: %s", path,
+                     g_strerror(errno));
+}
+
+gboolean move_place_share(const char *id, gid_t gid, GError **error)
+{
+    g_autofree char *path = move_place_path(id, NULL);
+    if (lchown(path, 0, gid) == 0 && chmod(path, S_ISVTX | 0731) == 0)
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_FAILED, "opening the directory %s to QEMU: %s", path,
+                     g_strerror(errno));
+}
+
+static int open_place(const char *id)
+{
+    g_autofree char *path = move_place_path(id, NULL);
+    return open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+}
+
+int move_place_connect(const char *id, const char *name, GError **error)
+{
+    struct stat owner, found;
+    int place = open_place(id), made = -1;
+    int within = place >= 0 && is_of_qemu(name)
+                     ? openat(place, QEMU, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
+                     : fcntl(place, F_DUPFD_CLOEXEC, 0);
+    gboolean shared = place >= 0 && fstat(place, &owner) == 0 && owner.st_mode & S_ISVTX;
+    int socket = within < 0
+                     ? -1
+                     : openat(shared ? place : within, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    if (socket >= 0 && fstat(within, &owner) == 0 && fstat(socket, &found) == 0 &&
+        S_ISSOCK(found.st_mode) &&
+        ((owner.st_uid == 0 && !shared) || found.st_uid == owner.st_uid)) {
+        g_autofree char *path = g_strdup_printf("/proc/self/fd/%d", socket);
+        made = peer_socket_connect(path, error);
+    } else {
+        wire_error_set(error, WIRE_ERROR_NOT_FOUND, "there is no socket %s in the move %s",
+                       name, id);
+    }
+    int opened[] = {place, within, socket};
+    for (size_t i = 0; i < G_N_ELEMENTS(opened); i++)
+        if (opened[i] >= 0)
+            (void)close(opened[i]);
+    return made;
+}
+
+int move_place_hold(const char *id)
+{
+    int place = open_place(id);
+    /* The door is looked at when it is held: who shuts it looks for holders after. */
+    if (place >= 0 && flock(place, LOCK_SH | LOCK_NB) == 0 &&
+        faccessat(place, MOVE_DOOR, F_OK, 0) == 0)
+        return place;
+    if (place >= 0)
+        (void)close(place);
+    return -1;
+}
+
+gboolean move_place_shut(const char *id)
+{
+    int place = open_place(id);
+    if (place < 0)
+        return TRUE;
+    (void)unlinkat(place, MOVE_DOOR, 0);
+    gboolean free = flock(place, LOCK_EX | LOCK_NB) == 0;
+    (void)close(place);
+    return free;
+}
+
+void move_place_remove(const char *id)
+{
+    g_autofree char *path = move_place_path(id, NULL);
+    (void)tree_remove(path, NULL);
+}

@@ -1,0 +1,54 @@
+/* migration/protocol - the messages and records of a migration, as structs. incoming/incoming.h
+ * says what the commands do; the offer and the verdict are in
+ * backend/guest/migration/migration.h. */
+#pragma once
+
+#include "backend/wire/struct.h"
+
+/* clang-format off */
+/* From the source to the target, one a line. extras, limit and last belong to "tree", run to
+ * "commit". */
+#define MIGRATION_COMMAND(X)                                                                   \
+    X(STRING, do_) X(STRING, target) X(JSON, extras) X(INTEGER, limit) X(BOOLEAN, last)        \
+    X(BOOLEAN, run)
+WIRE_STRUCT(MigrationCommand, migration_command, MIGRATION_COMMAND)
+
+/* The two answers to a command that carries data. */
+#define MIGRATION_REPLY(X) X(STRING, socket) X(STRINGS, warnings)
+WIRE_STRUCT(MigrationReply, migration_reply, MIGRATION_REPLY)
+
+/* The result of migration.receive. */
+#define MIGRATION_RECEIPT(X) X(STRING, task) X(INTEGER, number)
+WIRE_STRUCT(MigrationReceipt, migration_receipt, MIGRATION_RECEIPT)
+
+/* The result of migration.outcome. */
+#define MIGRATION_OUTCOME(X)                                                                   \
+    X(BOOLEAN, working) X(BOOLEAN, defined) X(BOOLEAN, active) X(BOOLEAN, paused)            \
+    X(BOOLEAN, busy) X(BOOLEAN, withdrawn)
+WIRE_STRUCT(MigrationOutcome, migration_outcome, MIGRATION_OUTCOME)
+
+/* What the agent adds to the parameters of guest.migrate and guest.plan. A managed guest is
+ * under high availability: both nodes need a lease for it, and when one of them is lost the
+ * manager (agent/ha) says whose it is. pace: bytes a second of the last migration, or 0.
+ * document: the guest's tags and notes. replica: as in agent/replication/document.h, if the target
+ * has one. */
+#define MIGRATION_CONTEXT(X) X(BOOLEAN, managed) X(NUMBER, pace) X(JSON, document) X(JSON, replica)
+WIRE_STRUCT(MigrationContext, migration_context, MIGRATION_CONTEXT)
+
+/* The result of guest.plan. */
+#define MIGRATION_PLAN(X)                                                                      \
+    X(STRING, guest) X(STRING, name) X(STRING, from) X(STRING, node) X(STRING, mode)           \
+    X(INTEGER, disk_bytes) X(INTEGER, memory_bytes) X(INTEGER, seconds) X(JSON, obstacles)     \
+    X(JSON, disks) X(JSON, kept)
+WIRE_STRUCT(MigrationPlan, migration_plan, MIGRATION_PLAN)
+
+/* The result of guest.migrate. */
+#define MIGRATION_RESULT(X)                                                                    \
+    X(STRING, node) X(INTEGER, number) X(INTEGER, ms) X(INTEGER, downtime_ms) X(INTEGER, bytes) \
+    X(JSON, kept)
+WIRE_STRUCT(MigrationResult, migration_result, MIGRATION_RESULT)
+
+/* In `kept` of both: what is copied, and stays at the source too. */
+#define MIGRATION_KEPT(X) X(STRING, path) X(STRING, why)
+WIRE_STRUCT(MigrationKept, migration_kept, MIGRATION_KEPT)
+/* clang-format on */

@@ -1,0 +1,143 @@
+#include "agent/migration/route.h"
+
+#include "agent/guest/disks/task_needs.h"
+#include "agent/peer/purpose.h"
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
+#include "backend/wire/params/migration.h"
+
+gboolean move_route_open(MoveRoute *route, const TaskRequest *request, const Job *job,
+                         const char *node, GError **error)
+{
+    const json_t *settings = request->settings;
+    *route = (MoveRoute){.request = request,
+                         .job = job,
+                         .own = wire_get_string(settings, "node", ""),
+                         .node = g_strdup(node),
+                         .state = wire_get_string(settings, "state", "/var/lib/gantry"),
+                         .port = (guint)wire_get_integer(settings, "cluster_port", PEER_PORT),
+                         .lxc_paths = g_ptr_array_new()};
+    JSON_EACH (path, json_object_get(settings, "lxc_paths"))
+        if (json_is_string(path))
+            g_ptr_array_add(route->lxc_paths, (gpointer)(gintptr)json_string_value(path));
+    g_ptr_array_add(route->lxc_paths, NULL);
+    route->settings.libvirt_uri = wire_get_string(settings, "libvirt_uri", "qemu:///system");
+    route->settings.lxc_paths = (const char *const *)route->lxc_paths->pdata;
+    route->settings.storages = json_object_get(settings, "storages");
+    route->settings.mappings = json_object_get(settings, "mappings");
+    route->door = task_needs_door(request);
+    route->settings.needs = &route->door;
+    route->book = peer_book_read(error);
+    if (route->book)
+        route->book->link = (guint)guest_migrate_params(request->params).link;
+    return route->book != NULL;
+}
+
+void move_route_clear(MoveRoute *route)
+{
+    peer_book_free(route->book);
+    g_free(route->node);
+    if (route->lxc_paths)
+        g_ptr_array_unref(route->lxc_paths);
+    *route = (MoveRoute){0};
+}
+
+/* ---- calls ---- */
+
+PeerTarget move_route_target(const MoveRoute *route)
+{
+    return (PeerTarget){.book = route->book,
+                        .own = route->own,
+                        .node = route->node,
+                        .port = route->port,
+                        .person = route->request->owner};
+}
+
+json_t *move_route_call(const MoveRoute *route, const char *method, json_t *params,
+                        GError **error)
+{
+    return peer_call(move_route_target(route), method, params, error);
+}
+
+gboolean move_route_outcome(const MoveRoute *route, GuestKind kind, const char *native,
+                            const char *id, MigrationOutcome *outcome, GError **error)
+{
+    const MigrationOutcomeParams params = {
+        .kind = guest_kind_name(kind), .native = native, .migration = id};
+    g_autoptr(json_t) answer = move_route_call(route, "migration.outcome",
+                                               migration_outcome_params_json(&params), error);
+    *outcome = migration_outcome(answer);
+    return answer != NULL;
+}
+
+/* move_route_call() of this node's agent. */
+static json_t *call_own(const MoveRoute *route, const char *method, json_t *params,
+                        GError **error)
+{
+    MoveRoute own = *route;
+    own.node = (char *)(gintptr)route->own;
+    return move_route_call(&own, method, params, error);
+}
+
+gboolean move_route_let_move(const MoveRoute *route, const char *guest, GError **error)
+{
+    g_autoptr(json_t) done = call_own(
+        route, "ha.move",
+        json_pack("{s:o,s:o}", "guest", wire_string(guest), "node", wire_string(route->node)),
+        error);
+    return done != NULL;
+}
+
+gboolean move_route_is_given(const MoveRoute *route, const char *native)
+{
+    g_autoptr(json_t) list = call_own(route, "ha.list", json_object(), NULL);
+    JSON_EACH (guest, json_object_get(list, "guests"))
+        if (g_strcmp0(wire_get_string(guest, "native", ""), native) == 0)
+            return g_strcmp0(wire_get_string(guest, "node", ""), route->own) == 0 &&
+                   !*wire_get_string(guest, "to", "");
+    return FALSE;
+}
+
+PeerStream *move_route_control(const MoveRoute *route, const char *id, gboolean fresh,
+                               GError **error)
+{
+    json_t *purpose = peer_purpose_line(
+        &(PeerPurpose){.kind = PEER_PURPOSE_RECEPTION, .id = id, .fresh = fresh});
+    return peer_book_ask(route->book, route->own, route->node, route->port, purpose, error);
+}
+
+PeerRelay *move_route_relay(const MoveRoute *route, const char *id, const char *name,
+                            const char *path, uid_t uid, gid_t gid, GError **error)
+{
+    g_autoptr(json_t) purpose = peer_purpose_line(&(PeerPurpose){
+        .kind = name ? PEER_PURPOSE_SOCKET : PEER_PURPOSE_LIBVIRT, .id = id, .name = name});
+    return peer_relay_new(route->book,
+                          &(PeerRelayAsk){route->own, route->node, route->port, purpose}, path,
+                          uid, gid, error);
+}
+
+static gboolean is_cancelled(gpointer user)
+{
+    return !job_continue(((const MoveRoute *)user)->job, NULL);
+}
+
+json_t *move_command(PeerStream *control, const MoveRoute *route, json_t *command,
+                     guint seconds, gboolean *refused, GError **error)
+{
+    g_autoptr(json_t) line = command;
+    const PeerPatience patience = {is_cancelled, (gpointer)(gintptr)route};
+    g_autoptr(json_t) answer = !line || peer_stream_send(control, line, seconds, error)
+                                   ? peer_stream_receive(control, seconds, &patience, error)
+                                   : NULL;
+    const json_t *failure = json_object_get(answer, "error");
+    if (!answer)
+        return NULL;
+    if (!failure)
+        return json_incref(json_object_get(answer, "done"));
+    if (refused)
+        *refused = TRUE;
+    return wire_fail_null(error,
+                          wire_error_from_name(wire_get_string(failure, "code", "failed")),
+                          "%s: %s", route->node, wire_get_string(failure, "message", "failed"));
+}

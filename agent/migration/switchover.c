@@ -1,0 +1,131 @@
+#include "agent/migration/switchover.h"
+
+#include "agent/migration/calls.h"
+#include "backend/base/io.h"
+#include "backend/peer/relay.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* Of libvirt's remote protocol, where numbers never change. */
+enum { REMOTE_PROGRAM = 0x20008086, MIGRATE_FINISH3_PARAMS = 306, MESSAGE_MAX = 64 << 20 };
+
+struct Switchover {
+    int listening, client, server;
+    SwitchoverStep step;
+    gpointer user;
+    GThread *calls, *stepping;
+    GMutex writing; /* to the server */
+    GByteArray *held;
+    GError *failure;
+};
+
+static void cut(const Switchover *switchover)
+{
+    (void)shutdown(switchover->client, SHUT_RDWR);
+    (void)shutdown(switchover->server, SHUT_RDWR);
+}
+
+static gboolean forward(Switchover *switchover, const GByteArray *message)
+{
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&switchover->writing);
+    return io_send_all(switchover->server, message->data, message->len);
+}
+
+static gpointer take_step(gpointer data)
+{
+    Switchover *switchover = data;
+    if (!switchover->step(switchover->user, &switchover->failure) ||
+        !forward(switchover, switchover->held))
+        cut(switchover);
+    return NULL;
+}
+
+static gpointer pass_replies(gpointer data)
+{
+    const Switchover *switchover = data;
+    guint8 piece[1 << 14];
+    for (ssize_t got; (got = read(switchover->server, piece, sizeof piece)) != 0;)
+        if (got < 0 ? errno != EINTR : !io_send_all(switchover->client, piece, (size_t)got))
+            break;
+    cut(switchover);
+    return NULL;
+}
+
+/* *finishes: it asks the target to finish, and its last argument, `cancelled`, is 0. */
+static GByteArray *read_message(int client, gboolean *finishes)
+{
+    guint32 head[MOVE_CALLS_HEAD / sizeof(guint32)], cancelled = 0;
+    if (!io_read_all(client, head, sizeof head))
+        return NULL;
+    guint32 length = GUINT32_FROM_BE(head[0]);
+    if (length < sizeof head || length > MESSAGE_MAX)
+        return NULL;
+    g_autoptr(GByteArray) message = g_byte_array_set_size(g_byte_array_new(), length);
+    memcpy(message->data, head, sizeof head);
+    if (!io_read_all(client, message->data + sizeof head, length - sizeof head))
+        return NULL;
+    memcpy(&cancelled, message->data + length - sizeof cancelled, sizeof cancelled);
+    *finishes = GUINT32_FROM_BE(head[1]) == REMOTE_PROGRAM &&
+                GUINT32_FROM_BE(head[3]) == MIGRATE_FINISH3_PARAMS && !cancelled;
+    return g_steal_pointer(&message);
+}
+
+/* Pings pass the call that is held, or both ends would give the connection up. */
+static gpointer pass_calls(gpointer data)
+{
+    Switchover *switchover = data;
+    switchover->client = accept4(switchover->listening, NULL, NULL, SOCK_CLOEXEC);
+    if (switchover->client < 0)
+        return NULL;
+    GThread *replies = g_thread_new("switchover-replies", pass_replies, switchover);
+    for (gboolean good = TRUE, finishes = FALSE; good;) {
+        g_autoptr(GByteArray) message = read_message(switchover->client, &finishes);
+        if (message && finishes && !switchover->held) {
+            switchover->held = g_steal_pointer(&message);
+            switchover->stepping = g_thread_new("switchover", take_step, switchover);
+        } else {
+            good = message && forward(switchover, message);
+        }
+    }
+    cut(switchover);
+    g_thread_join(replies);
+    return NULL;
+}
+
+Switchover *switchover_new(const char *path, const char *upstream, SwitchoverStep step,
+                           gpointer user, GError **error)
+{
+    int listening = peer_socket_listen(path, 0, 0, error);
+    int server = listening < 0 ? -1 : peer_socket_connect(upstream, error);
+    if (server < 0) {
+        if (listening >= 0)
+            (void)close(listening);
+        return NULL;
+    }
+    Switchover *switchover = g_new(Switchover, 1);
+    *switchover = (Switchover){listening, -1, server, step, user};
+    g_mutex_init(&switchover->writing);
+    switchover->calls = g_thread_new("switchover-calls", pass_calls, switchover);
+    return switchover;
+}
+
+GError *switchover_end(Switchover *switchover)
+{
+    (void)shutdown(switchover->listening, SHUT_RDWR);
+    (void)shutdown(switchover->server, SHUT_RDWR);
+    g_thread_join(switchover->calls);
+    if (switchover->stepping)
+        g_thread_join(switchover->stepping);
+    GError *failure = switchover->failure;
+    const int sockets[] = {switchover->listening, switchover->client, switchover->server};
+    for (size_t i = 0; i < G_N_ELEMENTS(sockets); i++)
+        if (sockets[i] >= 0)
+            (void)close(sockets[i]);
+    g_clear_pointer(&switchover->held, g_byte_array_unref);
+    g_mutex_clear(&switchover->writing);
+    g_free(switchover);
+    return failure;
+}

@@ -1,0 +1,105 @@
+/* migration/tasks - the tasks that move guests: guest.migrate and guest.plan
+ * (outgoing/outgoing.h), and migration.receive (incoming/incoming.h). */
+#include "agent/agent.h"
+#include "agent/cluster/settings/settings.h"
+#include "agent/guest/left.h"
+#include "agent/guest/subject.h"
+#include "agent/ha/manager/manager.h"
+#include "agent/migration/incoming/incoming.h"
+#include "agent/migration/outgoing/outgoing.h"
+#include "agent/migration/route.h"
+#include "agent/replication/document.h"
+#include "agent/task/board.h"
+#include "agent/task/kind.h"
+#include "backend/base/error.h"
+#include "backend/wire/params/guest.h"
+
+enum { PACE_TASKS = 200, PACE_BYTES = 1 << 20 /* less says nothing of the network */ };
+
+/* Bytes a second of the last move there over the same link that had something to carry and no
+ * limit; 0: there was none. */
+static double measured_pace(const TaskStart *start, const GuestMigrateParams *params)
+{
+    const TaskEngine *engine = task_board_engine(start->agent->tasks);
+    g_autoptr(GPtrArray) tasks = task_engine_list(engine, PACE_TASKS);
+    for (guint i = 0; i < tasks->len; i++) {
+        const TaskInfo *info = tasks->pdata[i];
+        const MigrationResult result = migration_result(info->result);
+        const GuestMigrateParams then = guest_migrate_params(info->params);
+        double ms = result.ms ? (double)result.ms : (info->ended - info->started) * 1000;
+        const TaskKind *kind = task_board_hooks(start->agent->tasks)->find(info->method);
+        if (info->state == TASK_DONE && kind && kind->run == outgoing_run &&
+            result.bytes >= PACE_BYTES && ms > 0 && !then.bandwidth &&
+            g_strcmp0(then.node, params->node) == 0 && then.link == params->link)
+            return (double)result.bytes / ms * 1000;
+    }
+    return 0;
+}
+
+static gboolean check_migration(TaskStart *start, GError **error)
+{
+    const Guest *guest = guest_of_task(start);
+    GuestMigrateParams params = guest_migrate_params(start->params);
+    if (g_strcmp0(params.node, start->agent->node) == 0)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "node", "%s %s is on %s already",
+                               guest->id, guest->summary->name, params.node);
+    if (!guest_permits(guest, GUEST_ACT_MIGRATE, error))
+        return FALSE;
+    /* What a peer asks for is part of a larger plan: see methods.c. */
+    if (!start->request->peer && !ha_manager_lets_place(start->agent->ha, guest->id,
+                                                        params.node, PLACEMENT_ALONE, error))
+        return FALSE;
+    params.bandwidth = WIRE_OR(params, bandwidth,
+                               cluster_settings_integer(start->agent->store, "move_bandwidth"));
+    params.link =
+        WIRE_OR(params, link, cluster_settings_integer(start->agent->store, "move_link"));
+    params.given.link = true;
+    g_autoptr(json_t) document = guest_table_document(start->agent->guests, guest);
+    g_autoptr(json_t) replica = replica_document_read(start->agent->store, guest->number);
+    const MigrationContext context = {
+        ha_manager_has(start->agent->ha, guest), measured_pace(start, &params), document,
+        replica_document_copy(replica, params.node).state ? replica : NULL};
+    json_object_update_new(start->params, guest_migrate_params_json(&params));
+    json_object_update_new(start->params, migration_context_json(&context));
+    return TRUE;
+}
+
+/* A guest that has moved away is known there; one that did not arrive is not here. */
+static void end_outgoing(Agent *agent, const TaskInfo *info)
+{
+    if (!guest_table_find(agent->guests, info->object))
+        guest_table_part(agent->guests, info->object);
+}
+
+static void end_incoming(Agent *agent, const TaskInfo *info)
+{
+    if (info->state == TASK_DONE)
+        guest_table_take(agent->guests, info->object);
+    else
+        end_outgoing(agent, info);
+}
+
+const TaskKind move_task_kinds[] = {
+    {.method = "guest.migrate",
+     .peers_cancel = TRUE,
+     .lane = TASK_LANE_BULK,
+     .check = check_migration,
+     .migrates = TRUE,
+     .run = outgoing_run,
+     .recover = outgoing_recover,
+     .ended = end_outgoing},
+    {.method = "guest.plan",
+     .plans = TRUE,
+     .peers_cancel = TRUE,
+     .lane = TASK_LANE_POWER,
+     .check = check_migration,
+     .run = outgoing_plan_run,
+     .recover = outgoing_recover},
+    {.method = "migration.receive",
+     .lane = TASK_LANE_FREE,
+     .run = incoming_run,
+     .recover = incoming_recover,
+     .changed = guest_take_changed,
+     .ended = end_incoming},
+    {.method = NULL},
+};

@@ -1,0 +1,263 @@
+#include "agent/migration/tree.h"
+
+#include "backend/base/error.h"
+#include "backend/base/pump.h"
+#include "backend/peer/relay.h"
+#include "backend/storage/tree/extras.h"
+#include "backend/storage/tree/rsync.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glib-unix.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+enum { SLICE_MS = 200, SAID_MAX = 16384 };
+
+#define PROGRAM    9 /* the descriptor of /join in the cell */
+#define CANT_START "bwrap can't be started, in which rsync runs (apt install bubblewrap): %s"
+
+gboolean move_tree_options_valid(const char *options)
+{
+    size_t length = options ? strlen(options) : 0;
+    return length > 1 && length <= MOVE_TREE_OPTIONS_MAX && *options == '-' &&
+           strspn(options + 1, "vlogDtprSHAXWxe.iLsfxCIu") == length - 1;
+}
+
+/* ---- a child that is followed ---- */
+
+typedef struct {
+    GPid pid;
+    int output, errors; /* -1: not asked for */
+    GString *said;
+} Child;
+
+static void read_said(Child *child)
+{
+    char piece[4096];
+    ssize_t got = read(child->errors, piece, sizeof piece);
+    if (got <= 0) {
+        (void)close(child->errors);
+        child->errors = -1;
+    } else if (child->said->len < SAID_MAX) {
+        g_string_append_len(child->said, piece, got);
+    }
+}
+
+/* "  1,234,567  45%   12.34MB/s    0:00:12": the last of a piece. */
+static void read_progress(Child *child, const MoveTree *tree)
+{
+    char piece[4096];
+    ssize_t got = read(child->output, piece, sizeof piece - 1);
+    if (got <= 0) {
+        (void)close(child->output);
+        child->output = -1;
+        return;
+    }
+    piece[got] = '\0';
+    const char *sign = strrchr(piece, '%');
+    const char *digits = sign;
+    while (digits && digits > piece && g_ascii_isdigit(digits[-1]))
+        digits--;
+    if (!sign || digits == sign)
+        return;
+    double part = (double)g_ascii_strtoull(digits, NULL, 10) / 100;
+    job_progress(tree->job, tree->from + (tree->to - tree->from) * MIN(part, 1), tree->doing);
+}
+
+static gboolean follow(Child *child, const MoveTree *tree, const Job *job, GError **error)
+{
+    gboolean cancelled = FALSE;
+    int status = 0;
+    while (waitpid(child->pid, &status, WNOHANG) == 0) {
+        struct pollfd polls[] = {{child->output, POLLIN, 0}, {child->errors, POLLIN, 0}};
+        (void)poll(polls, 2, SLICE_MS);
+        if (tree && child->output >= 0 && polls[0].revents)
+            read_progress(child, tree);
+        if (child->errors >= 0 && polls[1].revents)
+            read_said(child);
+        if (!cancelled && !job_continue(job, error)) {
+            cancelled = TRUE;
+            (void)kill(child->pid, SIGTERM);
+        }
+    }
+    while (child->errors >= 0)
+        read_said(child);
+    if (child->output >= 0)
+        (void)close(child->output);
+    if (cancelled)
+        return FALSE;
+    /* 24: files vanished while it looked, as they do where a container runs. */
+    if (WIFEXITED(status) && (WEXITSTATUS(status) == 0 || WEXITSTATUS(status) == 24))
+        return TRUE;
+    g_strdelimit(g_strchomp(child->said->str), "\n", ' ');
+    return wire_fail(error, WIRE_ERROR_FAILED, "copying its files: rsync failed (%d): %s",
+                     WIFEXITED(status) ? WEXITSTATUS(status) : -1,
+                     *child->said->str ? child->said->str : "it says nothing");
+}
+
+/* ---- rsync in its cell ---- */
+
+/* Sees what is under path as /tree, and of /proc its own processes: rsync sets the modes of
+ * device nodes through /proc/self/fd. */
+static GPtrArray *cell_new(const char *path)
+{
+    static const char *const words[] = {"bwrap",
+                                        "--die-with-parent",
+                                        "--unshare-ipc",
+                                        "--unshare-net",
+                                        "--unshare-pid",
+                                        "--ro-bind",
+                                        "/usr",
+                                        "/usr",
+                                        "--symlink",
+                                        "usr/bin",
+                                        "/bin",
+                                        "--symlink",
+                                        "usr/lib",
+                                        "/lib",
+                                        "--symlink",
+                                        "usr/lib64",
+                                        "/lib64",
+                                        "--proc",
+                                        "/proc",
+                                        "--chdir",
+                                        "/",
+                                        "--bind"};
+    GPtrArray *argv = g_ptr_array_new_with_free_func(g_free);
+    for (size_t i = 0; i < G_N_ELEMENTS(words); i++)
+        g_ptr_array_add(argv, g_strdup(words[i]));
+    g_ptr_array_add(argv, g_strdup(path));
+    g_ptr_array_add(argv, g_strdup("/tree"));
+    return argv;
+}
+
+/* Until NULL, which is added too. */
+static void cell_add(GPtrArray *argv, const char *const *words)
+{
+    for (; *words; words++)
+        g_ptr_array_add(argv, g_strdup(*words));
+    g_ptr_array_add(argv, NULL);
+}
+
+/* ---- sending ---- */
+
+gboolean move_tree_send(const MoveTree *tree, GError **error)
+{
+    g_autofree char *limit = g_strdup_printf("--bwlimit=%u", tree->bandwidth * 1024);
+    /* This very program, to be run as /join; it needs no copy of itself for that (act.h). */
+    int target = PROGRAM, program = open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
+    const char *const words[] = {"--unsetenv",
+                                 "LXC_MEMFD_REXEC",
+                                 "--perms",
+                                 "0755",
+                                 "--ro-bind-data",
+                                 G_STRINGIFY(PROGRAM),
+                                 "/join",
+                                 "--bind",
+                                 tree->socket,
+                                 "/socket",
+                                 "rsync",
+                                 "-aHAXS",
+                                 "--numeric-ids",
+                                 "--delete",
+                                 "--no-inc-recursive",
+                                 "--info=progress2",
+                                 limit,
+                                 "--rsh=/join join /socket",
+                                 "/tree/",
+                                 "peer:tree/",
+                                 NULL};
+    g_autoptr(GPtrArray) argv = cell_new(tree->path);
+    cell_add(argv, words);
+    if (!storage_rsync_check(error))
+        return FALSE;
+    Child child = {.output = -1, .errors = -1, .said = g_string_new(NULL)};
+    g_autoptr(GError) failure = NULL;
+    gboolean good = g_spawn_async_with_pipes_and_fds(
+        "/", (const char *const *)argv->pdata, NULL,
+        G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD, NULL, NULL, -1, -1, -1, &program,
+        &target, 1, &child.pid, NULL, &child.output, &child.errors, &failure);
+    (void)close(program);
+    if (good)
+        good = follow(&child, tree, tree->job, error);
+    else
+        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, CANT_START, failure->message);
+    g_string_free(child.said, TRUE);
+    return good;
+}
+
+int move_join_main(int argc, char **argv)
+{
+    g_autoptr(GError) error = NULL;
+    const char *options = NULL;
+    for (int i = 2; i < argc && !options; i++)
+        if (*argv[i] == '-' && argv[i][1] != '-')
+            options = argv[i];
+    int stream = argc > 2 && move_tree_options_valid(options)
+                     ? peer_socket_connect(argv[1], &error)
+                     : -1;
+    g_autofree char *line = g_strconcat(options ? options : "", "\n", NULL);
+    (void)signal(SIGPIPE, SIG_IGN);
+    if (stream < 0 || send(stream, line, strlen(line), MSG_NOSIGNAL) != (ssize_t)strlen(line) ||
+        !pump_run((PumpEnd){STDIN_FILENO, STDOUT_FILENO}, (PumpEnd){stream, stream}, &error)) {
+        (void)fprintf(stderr, "gantryd join: %s\n", error ? error->message : "no connection");
+        return 1;
+    }
+    return 0;
+}
+
+/* ---- receiving ---- */
+
+/* Byte by byte: what follows is rsync's. */
+static gboolean read_options(int stream, char *options, GError **error)
+{
+    size_t length = 0;
+    while (length < MOVE_TREE_OPTIONS_MAX && read(stream, options + length, 1) == 1 &&
+           options[length] != '\n')
+        length++;
+    options[length] = '\0';
+    if (move_tree_options_valid(options))
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_PARSE, "the other node's rsync asks for something else");
+}
+
+gboolean move_tree_receive(const char *path, const json_t *extras, int stream, const Job *job,
+                           GError **error)
+{
+    char options[MOVE_TREE_OPTIONS_MAX + 1];
+    g_autoptr(GError) failure = NULL;
+    if (!storage_rsync_check(error) || !read_options(stream, options, error))
+        return FALSE;
+    if (!tree_extras_prepare(path, extras, error))
+        return FALSE;
+    /* Times to the nanosecond, or the second pass skips what changed in the first one's second.
+     */
+    const char *const words[] = {"rsync",    "--server",      options,
+                                 "--delete", "--numeric-ids", "--modify-window=-1",
+                                 ".",        "/tree/",        NULL};
+    g_autoptr(GPtrArray) argv = cell_new(path);
+    cell_add(argv, words);
+    int errors[2], standard[] = {stream, stream};
+    if (!g_unix_open_pipe(errors, FD_CLOEXEC, error))
+        return FALSE;
+    Child child = {.output = -1, .errors = errors[0], .said = g_string_new(NULL)};
+    gboolean good = g_spawn_async_with_pipes_and_fds(
+        "/", (const char *const *)argv->pdata, NULL,
+        G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD, NULL, NULL, standard[0], standard[1],
+        errors[1], NULL, NULL, 0, &child.pid, NULL, NULL, NULL, &failure);
+    (void)close(errors[1]);
+    if (good) {
+        good = follow(&child, NULL, job, error);
+    } else {
+        (void)close(errors[0]);
+        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, CANT_START, failure->message);
+    }
+    g_string_free(child.said, TRUE);
+    return good;
+}

@@ -1,0 +1,58 @@
+#include "agent/migration/volume.h"
+
+#include "agent/migration/legacy.h"
+#include "backend/base/error.h"
+#include "backend/storage/handle.h"
+
+#include <sys/stat.h>
+
+void journal_volume_identify(JournalVolume *volume)
+{
+    struct stat status;
+    if (stat(volume->path, &status) < 0 || S_ISBLK(status.st_mode))
+        return;
+    volume->device = (gint64)status.st_dev;
+    volume->inode = (gint64)status.st_ino;
+}
+
+/* It need not exist, so no storage is asked for it. No driver: its directory is gone. */
+static gboolean find(const json_t *catalog, JournalVolume volume, StorageHandle *handle,
+                     GError **error)
+{
+    const StorageAddress tree = {.path = (char *)(gintptr)volume.path, .format = STORAGE_TREE};
+    g_autofree char *directory = g_path_get_dirname(volume.path);
+    if (!volume.storage) {
+        if (g_file_test(directory, G_FILE_TEST_IS_DIR))
+            storage_handle_adhoc(&tree, handle);
+        return TRUE;
+    }
+    handle->driver = storage_place_find(catalog, volume.storage, &handle->place, error);
+    handle->volume = g_strdup(volume.volume);
+    handle->address = storage_address_copy(&tree);
+    return handle->driver && handle->driver->activate(&handle->place, error);
+}
+
+/* The device's number is not compared: NFS and btrfs have another one after a reboot. */
+gboolean journal_volume_release(const json_t *catalog, JournalVolume volume, GError **error)
+{
+    g_auto(StorageHandle) handle = {0};
+    struct stat status;
+    const char *snapshot;
+    if (!volume.path || *volume.path != '/')
+        return TRUE;
+    if (!(volume.volume ? find(catalog, volume, &handle, error)
+                        : legacy_find_volume(catalog, volume, &handle, error)))
+        return FALSE;
+    if (!handle.driver)
+        return TRUE;
+    if (volume.inode && lstat(volume.path, &status) == 0 &&
+        (gint64)status.st_ino != volume.inode)
+        return wire_fail(error, WIRE_ERROR_CONFLICT,
+                         "%s is another file than the one that was to be deleted, it was kept",
+                         volume.path);
+    /* Those of a directory are copies beside it, which release() leaves. */
+    for (gsize i = 0; (snapshot = wire_strings_at(volume.snapshots, i)); i++)
+        if (!handle.driver->snapshot_release(&handle, snapshot, error))
+            return FALSE;
+    return handle.driver->release(&handle.place, handle.volume, error);
+}

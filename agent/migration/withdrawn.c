@@ -1,0 +1,42 @@
+#include "agent/migration/withdrawn.h"
+
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#define DIRECTORY "withdrawn"
+
+enum { KEEP_SECONDS = 365 * 24 * 3600 };
+
+static void prune(const char *directory)
+{
+    g_autoptr(GDir) names = g_dir_open(directory, 0, NULL);
+    for (const char *name; names && (name = g_dir_read_name(names));) {
+        g_autofree char *path = g_build_filename(directory, name, NULL);
+        struct stat status;
+        if (stat(path, &status) == 0 && status.st_mtime < time(NULL) - KEEP_SECONDS)
+            (void)unlink(path);
+    }
+}
+
+gboolean move_withdrawn_add(const char *state, const char *id, GError **error)
+{
+    g_autofree char *directory = g_build_filename(state, DIRECTORY, NULL);
+    g_autofree char *path = g_build_filename(directory, id, NULL);
+    prune(directory);
+    return (g_mkdir_with_parents(directory, 0700) == 0 && io_sync_path(state) &&
+            io_replace_file(AT_FDCWD, path, "", 0, 0600, FALSE) && io_sync_path(directory)) ||
+           wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", path,
+                     g_strerror(errno));
+}
+
+gboolean move_withdrawn_has(const char *state, const char *id)
+{
+    g_autofree char *path = g_build_filename(state, DIRECTORY, id, NULL);
+    return access(path, F_OK) == 0;
+}

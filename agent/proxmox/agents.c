@@ -1,0 +1,453 @@
+#include "agent/proxmox/agents.h"
+
+#include "agent/proxmox/silence.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/wire/compat.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+enum { HELLO = 1 /* its number */, MEMBERS_AGE = 1 /* s */ };
+
+typedef struct {
+    char *node; /* NULL: the one here */
+    int descriptor;
+    gint64 opened;    /* monotonic */
+    json_t *greeting; /* NULL until hello is answered */
+    GString *received;
+    gint64 calls; /* the number of the last one */
+} Session;
+
+/* A question on its way. */
+typedef struct {
+    ProxmoxQuestion *question;
+    Session *session;
+    gint64 number; /* 0: not sent yet */
+} Pending;
+
+struct ApiAgents {
+    char *socket, *client;
+    json_t *login; /* or NULL */
+    gint64 made;   /* monotonic */
+    gint64 looked; /* when the greeting's members were, in monotonic microseconds */
+    json_t *greeting;
+    GPtrArray *sessions;
+    gboolean hurry;
+    gboolean listing; /* the present questions go to several nodes */
+    ProxmoxAgents way;
+};
+
+/* ---- sessions ---- */
+
+static void session_free(gpointer data)
+{
+    Session *session = data;
+    (void)close(session->descriptor);
+    json_decref(session->greeting);
+    g_string_free(session->received, TRUE);
+    g_free(session->node);
+    g_free(session);
+}
+
+static int connect_agent(const char *path, GError **error)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    if (g_strlcpy(address.sun_path, path, sizeof address.sun_path) >= sizeof address.sun_path)
+        return wire_fail_negative(error, WIRE_ERROR_CONFIG, "the socket's path is too long: %s",
+                                  path);
+    int made = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    /* Else connect() waits for ever once a hung agent's backlog is full. */
+    const struct timeval patience = {.tv_sec = API_CALL_SECONDS};
+    (void)setsockopt(made, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
+    if (made >= 0 && connect(made, (struct sockaddr *)&address, sizeof address) == 0)
+        return made;
+    int reason = errno;
+    if (made >= 0)
+        (void)close(made);
+    if (reason == EACCES)
+        wire_error_set(error, WIRE_ERROR_NOT_ALLOWED,
+                       "you may not open %s: ask an administrator to add you to its group",
+                       path);
+    else
+        wire_error_set(error, WIRE_ERROR_UNREACHABLE,
+                       "gantryd is not running here (%s: %s): systemctl start gantryd", path,
+                       g_strerror(reason));
+    return -1;
+}
+
+static json_t *hello_of(const ApiAgents *agents, const char *node)
+{
+    json_t *hello = json_pack("{s:i,s:i,s:s}", "major", WIRE_PROTOCOL_MAJOR, "minor",
+                              WIRE_PROTOCOL_MINOR, "client", agents->client);
+    if (agents->login)
+        json_object_update(hello, agents->login);
+    if (node)
+        json_object_set_new(hello, "node", wire_string(node));
+    return hello;
+}
+
+static Session *open_session(ApiAgents *agents, const char *node, GError **error)
+{
+    int descriptor = connect_agent(agents->socket, error);
+    if (descriptor < 0)
+        return NULL;
+    Session *session = g_new0(Session, 1);
+    *session = (Session){.node = g_strdup(node),
+                         .descriptor = descriptor,
+                         .opened = g_get_monotonic_time(),
+                         .received = g_string_new(NULL),
+                         .calls = HELLO};
+    g_ptr_array_add(agents->sessions, session);
+    /* An agent that hangs up at once has said why: that is read next. */
+    (void)io_send_line(session->descriptor,
+                       wire_message_request(HELLO, "hello", hello_of(agents, node)));
+    return session;
+}
+
+/* The one with the agent here, once it is greeted. */
+static const Session *own_session(const ApiAgents *agents)
+{
+    for (guint i = 0; i < agents->sessions->len; i++) {
+        const Session *session = agents->sessions->pdata[i];
+        if (!session->node && session->greeting)
+            return session;
+    }
+    return NULL;
+}
+
+/* Between questions nothing comes but the end, as when an agent was restarted. */
+static void drop_ended(ApiAgents *agents)
+{
+    for (guint i = agents->sessions->len; i-- > 0;) {
+        const Session *session = agents->sessions->pdata[i];
+        struct pollfd one = {session->descriptor, POLLIN, 0};
+        if (session->greeting && poll(&one, 1, 0) > 0)
+            g_ptr_array_remove_index_fast(agents->sessions, i);
+    }
+}
+
+/* Nobody waits for a node that was silent just now. */
+static Session *find_session(ApiAgents *agents, const char *node, GError **error)
+{
+    const Session *own = own_session(agents);
+    if (own && g_strcmp0(node, wire_get_string(own->greeting, "node", NULL)) == 0)
+        node = NULL;
+    for (guint i = 0; i < agents->sessions->len; i++) {
+        Session *session = agents->sessions->pdata[i];
+        if (g_strcmp0(session->node, node) == 0)
+            return session;
+    }
+    if (!node || api_silence_may_ask(node, !agents->listing))
+        return open_session(agents, node, error);
+    return wire_fail_null(error, WIRE_ERROR_TIMEOUT, "%s does not answer", node);
+}
+
+/* ---- questions ---- */
+
+static void answer(Pending *pending, json_t *result, const GError *error)
+{
+    pending->question->result = result;
+    pending->question->error = error ? g_error_copy(error) : NULL;
+    pending->session = NULL;
+}
+
+/* Everything that waits for it fails, and it is not used again. */
+static void drop_session(ApiAgents *agents, Session *session, const GError *error,
+                         Pending *pending, guint count)
+{
+    for (guint i = 0; i < count; i++)
+        if (pending[i].session == session)
+            answer(&pending[i], NULL, error);
+    g_ptr_array_remove_fast(agents->sessions, session);
+}
+
+static gboolean send_questions(Session *session, Pending *pending, guint count)
+{
+    for (guint i = 0; i < count; i++) {
+        if (pending[i].session != session || pending[i].number)
+            continue;
+        pending[i].number = ++session->calls;
+        if (!io_send_line(session->descriptor,
+                          wire_message_request(pending[i].number, pending[i].question->method,
+                                               json_incref(pending[i].question->params))))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* Whether the session can go on. */
+static gboolean take_message(Session *session, const WireMessage *message, Pending *pending,
+                             guint count, GError **error)
+{
+    if (!session->greeting) {
+        if (message->kind != WIRE_RESPONSE) {
+            g_propagate_error(error, g_error_copy(message->error));
+            return FALSE;
+        }
+        session->greeting = json_incref(message->result);
+        if (session->node)
+            api_silence_end(session->node);
+        return send_questions(session, pending, count);
+    }
+    for (guint i = 0; i < count; i++)
+        if (pending[i].session == session && pending[i].number == message->id && message->id)
+            answer(&pending[i],
+                   message->kind == WIRE_RESPONSE ? json_incref(message->result) : NULL,
+                   message->error);
+    return TRUE;
+}
+
+static gboolean read_session(Session *session, Pending *pending, guint count, GError **error)
+{
+    char piece[65536];
+    ssize_t got = read(session->descriptor, piece, sizeof piece);
+    if (got < 0 && errno == EINTR)
+        return TRUE;
+    if (got <= 0 || session->received->len > WIRE_MESSAGE_MAX)
+        return wire_fail(error, WIRE_ERROR_UNREACHABLE,
+                         "the agent%s%s hung up without an answer", session->node ? " of " : "",
+                         session->node ? session->node : "");
+    gsize before = session->received->len;
+    g_string_append_len(session->received, piece, got);
+    gsize begin = 0;
+    for (char *end = memchr(session->received->str + before, '\n', (gsize)got); end;
+         end = memchr(session->received->str + begin, '\n', session->received->len - begin)) {
+        gsize length = (gsize)(end - session->received->str) - begin;
+        g_autoptr(WireMessage) message =
+            wire_message_parse(session->received->str + begin, length, error);
+        begin += length + 1;
+        if (!message || (message->kind != WIRE_RESPONSE && message->kind != WIRE_FAILURE) ||
+            !take_message(session, message, pending, count, error))
+            return FALSE;
+    }
+    g_string_erase(session->received, 0, (gssize)begin);
+    return TRUE;
+}
+
+static guint waiting(const Pending *pending, guint count)
+{
+    guint number = 0;
+    for (guint i = 0; i < count; i++)
+        number += pending[i].session != NULL;
+    return number;
+}
+
+/* Reads what has come, or returns at that time. */
+static void await_some(ApiAgents *agents, Pending *pending, guint count, gint64 until)
+{
+    g_autoptr(GArray) polls = g_array_new(FALSE, FALSE, sizeof(struct pollfd));
+    g_autoptr(GPtrArray) sessions = g_ptr_array_new();
+    for (guint i = 0; i < count; i++) {
+        Session *session = pending[i].session;
+        if (!session || g_ptr_array_find(sessions, session, NULL))
+            continue;
+        const struct pollfd one = {session->descriptor, POLLIN, 0};
+        g_array_append_val(polls, one);
+        g_ptr_array_add(sessions, session);
+    }
+    gint64 left = MAX(until - g_get_monotonic_time(), 0) / 1000 + 1;
+    if (poll((struct pollfd *)(gpointer)polls->data, polls->len, (int)left) <= 0)
+        return;
+    for (guint i = 0; i < sessions->len; i++) {
+        g_autoptr(GError) error = NULL;
+        Session *session = sessions->pdata[i];
+        if (g_array_index(polls, struct pollfd, i).revents &&
+            !read_session(session, pending, count, &error))
+            drop_session(agents, session, error, pending, count);
+    }
+}
+
+/* Whoever owes an answer at the deadline is dropped, and before that a node that does not even
+ * greet. */
+static void drop_late(ApiAgents *agents, Pending *pending, guint count, gint64 deadline)
+{
+    gint64 now = g_get_monotonic_time();
+    gint64 patience = agents->listing ? API_GREETING_SECONDS : SILENCE_HUNG_SECONDS;
+    for (guint i = 0; i < count; i++) {
+        Session *session = pending[i].session;
+        g_autoptr(GError) error = NULL;
+        if (!session)
+            continue;
+        gboolean silent = session->node && !session->greeting &&
+                          now > session->opened + patience * G_USEC_PER_SEC;
+        if (!silent && now < deadline)
+            continue;
+        if (silent)
+            api_silence_begin(session->node, session->opened);
+        wire_error_set(&error, WIRE_ERROR_TIMEOUT, "%s does not answer",
+                       session->node ? session->node : "gantryd");
+        drop_session(agents, session, error, pending, count);
+    }
+}
+
+/* Nodes that the cluster has lost while they were asked: nodes is what node.list answers. */
+static void drop_lost(ApiAgents *agents, Pending *pending, guint count, const json_t *nodes)
+{
+    const json_t *peers = json_object_get(json_array_get(nodes, 0), "peers");
+    for (guint i = 0; i < count; i++) {
+        Session *session = pending[i].session;
+        g_autoptr(GError) error = NULL;
+        if (!session || !session->node || !proxmox_peer_is_lost(peers, session->node, &error))
+            continue;
+        drop_session(agents, session, error, pending, count);
+    }
+}
+
+static void send_all(ApiAgents *agents, Pending *pending, guint count)
+{
+    for (guint i = 0; i < count; i++) {
+        Session *session = pending[i].session;
+        g_autoptr(GError) error = NULL;
+        if (session && session->greeting && !send_questions(session, pending, count)) {
+            wire_error_set(&error, WIRE_ERROR_UNREACHABLE, "the agent hung up");
+            drop_session(agents, session, error, pending, count);
+        }
+    }
+}
+
+/* Every second that it takes, the agent here is asked whether the others are still there: the
+ * last of pending is for that. */
+static void await_all(ApiAgents *agents, Pending *pending, guint count, gint64 deadline)
+{
+    Pending *look = &pending[count];
+    gint64 next = g_get_monotonic_time() + G_USEC_PER_SEC;
+    while (waiting(pending, count + 1) > 0) {
+        await_some(agents, pending, count + 1, MIN(deadline, next));
+        drop_late(agents, pending, count + 1, deadline);
+        if (look->question->result)
+            drop_lost(agents, pending, count, json_object_get(look->question->result, "nodes"));
+        if (!look->session)
+            proxmox_question_clear(look->question);
+        if (g_get_monotonic_time() < next)
+            continue;
+        next += G_USEC_PER_SEC;
+        if (look->session || waiting(pending, count) == 0)
+            continue;
+        *look->question = (ProxmoxQuestion){.method = "node.list"};
+        *look = (Pending){look->question, (Session *)(gintptr)own_session(agents), 0};
+        send_all(agents, pending, count + 1);
+    }
+    proxmox_question_clear(look->question);
+}
+
+static void ask(ProxmoxQuestion *questions, guint count, gpointer user)
+{
+    ApiAgents *agents = user;
+    ProxmoxQuestion look = {0};
+    g_autofree Pending *pending = g_new0(Pending, count + 1);
+    agents->listing = FALSE;
+    for (guint i = 1; i < count; i++)
+        agents->listing |= g_strcmp0(questions[i].node, questions[0].node) != 0;
+    gint64 deadline =
+        g_get_monotonic_time() +
+        (gint64)(agents->listing || agents->hurry ? API_LIST_SECONDS : API_CALL_SECONDS) *
+            G_USEC_PER_SEC;
+    drop_ended(agents);
+    for (guint i = 0; i < count; i++) {
+        pending[i].question = &questions[i];
+        pending[i].session = find_session(agents, questions[i].node, &questions[i].error);
+    }
+    pending[count].question = &look;
+    send_all(agents, pending, count);
+    await_all(agents, pending, count, deadline);
+}
+
+/* Members and the setting `compat` change while a session lasts, so they are asked for again.
+ */
+static json_t *greeting(gpointer user, GError **error)
+{
+    ApiAgents *agents = user;
+    gint64 now = g_get_monotonic_time();
+    if (agents->greeting && now < agents->looked + (gint64)MEMBERS_AGE * G_USEC_PER_SEC)
+        return json_incref(agents->greeting);
+    ProxmoxQuestion question = {.method = "node.list"};
+    ask(&question, 1, agents);
+    const Session *own = own_session(agents);
+    if (question.error || !own) {
+        g_propagate_error(error, question.error);
+        json_decref(question.result);
+        return NULL;
+    }
+    json_decref(agents->greeting);
+    agents->greeting = json_copy(own->greeting);
+    const json_t *node = json_array_get(json_object_get(question.result, "nodes"), 0);
+    json_t *peers = json_object_get(node, "peers");
+    if (node)
+        compat_follow(wire_get_string(node, "compat", NULL));
+    if (peers)
+        json_object_set(agents->greeting, "peers", peers);
+    agents->looked = now;
+    json_decref(question.result);
+    return json_incref(agents->greeting);
+}
+
+ApiAgents *api_agents_new(const char *socket, const char *client, json_t *login)
+{
+    ApiAgents *agents = g_new0(ApiAgents, 1);
+    agents->socket = g_strdup(socket);
+    agents->client = g_strdup(client);
+    agents->login = login;
+    agents->made = g_get_monotonic_time();
+    agents->sessions = g_ptr_array_new_with_free_func(session_free);
+    agents->way = (ProxmoxAgents){
+        .ask = ask, .greeting = greeting, .user = agents, .lock_seconds = API_LOCK_SECONDS};
+    return agents;
+}
+
+gint64 api_agents_age(const ApiAgents *agents)
+{
+    return (g_get_monotonic_time() - agents->made) / G_USEC_PER_SEC;
+}
+
+void api_agents_free(ApiAgents *agents)
+{
+    if (!agents)
+        return;
+    g_ptr_array_unref(agents->sessions);
+    g_free(agents->socket);
+    g_free(agents->client);
+    json_decref(agents->login);
+    json_decref(agents->greeting);
+    g_free(agents);
+}
+
+void api_agents_hurry(ApiAgents *agents, gboolean hurry)
+{
+    agents->hurry = hurry;
+}
+
+const ProxmoxAgents *api_agents_way(ApiAgents *agents)
+{
+    return &agents->way;
+}
+
+/* ---- streams ---- */
+
+int api_agents_open_stream(ApiAgents *agents, const char *node, const char *stream,
+                           GError **error)
+{
+    const struct timeval patience = {.tv_sec = API_STREAM_SECONDS};
+    const Session session = {.descriptor = connect_agent(agents->socket, error)};
+    if (session.descriptor < 0)
+        return -1;
+    (void)setsockopt(session.descriptor, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    (void)setsockopt(session.descriptor, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
+    json_t *hello = hello_of(agents, node);
+    json_object_set_new(hello, "stream", json_string(stream));
+    (void)io_send_line(session.descriptor, wire_message_request(HELLO, "hello", hello));
+    g_autofree char *line = io_read_line(session.descriptor, WIRE_MESSAGE_MAX);
+    g_autoptr(WireMessage) message = line ? wire_message_parse(line, strlen(line), NULL) : NULL;
+    if (message && message->kind == WIRE_RESPONSE)
+        return session.descriptor;
+    (void)close(session.descriptor);
+    const GError *refusal = message ? message->error : NULL;
+    return wire_fail_negative(
+        error, refusal ? wire_error_code(refusal) : WIRE_ERROR_UNREACHABLE,
+        "%s takes no stream: %s", node, refusal ? refusal->message : "its agent hung up");
+}

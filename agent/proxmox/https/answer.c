@@ -1,0 +1,340 @@
+#include "agent/proxmox/https/answer.h"
+
+#include "agent/proxmox/https/kept.h"
+#include "agent/proxmox/https/upload.h"
+#include "agent/proxmox/routes/upid.h"
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+#include "backend/wire/params/hello.h"
+
+#include <libdeflate.h>
+#include <string.h>
+#include <unistd.h>
+
+/* Some clients log in anew at these very words. */
+#define INVALID "permission denied - invalid PVE ticket"
+
+enum { TICKET_SECONDS = 7200, PACK_MIN = 1024 /* bytes */ };
+
+void api_request_free(ApiRequest *request)
+{
+    g_free(request->verb);
+    g_free(request->path);
+    json_decref(request->params);
+    g_clear_error(&request->refusal);
+    api_credentials_clear(&request->credentials);
+    g_free(request->csrf);
+    g_free(request->address);
+    g_free(request->question);
+    g_free(request->boundary);
+    g_free(request->upgrade);
+    g_free(request);
+}
+
+const char *api_request_person(const ApiRequest *request)
+{
+    return request->credentials.token ? request->credentials.token
+                                      : request->credentials.ticket;
+}
+
+void api_stream_free(ApiStream *stream)
+{
+    if (stream->descriptor >= 0)
+        (void)close(stream->descriptor);
+    proxmox_console_clear(&stream->to);
+    g_free(stream);
+}
+
+void api_reply_clear(ApiReply *reply)
+{
+    g_clear_pointer(&reply->stream, api_stream_free);
+    g_free(reply->reason);
+    g_bytes_unref(reply->body);
+    *reply = (ApiReply){0};
+}
+
+/* NULL: it would not become smaller. */
+static GBytes *pack(const char *text, gsize length)
+{
+    struct libdeflate_compressor *compressor = libdeflate_alloc_compressor(1);
+    g_autofree guint8 *packed = g_malloc(length);
+    gsize size =
+        compressor ? libdeflate_gzip_compress(compressor, text, length, packed, length) : 0;
+    libdeflate_free_compressor(compressor);
+    return size ? g_bytes_new(packed, size) : NULL;
+}
+
+static void write_body(const json_t *body, gboolean unpacks, ApiReply *reply)
+{
+    char *text = json_dumps(body, JSON_COMPACT | JSON_REAL_PRECISION(15));
+    gsize length = strlen(text);
+    reply->body = unpacks && length > PACK_MIN ? pack(text, length) : NULL;
+    reply->packed = reply->body != NULL;
+    if (reply->packed)
+        free(text);
+    else
+        reply->body = g_bytes_new_with_free_func(text, length, free, text);
+}
+
+/* errors is there only when there are some, and then it is an object. */
+static void write_reply(const ProxmoxAnswer *answer, gboolean unpacks, ApiReply *reply)
+{
+    gboolean good = answer->status == 200;
+    g_autoptr(json_t) body =
+        json_pack("{s:O?}", "data", good && answer->data ? answer->data : NULL);
+    if (!json_object_get(body, "data"))
+        json_object_set_new(body, "data", json_null());
+    if (good && answer->total >= 0)
+        json_object_set_new(body, "total", json_integer(answer->total));
+    if (!good)
+        json_object_set_new(body, "message", json_sprintf("%s\n", answer->message));
+    if (answer->errors)
+        json_object_set(body, "errors", answer->errors);
+    reply->status = answer->status;
+    reply->reason = good ? g_strdup("OK") : api_http_reason(answer->message);
+    write_body(body, unpacks, reply);
+}
+
+static void refuse(ProxmoxAnswer *answer, guint status, const char *message)
+{
+    *answer = (ProxmoxAnswer){.status = status, .message = g_strdup(message), .total = -1};
+}
+
+/* ---- tickets ---- */
+
+/* {"/vms": {...}} as {"vms": {...}}. */
+static json_t *abilities(const ProxmoxAgents *way)
+{
+    g_auto(ProxmoxAnswer) answer = {0};
+    const char *path;
+    json_t *privileges;
+    proxmox_api_answer(&(ProxmoxRequest){.verb = "GET", .path = "/access/permissions"}, way,
+                       &answer);
+    json_t *made = json_object();
+    json_object_foreach(answer.data, path, privileges)
+    {
+        if (path[1])
+            json_object_set(made, path + 1, privileges);
+    }
+    return made;
+}
+
+#define TICKET_FORM(X) X(STRING, username) X(STRING, realm) X(STRING, password)
+WIRE_STRUCT(TicketForm, ticket_form, TICKET_FORM)
+
+static void log_in(const char *socket, const ApiRequest *request, ProxmoxAnswer *answer)
+{
+    TicketForm form = ticket_form(request->params);
+    const char *name = WIRE_OR(form, username, "");
+    g_autofree char *user =
+        strchr(name, '@') ? g_strdup(name)
+                          : g_strdup_printf("%s@%s", name, WIRE_OR(form, realm, PROXMOX_REALM));
+    g_autoptr(GError) error = NULL;
+    if (!form.password || !*form.password) {
+        refuse(answer, 400, "Parameter verification failed.");
+        answer->errors =
+            json_pack("{s:s}", "password", "property is missing and it is not optional");
+        return;
+    }
+    g_autoptr(ApiAgents) agents = api_agents_new(
+        socket, "gantry-api",
+        hello_params_json(&(HelloParams){
+            .person = user, .password = form.password, .address = request->address}));
+    const ProxmoxAgents *way = api_agents_way(agents);
+    g_autoptr(json_t) greeting = way->greeting(way->user, &error);
+    const char *ticket = wire_get_string(greeting, "ticket", NULL);
+    if (!ticket) {
+        refuse(answer, 401, "authentication failure");
+        return;
+    }
+    g_autofree char *csrf = api_http_csrf(ticket);
+    g_autofree char *id = proxmox_user_id(wire_get_string(greeting, "user", ""));
+    answer->data = json_pack("{s:s,s:s,s:s,s:o}", "ticket", ticket, "CSRFPreventionToken", csrf,
+                             "username", id, "cap", abilities(way));
+}
+
+static gboolean is_over(const char *ticket)
+{
+    g_auto(GStrv) parts = g_strsplit(ticket, ":", 4);
+    guint64 time = g_strv_length(parts) == 4 ? g_ascii_strtoull(parts[2], NULL, 16) : 0;
+    return (gint64)time + TICKET_SECONDS < g_get_real_time() / G_USEC_PER_SEC;
+}
+
+/* ---- calls ---- */
+
+static void ask_nobody(ProxmoxQuestion *questions, guint count, gpointer user)
+{
+    for (guint i = 0; i < count; i++)
+        wire_error_set(&questions[i].error, WIRE_ERROR_AUTH, "No ticket");
+}
+
+static json_t *greet_nobody(gpointer user, GError **error)
+{
+    return json_object();
+}
+
+static void call(const ApiRequest *request, const ProxmoxAgents *way, ProxmoxAnswer *answer)
+{
+    g_autofree char *client =
+        request->address ? g_strconcat(request->address, " 8006", NULL) : NULL;
+    proxmox_api_answer(&(ProxmoxRequest){.verb = request->verb,
+                                         .path = request->path,
+                                         .params = request->params,
+                                         .client = client},
+                       way, answer);
+}
+
+static gboolean is_path(const ApiRequest *request, const char *path)
+{
+    return strcmp(request->path + strspn(request->path, "/"), path) == 0;
+}
+
+/* What can be said of them without asking the agent. */
+static gboolean check_shown(const ApiRequest *request, ProxmoxAnswer *answer)
+{
+    const ApiCredentials *shown = &request->credentials;
+    g_autofree char *csrf = shown->ticket ? api_http_csrf(shown->ticket) : NULL;
+    if (!shown->ticket && !shown->token)
+        refuse(answer, 401, "No ticket");
+    else if (shown->ticket && is_over(shown->ticket))
+        refuse(answer, 401, INVALID);
+    else if (csrf && strcmp(request->verb, "GET") != 0 && g_strcmp0(csrf, request->csrf) != 0)
+        refuse(answer, 401, "Permission denied - invalid csrf token");
+    else
+        return TRUE;
+    return FALSE;
+}
+
+/* Nothing of the body is read for a stranger. */
+static void call_with_file(const ApiRequest *request, ApiAgents *agents, ProxmoxAnswer *answer)
+{
+    const ProxmoxAgents *way = api_agents_way(agents);
+    ApiUpload upload = {.agents = agents, .body = request->body, .boundary = request->boundary};
+    g_autoptr(GError) error = NULL;
+    g_autoptr(json_t) greeting = way->greeting(way->user, &error);
+    if (!greeting)
+        refuse(answer, wire_error_code(error) == WIRE_ERROR_AUTH ? 401 : 595, error->message);
+    else if (strcmp(wire_get_string(greeting, "role", ""), "admin") != 0)
+        refuse(answer, 403, "Permission check failed (only admins upload)");
+    else if (!api_upload_begin(&upload, request->length, request->params, &error))
+        refuse(answer, 400, error->message);
+    else
+        proxmox_api_answer(&(ProxmoxRequest){request->verb, request->path, request->params,
+                                             .file = &upload.file},
+                           way, answer);
+}
+
+/* Any other call than vncwebsocket is answered as if it had asked for no WebSocket. */
+static ApiStream *call_with_upgrade(const ApiRequest *request, ApiAgents *agents,
+                                    ProxmoxAnswer *answer)
+{
+    g_autoptr(GError) error = NULL;
+    ApiStream *stream = g_new(ApiStream, 1);
+    *stream = (ApiStream){.descriptor = -1};
+    proxmox_api_answer(&(ProxmoxRequest){request->verb, request->path, request->params,
+                                         .console = &stream->to},
+                       api_agents_way(agents), answer);
+    if (stream->to.stream)
+        stream->descriptor =
+            api_agents_open_stream(agents, stream->to.node, stream->to.stream, &error);
+    if (error) {
+        gboolean is_spent = wire_error_code(error) == WIRE_ERROR_NOT_FOUND ||
+                            wire_error_code(error) == WIRE_ERROR_BUSY;
+        proxmox_answer_clear(answer);
+        refuse(answer, is_spent || wire_error_code(error) == WIRE_ERROR_AUTH ? 401 : 595,
+               is_spent ? PROXMOX_INVALID_CONSOLE : error->message);
+    }
+    if (stream->descriptor < 0)
+        g_clear_pointer(&stream, api_stream_free);
+    return stream;
+}
+
+static void call_as_person(ApiPool *pool, const ApiRequest *request, ProxmoxAnswer *answer,
+                           ApiStream **stream)
+{
+    const ApiCredentials *shown = &request->credentials;
+    if (!check_shown(request, answer))
+        return;
+    ApiAgents *agents = api_pool_take(pool, shown);
+    /* A storage may hang, and the client shall hear that before it gives up. */
+    api_agents_hurry(agents, strcmp(request->verb, "GET") == 0 &&
+                                 g_str_has_suffix(request->path, "/content"));
+    if (request->boundary)
+        call_with_file(request, agents, answer);
+    else if (request->upgrade)
+        *stream = call_with_upgrade(request, agents, answer);
+    else
+        call(request, api_agents_way(agents), answer);
+    /* One that is refused may have been taken back: the next request shows it anew. */
+    api_pool_give(pool, shown, agents, answer->status != 401 && answer->status != 403);
+    if (answer->status == 401 && !g_str_has_suffix(request->path, "/vncwebsocket")) {
+        g_free(answer->message);
+        answer->message = g_strdup(INVALID);
+    }
+}
+
+/* ---- answers that are kept ---- */
+
+static gboolean is_kept(const ApiRequest *request)
+{
+    return request->question && is_path(request, "cluster/resources");
+}
+
+/* Whether the person may still ask: only the agent knows. */
+static gboolean is_welcome(ApiPool *pool, const ApiRequest *request)
+{
+    g_auto(ProxmoxAnswer) answer = {0};
+    ProxmoxQuestion ping = {.method = "session.ping"};
+    if (!check_shown(request, &answer))
+        return FALSE;
+    ApiAgents *agents = api_pool_take(pool, &request->credentials);
+    const ProxmoxAgents *way = api_agents_way(agents);
+    way->ask(&ping, 1, way->user);
+    gboolean good = ping.result != NULL;
+    proxmox_question_clear(&ping);
+    api_pool_give(pool, &request->credentials, agents, good);
+    return good;
+}
+
+gboolean api_answer(ApiPool *pool, const char *socket, const ApiRequest *request,
+                    ApiReply *reply)
+{
+    gboolean old = FALSE;
+    if (is_kept(request) && api_kept_find(request, reply, &old)) {
+        if (is_welcome(pool, request))
+            return old;
+        api_reply_clear(reply);
+    }
+    api_answer_anew(pool, socket, request, reply);
+    return FALSE;
+}
+
+static gboolean is_verb(const char *verb)
+{
+    static const char *const verbs[] = {"GET", "POST", "PUT", "DELETE", NULL};
+    return g_strv_contains(verbs, verb);
+}
+
+void api_answer_anew(ApiPool *pool, const char *socket, const ApiRequest *request,
+                     ApiReply *reply)
+{
+    static const ProxmoxAgents nobody = {ask_nobody, greet_nobody, NULL};
+    g_auto(ProxmoxAnswer) answer = {.status = 200, .total = -1};
+    gboolean get = strcmp(request->verb, "GET") == 0;
+    gint64 begun = g_get_monotonic_time();
+    if (!is_verb(request->verb))
+        call(request, &nobody, &answer); /* and there is no such thing */
+    else if (request->refusal)
+        refuse(&answer, 400, request->refusal->message);
+    else if (is_path(request, "access/ticket") && strcmp(request->verb, "POST") == 0)
+        log_in(socket, request, &answer);
+    else if (is_path(request, "access/domains") && get)
+        call(request, &nobody, &answer);
+    else if (!is_path(request, "access/ticket") || !get)
+        call_as_person(pool, request, &answer, &reply->stream);
+    write_reply(&answer, request->unpacks, reply);
+    if (is_kept(request) && reply->status == 200)
+        api_kept_put(request, reply, begun);
+    else if (api_request_person(request))
+        api_kept_touch(request);
+}

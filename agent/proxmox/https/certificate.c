@@ -1,0 +1,73 @@
+#include "agent/proxmox/https/certificate.h"
+
+#include "backend/base/error.h"
+
+#include <ifaddrs.h>
+#include <netdb.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* As openssl wants them: DNS:node1,IP:192.0.2.1 */
+static char *names_of_node(void)
+{
+    g_autoptr(GString) names = g_string_new("DNS:localhost,DNS:");
+    struct ifaddrs *addresses = NULL;
+    g_string_append(names, g_get_host_name());
+    if (getifaddrs(&addresses) != 0)
+        return g_string_free(g_steal_pointer(&names), FALSE);
+    for (const struct ifaddrs *one = addresses; one; one = one->ifa_next) {
+        char text[NI_MAXHOST];
+        int family = one->ifa_addr ? one->ifa_addr->sa_family : AF_UNSPEC;
+        socklen_t size = family == AF_INET    ? sizeof(struct sockaddr_in)
+                         : family == AF_INET6 ? sizeof(struct sockaddr_in6)
+                                              : 0;
+        /* A link-local address has the name of its link behind a %. */
+        if (size &&
+            getnameinfo(one->ifa_addr, size, text, sizeof text, NULL, 0, NI_NUMERICHOST) == 0 &&
+            !strchr(text, '%'))
+            g_string_append_printf(names, ",IP:%s", text);
+    }
+    freeifaddrs(addresses);
+    return g_string_free(g_steal_pointer(&names), FALSE);
+}
+
+static gboolean make(const ApiCertificate *certificate, GError **error)
+{
+    g_autofree char *names = names_of_node();
+    g_autofree char *extension = g_strconcat("subjectAltName=", names, NULL);
+    g_autofree char *subject = g_strconcat("/O=Gantry/CN=", g_get_host_name(), NULL);
+    const char *const words[] = {
+        "openssl",          "req",     "-x509",   "-newkey",        "rsa:2048",
+        "-nodes",           "-days",   "3650",    "-subj",          subject,
+        "-addext",          extension, "-keyout", certificate->key, "-out",
+        certificate->chain, NULL};
+    g_autofree char *said = NULL;
+    g_autoptr(GError) failure = NULL;
+    int status = -1;
+    mode_t before = umask(0077);
+    gboolean started = g_spawn_sync(NULL, (char **)(gintptr)words, NULL,
+                                    G_SPAWN_SEARCH_PATH | G_SPAWN_STDOUT_TO_DEV_NULL, NULL,
+                                    NULL, NULL, &said, &status, &failure);
+    (void)umask(before);
+    if (started && status == 0)
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_FAILED, "making the certificate %s: %s",
+                     certificate->chain, started ? g_strstrip(said) : failure->message);
+}
+
+gboolean api_certificate_open(const char *directory, ApiCertificate *certificate,
+                              GError **error)
+{
+    *certificate = (ApiCertificate){.chain = g_build_filename(directory, "api.pem", NULL),
+                                    .key = g_build_filename(directory, "api.key", NULL)};
+    return access(certificate->chain, F_OK) == 0 || make(certificate, error);
+}
+
+void api_certificate_clear(ApiCertificate *certificate)
+{
+    g_free(certificate->chain);
+    g_free(certificate->key);
+    *certificate = (ApiCertificate){0};
+}

@@ -1,0 +1,345 @@
+#include "agent/proxmox/https/connection.h"
+
+#include "agent/proxmox/https/http.h"
+#include "agent/proxmox/https/upload.h"
+#include "backend/wire/message.h"
+
+#include <event2/buffer.h>
+#include <event2/bufferevent_ssl.h>
+#include <event2/event.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <openssl/ssl.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+enum {
+    IDLE_SECONDS = 120,
+    WHOLE_SECONDS = 60,   /* for a request, from its first byte to its last */
+    LINGER_SECONDS = 2,   /* between two pieces of what is thrown away */
+    LINGER_MAX = 1 << 28, /* bytes of it */
+    LINGER_PIECE = 64 << 10,
+};
+
+typedef enum { HEAD, BODY, WORK, ENDING } Stage;
+
+struct ApiConnection {
+    struct bufferevent *channel; /* NULL: the client has gone */
+    char *address;
+    ApiConnectionRequest request;
+    gpointer user;
+    Stage stage;
+    gint64 begun; /* the request's first byte; 0: none yet */
+    ApiHead head;
+    char *body;
+    struct bufferevent *pipe; /* takes the body of an upload to the worker, */
+    int upload;               /* who reads it here */
+    guint64 left;             /* bytes of it that are still to come */
+    struct event *linger;
+    guint64 thrown;
+    gint gone; /* atomic */
+};
+
+static void end(ApiConnection *connection)
+{
+    g_atomic_int_set(&connection->gone, 1);
+    g_clear_pointer(&connection->pipe, bufferevent_free);
+    if (connection->linger)
+        event_free(connection->linger);
+    connection->linger = NULL;
+    if (connection->channel)
+        bufferevent_free(connection->channel);
+    connection->channel = NULL;
+    if (connection->stage == WORK)
+        return; /* the answer comes, and finds nobody */
+    api_head_clear(&connection->head);
+    g_free(connection->body);
+    g_free(connection->address);
+    g_free(connection);
+}
+
+/* ---- answers ---- */
+
+static void on_linger(evutil_socket_t socket, short what, void *user)
+{
+    ApiConnection *connection = user;
+    static char piece[LINGER_PIECE];
+    ssize_t got = what & EV_TIMEOUT ? 0 : recv(socket, piece, sizeof piece, MSG_DONTWAIT);
+    connection->thrown += (guint64)MAX(got, 0);
+    if (got <= 0 || connection->thrown > LINGER_MAX)
+        end(connection);
+}
+
+/* All is said. To close while something still comes would take the answer from the client. */
+static void say_goodbye(ApiConnection *connection)
+{
+    const struct timeval pause = {.tv_sec = LINGER_SECONDS};
+    struct bufferevent *channel = connection->channel;
+    SSL *tls = bufferevent_openssl_get_ssl(channel);
+    (void)bufferevent_disable(channel, EV_READ | EV_WRITE);
+    SSL_set_shutdown(tls, SSL_RECEIVED_SHUTDOWN);
+    (void)SSL_shutdown(tls);
+    (void)shutdown(bufferevent_getfd(channel), SHUT_WR);
+    connection->linger = event_new(bufferevent_get_base(channel), bufferevent_getfd(channel),
+                                   EV_READ | EV_PERSIST, on_linger, connection);
+    (void)event_add(connection->linger, &pause);
+}
+
+static void release(const void *data, size_t length, void *body)
+{
+    g_bytes_unref(body);
+}
+
+/* TLS writes 16 KiB at a time. While it is corked, the kernel gathers those into large packets.
+ */
+static void cork(const ApiConnection *connection, int corked)
+{
+    (void)setsockopt(bufferevent_getfd(connection->channel), IPPROTO_TCP, TCP_CORK, &corked,
+                     sizeof corked);
+}
+
+static void send_reply(ApiConnection *connection, const ApiReply *reply)
+{
+    struct evbuffer *output = bufferevent_get_output(connection->channel);
+    gsize length;
+    const void *data = g_bytes_get_data(reply->body, &length);
+    gboolean keep = connection->head.keep && reply->status < 400;
+    cork(connection, TRUE);
+    /* Some clients compare the type letter by letter. */
+    (void)evbuffer_add_printf(output,
+                              "HTTP/1.1 %u %s\r\n"
+                              "Content-Type: application/json;charset=UTF-8\r\n"
+                              "%sContent-Length: %zu\r\n"
+                              "Cache-Control: no-store\r\n"
+                              "Connection: %s\r\n\r\n",
+                              reply->status, reply->reason,
+                              reply->packed ? "Content-Encoding: gzip\r\n" : "", length,
+                              keep ? "keep-alive" : "close");
+    if (g_strcmp0(connection->head.verb, "HEAD") != 0)
+        (void)evbuffer_add_reference(output, data, length, release, g_bytes_ref(reply->body));
+    connection->stage = keep ? HEAD : ENDING;
+}
+
+static ApiReply make_refusal(guint status, const char *why)
+{
+    g_autoptr(json_t) body =
+        json_pack("{s:n,s:o}", "data", "message", json_sprintf("%s\n", why));
+    char *text = json_dumps(body, JSON_COMPACT);
+    return (ApiReply){.status = status,
+                      .reason = g_strdup(why),
+                      .body = g_bytes_new_with_free_func(text, strlen(text), free, text)};
+}
+
+static void refuse(ApiConnection *connection, guint status, const char *why)
+{
+    ApiReply reply = make_refusal(status, why);
+    send_reply(connection, &reply);
+    api_reply_clear(&reply);
+}
+
+/* ---- uploads ---- */
+
+static gboolean is_upload(const ApiHead *head)
+{
+    g_autofree char *boundary = api_upload_boundary(api_head_field(head, "content-type"));
+    return boundary && strcmp(head->verb, "POST") == 0;
+}
+
+/* The client is read no faster than the worker reads. */
+static void pump(struct bufferevent *unused, void *user)
+{
+    ApiConnection *connection = user;
+    struct evbuffer *input = bufferevent_get_input(connection->channel),
+                    *output = bufferevent_get_output(connection->pipe);
+    size_t length = MIN(evbuffer_get_length(input), connection->left);
+    if (evbuffer_get_length(output) < API_BODY_MAX) {
+        connection->left -= length;
+        (void)evbuffer_remove_buffer(input, output, length);
+        (void)bufferevent_enable(connection->channel, EV_READ);
+    } else {
+        (void)bufferevent_disable(connection->channel, EV_READ);
+    }
+}
+
+static void begin_upload(ApiConnection *connection)
+{
+    int ends[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0) {
+        refuse(connection, 503, "too many requests");
+        return;
+    }
+    (void)evutil_make_socket_nonblocking(ends[0]);
+    connection->pipe = bufferevent_socket_new(bufferevent_get_base(connection->channel),
+                                              ends[0], BEV_OPT_CLOSE_ON_FREE);
+    bufferevent_setcb(connection->pipe, NULL, pump, NULL, connection);
+    connection->upload = ends[1];
+    connection->left = connection->head.length;
+    connection->head.keep = FALSE;
+    connection->stage = WORK;
+    pump(NULL, connection);
+    connection->request(connection, &connection->head, "", 0, connection->user);
+}
+
+int api_connection_upload(const ApiConnection *connection)
+{
+    return connection->upload;
+}
+
+/* ---- requests ---- */
+
+/* FALSE: more has to come, or it was refused. */
+static gboolean read_head(ApiConnection *connection)
+{
+    struct evbuffer *input = bufferevent_get_input(connection->channel);
+    const char *why = "";
+    struct evbuffer_ptr mark = evbuffer_search(input, "\r\n\r\n", 4, NULL);
+    size_t length = mark.pos < 0 ? evbuffer_get_length(input) : (size_t)mark.pos;
+    if (length > API_HEAD_MAX) {
+        refuse(connection, 431, "the head of the request is too large");
+        return FALSE;
+    }
+    if (mark.pos < 0)
+        return FALSE;
+    api_head_clear(&connection->head);
+    const char *text = (const char *)evbuffer_pullup(input, (ev_ssize_t)length + 4);
+    guint status = api_head_read(text, length, &connection->head, &why);
+    (void)evbuffer_drain(input, length + 4);
+    if (!status && connection->head.length > API_BODY_MAX && !is_upload(&connection->head)) {
+        status = 413;
+        why = "the body is too large";
+    }
+    if (status)
+        refuse(connection, status, why);
+    else if (connection->head.waits && connection->head.length > 0)
+        (void)evbuffer_add_printf(bufferevent_get_output(connection->channel),
+                                  "HTTP/1.1 100 Continue\r\n\r\n");
+    return !status;
+}
+
+static gboolean read_body(ApiConnection *connection)
+{
+    struct evbuffer *input = bufferevent_get_input(connection->channel);
+    size_t length = (size_t)connection->head.length;
+    if (evbuffer_get_length(input) < length)
+        return FALSE;
+    g_free(connection->body);
+    connection->body = g_malloc(length + 1);
+    (void)evbuffer_remove(input, connection->body, length);
+    connection->body[length] = '\0';
+    return TRUE;
+}
+
+/* Empty lines between two requests are passed over. */
+static gboolean has_begun(ApiConnection *connection)
+{
+    struct evbuffer *input = bufferevent_get_input(connection->channel);
+    while (evbuffer_get_length(input) >= 2 && memcmp(evbuffer_pullup(input, 2), "\r\n", 2) == 0)
+        (void)evbuffer_drain(input, 2);
+    if (evbuffer_get_length(input) == 0)
+        return FALSE;
+    if (!connection->begun)
+        connection->begun = g_get_monotonic_time();
+    return TRUE;
+}
+
+static void on_read(struct bufferevent *channel, void *user)
+{
+    ApiConnection *connection = user;
+    if (connection->stage == HEAD && has_begun(connection) && read_head(connection))
+        connection->stage = BODY;
+    if (connection->pipe) {
+        pump(NULL, connection);
+    } else if (connection->stage == BODY && is_upload(&connection->head)) {
+        begin_upload(connection);
+    } else if (connection->stage == BODY && read_body(connection)) {
+        connection->stage = WORK;
+        connection->begun = 0;
+        connection->request(connection, &connection->head, connection->body,
+                            (gsize)connection->head.length, connection->user);
+    } else if (connection->begun && connection->stage <= BODY &&
+               connection->begun + (gint64)WHOLE_SECONDS * G_USEC_PER_SEC <
+                   g_get_monotonic_time()) {
+        refuse(connection, 408, "the request took too long to come");
+    }
+}
+
+static void on_written(struct bufferevent *channel, void *user)
+{
+    ApiConnection *connection = user;
+    cork(connection, FALSE);
+    /* The news may be of "100 Continue", and older than the answer. */
+    if (connection->stage == ENDING && !connection->linger &&
+        evbuffer_get_length(bufferevent_get_output(channel)) == 0)
+        say_goodbye(connection);
+}
+
+static void on_event(struct bufferevent *channel, short what, void *user)
+{
+    if (!(what & BEV_EVENT_CONNECTED))
+        end(user);
+}
+
+/* ---- the whole ---- */
+
+void api_connection_start(struct bufferevent *channel, const char *address,
+                          ApiConnectionRequest request, gpointer user)
+{
+    const struct timeval idle = {.tv_sec = IDLE_SECONDS};
+    ApiConnection *connection = g_new0(ApiConnection, 1);
+    *connection = (ApiConnection){.channel = channel,
+                                  .address = g_strdup(address),
+                                  .request = request,
+                                  .user = user,
+                                  .upload = -1};
+    bufferevent_setcb(channel, on_read, on_written, on_event, connection);
+    bufferevent_setwatermark(channel, EV_READ, 0, API_HEAD_MAX + API_BODY_MAX);
+    /* Else a large answer takes a turn of the loop for every 16 KiB. */
+    (void)bufferevent_set_max_single_write(channel, 1 << 20);
+    bufferevent_set_timeouts(channel, &idle, &idle);
+    (void)bufferevent_enable(channel, EV_READ | EV_WRITE);
+}
+
+void api_connection_answer(ApiConnection *connection, const ApiReply *reply)
+{
+    connection->stage = ENDING;
+    g_clear_pointer(&connection->body, g_free);
+    g_clear_pointer(&connection->pipe, bufferevent_free);
+    if (connection->upload >= 0)
+        (void)close(connection->upload);
+    connection->upload = -1;
+    if (!connection->channel) {
+        end(connection);
+        return;
+    }
+    send_reply(connection, reply);
+    if (connection->stage == HEAD)
+        on_read(connection->channel, connection); /* the next may be here already */
+}
+
+void api_connection_refuse(ApiConnection *connection, guint status, const char *why)
+{
+    ApiReply reply = make_refusal(status, why);
+    api_connection_answer(connection, &reply);
+    api_reply_clear(&reply);
+}
+
+struct bufferevent *api_connection_release(ApiConnection *connection)
+{
+    if (connection->channel)
+        cork(connection, FALSE);
+    struct bufferevent *channel = g_steal_pointer(&connection->channel);
+    connection->stage = ENDING;
+    end(connection);
+    return channel;
+}
+
+const char *api_connection_address(const ApiConnection *connection)
+{
+    return connection->address;
+}
+
+gboolean api_connection_is_open(const ApiConnection *connection)
+{
+    return !g_atomic_int_get(&connection->gone);
+}

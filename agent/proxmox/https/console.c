@@ -1,0 +1,252 @@
+#include "agent/proxmox/https/console.h"
+
+#include "agent/proxmox/https/talk.h"
+#include "agent/proxmox/https/websocket.h"
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+#include "backend/wire/vocabulary.h"
+
+#include <event2/event.h>
+#include <openssl/rand.h>
+
+enum { LOGIN_SECONDS = 60, STALL_SECONDS = 120 /* of a client that takes nothing */ };
+
+typedef struct {
+    ApiQueue *queue;
+    ApiStream *stream;
+    struct bufferevent *client; /* NULL: all is over, but for a look that is under way */
+    struct bufferevent *guest;  /* NULL: the last frame is on its way */
+    gboolean has_closed;        /* the client */
+    ApiWebsocket *socket;
+    ApiTalk talk;
+    struct event *clock;
+    gint64 begun; /* monotonic */
+
+    /* While is_looking, these belong to a worker. */
+    gboolean is_looking;
+    ApiCredentials credentials;
+    int rows, columns; /* that the stream is told */
+    gboolean is_resized;
+    gboolean is_unwelcome;
+} Console;
+
+static guint consoles;
+
+static void end(Console *console)
+{
+    g_clear_pointer(&console->guest, bufferevent_free);
+    g_clear_pointer(&console->client, bufferevent_free);
+    g_clear_pointer(&console->clock, event_free);
+    if (console->is_looking)
+        return;
+    api_websocket_free(console->socket);
+    evbuffer_free(console->talk.from_client);
+    evbuffer_free(console->talk.to_client);
+    api_credentials_clear(&console->credentials);
+    api_stream_free(console->stream);
+    g_free(console);
+    consoles--;
+}
+
+/* The guest is let go at once; the client when it has answered, or at the next tick. */
+static void say_goodbye(Console *console, ApiCloseCode code, const char *reason)
+{
+    api_websocket_close(console->socket, code, reason);
+    g_clear_pointer(&console->guest, bufferevent_free);
+    (void)bufferevent_enable(console->client, EV_READ);
+}
+
+static size_t unsent(struct bufferevent *side)
+{
+    return evbuffer_get_length(bufferevent_get_output(side));
+}
+
+/* ---- asking the agent ---- */
+
+static gboolean may_operate(const json_t *greeting, const char *member)
+{
+    WireRole role = WIRE_ROLE_NONE;
+    return wire_role_from_name(wire_get_string(greeting, member, ""), &role) &&
+           wire_role_permits(role, WIRE_ROLE_OPERATOR);
+}
+
+/* In a worker. An agent that is slow ends no console. */
+static void run_look(const char *socket, gpointer data)
+{
+    Console *console = data;
+    ApiCredentials *shown = &console->credentials;
+    g_autoptr(GError) error = NULL;
+    g_autoptr(ApiAgents) agents = api_pool_log_in(socket, shown);
+    const ProxmoxAgents *way = api_agents_way(agents);
+    api_agents_hurry(agents, TRUE);
+    g_autoptr(json_t) greeting = way->greeting(way->user, &error);
+    console->is_unwelcome =
+        greeting ? !may_operate(greeting, "role") && !may_operate(greeting, "pool_role")
+                 : wire_error_code(error) == WIRE_ERROR_AUTH ||
+                       wire_error_code(error) == WIRE_ERROR_NOT_ALLOWED;
+    if (shown->ticket && wire_get_string(greeting, "ticket", NULL)) {
+        g_free(shown->ticket);
+        shown->ticket = g_strdup(wire_get_string(greeting, "ticket", NULL));
+    }
+    if (!greeting || console->is_resized)
+        return;
+    ProxmoxQuestion resize = {.node = console->stream->to.node,
+                              .method = "stream.resize",
+                              .params = json_pack("{s:s,s:i,s:i}", "stream",
+                                                  console->stream->to.stream, "rows",
+                                                  console->rows, "columns", console->columns)};
+    way->ask(&resize, 1, way->user);
+    console->is_resized = resize.result != NULL;
+    proxmox_question_clear(&resize);
+}
+
+static void on_looked(gpointer data);
+
+/* due: also when the size is as it was. */
+static void look(Console *console, gboolean due)
+{
+    if (console->is_looking)
+        return;
+    if (console->talk.rows != console->rows || console->talk.columns != console->columns) {
+        console->rows = console->talk.rows;
+        console->columns = console->talk.columns;
+        console->is_resized = FALSE;
+    } else if (!due) {
+        return;
+    }
+    console->is_looking = TRUE;
+    api_queue_run(console->queue, run_look, on_looked, console);
+}
+
+static void on_looked(gpointer data)
+{
+    Console *console = data;
+    console->is_looking = FALSE;
+    if (!console->client)
+        end(console);
+    else if (console->is_unwelcome)
+        say_goodbye(console, API_CLOSE_REFUSED,
+                    "the account, its token or its role is good no more");
+    else if (console->guest)
+        look(console, FALSE);
+}
+
+static void on_tick(evutil_socket_t unused, short what, void *user)
+{
+    Console *console = user;
+    if (!console->guest) {
+        if (unsent(console->client) == 0)
+            end(console);
+    } else if (!console->talk.is_open && g_get_monotonic_time() - console->begun >
+                                             (gint64)LOGIN_SECONDS * G_USEC_PER_SEC) {
+        say_goodbye(console, API_CLOSE_REFUSED, "the ticket was not shown in time");
+    } else {
+        api_websocket_ping(console->socket);
+        look(console, TRUE);
+    }
+}
+
+/* ---- bytes ---- */
+
+static void let_read(struct bufferevent *side, gboolean may)
+{
+    if (may != ((bufferevent_get_enabled(side) & EV_READ) != 0))
+        (void)(may ? bufferevent_enable : bufferevent_disable)(side, EV_READ);
+}
+
+/* A guest that floods its client must not keep that one's Ctrl-C from being read, so the client
+ * has more room. It is held back at all because its pings are answered. */
+static void hold_back(const Console *console)
+{
+    size_t for_client = unsent(console->client) + evbuffer_get_length(console->talk.from_guest);
+    size_t for_guest = unsent(console->guest) + evbuffer_get_length(console->talk.from_client);
+    let_read(console->guest, for_client < API_CONSOLE_BUFFER);
+    let_read(console->client,
+             for_guest < API_CONSOLE_BUFFER && for_client < 2 * (size_t)API_CONSOLE_BUFFER);
+}
+
+/* Something has come from either side, or all has gone to it. */
+static void on_bytes(struct bufferevent *side, void *user)
+{
+    Console *console = user;
+    ApiTalk *talk = &console->talk;
+    g_autoptr(GError) error = NULL;
+    if (!api_websocket_read(console->socket, bufferevent_get_input(console->client),
+                            talk->from_client))
+        console->has_closed = TRUE;
+    if (console->guest) {
+        gboolean good = api_talk_step(talk, &error);
+        api_websocket_write(console->socket, talk->to_client);
+        if (!good)
+            say_goodbye(console, API_CLOSE_REFUSED, error->message);
+    }
+    if (console->guest && console->has_closed) {
+        /* Its last keys, as far as the stream takes them at once. */
+        (void)evbuffer_unfreeze(talk->to_guest, TRUE);
+        (void)evbuffer_write(talk->to_guest, bufferevent_getfd(console->guest));
+        say_goodbye(console, API_CLOSE_NORMAL, "");
+    }
+    if (console->guest) {
+        hold_back(console);
+        look(console, FALSE);
+        return;
+    }
+    (void)evbuffer_drain(talk->from_client, evbuffer_get_length(talk->from_client));
+    if (console->has_closed && unsent(console->client) == 0)
+        end(console);
+}
+
+/* A terminal that failed at once has said why, and its client reads that after the login. Then
+ * the stream is read again, and found ended again. */
+static void on_event(struct bufferevent *side, short what, void *user)
+{
+    Console *console = user;
+    if (side == console->client)
+        end(console);
+    else if (console->talk.is_open || console->talk.screen)
+        say_goodbye(console, API_CLOSE_NORMAL, "the console has ended");
+}
+
+void api_console_start(ApiQueue *queue, ApiConnection *connection, ApiRequest *request,
+                       ApiStream *stream)
+{
+    struct bufferevent *client = NULL;
+    ApiTalk talk = {.screen = stream->to.screen, .secret = stream->to.secret};
+    if (consoles >= API_CONSOLES_MAX || RAND_bytes(talk.challenge, sizeof talk.challenge) != 1)
+        api_connection_refuse(connection, 503, "too many consoles are open through this node");
+    else
+        client = api_connection_release(connection);
+    if (!client) {
+        api_stream_free(stream);
+        return;
+    }
+    struct event_base *base = bufferevent_get_base(client);
+    (void)evutil_make_socket_nonblocking(stream->descriptor);
+    struct bufferevent *guest =
+        bufferevent_socket_new(base, stream->descriptor, BEV_OPT_CLOSE_ON_FREE);
+    stream->descriptor = -1;
+    talk.from_client = evbuffer_new();
+    talk.to_client = evbuffer_new();
+    talk.from_guest = bufferevent_get_input(guest);
+    talk.to_guest = bufferevent_get_output(guest);
+    Console *console = g_new(Console, 1);
+    *console = (Console){.queue = queue,
+                         .stream = stream,
+                         .client = client,
+                         .guest = guest,
+                         .socket = api_websocket_new(bufferevent_get_output(client)),
+                         .talk = talk,
+                         .clock = event_new(base, -1, EV_PERSIST, on_tick, console),
+                         .begun = g_get_monotonic_time(),
+                         .credentials = request->credentials,
+                         .is_resized = TRUE};
+    request->credentials = (ApiCredentials){0};
+    consoles++;
+    (void)evbuffer_add_printf(bufferevent_get_output(client), "%s", request->upgrade);
+    (void)event_add(console->clock, &(struct timeval){.tv_sec = API_CONSOLE_LOOK_SECONDS});
+    bufferevent_setcb(guest, on_bytes, on_bytes, on_event, console);
+    bufferevent_setcb(client, on_bytes, on_bytes, on_event, console);
+    bufferevent_setwatermark(client, EV_READ, 0, 0);
+    bufferevent_set_timeouts(client, NULL, &(struct timeval){.tv_sec = STALL_SECONDS});
+    on_bytes(client, console);
+}

@@ -1,0 +1,144 @@
+#include "agent/proxmox/https/http.h"
+
+#include "agent/proxmox/routes/api.h"
+#include "backend/base/error.h"
+#include "backend/formats/pveconf/config.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+enum { REASON_MAX = 500, TICKET_TIME = 8 /* digits */ };
+
+/* "a+b%20c"; a + stays one where it is no form. NULL: no UTF-8. */
+static char *decode(const char *text, gboolean form)
+{
+    g_autofree char *spaced = g_strdup(text);
+    if (form)
+        g_strdelimit(spaced, "+", ' ');
+    char *decoded = g_uri_unescape_string(spaced, NULL);
+    if (decoded && g_utf8_validate(decoded, -1, NULL))
+        return decoded;
+    g_free(decoded);
+    return NULL;
+}
+
+/* No other parameter may have a NUL. Those of `env` become line breaks. */
+#define ENV "env"
+
+static json_t *refuse_line_break(GError **error)
+{
+    return wire_fail_field_null(error, WIRE_ERROR_PARAMS, ENV,
+                                "env has a line break: a NUL stands between two variables");
+}
+
+static json_t *read_form(const char *text, GError **error)
+{
+    g_auto(GStrv) pairs = g_strsplit(text, "&", API_PARAMS_MAX + 1);
+    g_autoptr(json_t) params = json_object();
+    for (char **pair = pairs; *pair; pair++) {
+        char *equals = strchr(*pair, '=');
+        if (!**pair)
+            continue;
+        if (equals)
+            *equals = '\0';
+        g_autofree char *name = decode(*pair, TRUE);
+        g_autoptr(GString) encoded = g_string_new(equals ? equals + 1 : "");
+        if (g_strcmp0(name, ENV) == 0) {
+            if (g_regex_match_simple("%0[aA]|\n", encoded->str, G_REGEX_RAW, 0))
+                return refuse_line_break(error);
+            (void)g_string_replace(encoded, "%00", "%0A", 0);
+        }
+        g_autofree char *value = decode(encoded->str, TRUE);
+        if (!name || !value || pair - pairs >= API_PARAMS_MAX)
+            return wire_fail_null(error, WIRE_ERROR_PARAMS,
+                                  "the parameters are no form in UTF-8");
+        proxmox_params_add(params, name, value);
+    }
+    return g_steal_pointer(&params);
+}
+
+static json_t *read_json(const char *body, gsize length, GError **error)
+{
+    g_autoptr(json_t) sent =
+        length > 0 ? json_loadb(body, length, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, NULL)
+                   : json_object();
+    const json_t *env = json_object_get(sent, ENV);
+    if (json_is_string(env)) {
+        if (memchr(json_string_value(env), '\n', json_string_length(env)))
+            return refuse_line_break(error);
+        g_autofree char *lines = proxmox_env_lines(env);
+        json_object_set_new(sent, ENV, json_string(lines));
+    }
+    /* This reading refuses any NUL that is left. */
+    g_autofree char *text = sent ? json_dumps(sent, JSON_COMPACT) : NULL;
+    json_t *params = text ? json_loads(text, 0, NULL) : NULL;
+    if (json_is_object(params) && json_object_size(params) <= API_PARAMS_MAX)
+        return params;
+    json_decref(params);
+    return wire_fail_null(error, WIRE_ERROR_PARAMS, "the body is no JSON object");
+}
+
+json_t *api_http_params(const char *query, const char *type, const char *body, gsize length,
+                        GError **error)
+{
+    g_autofree char *text = g_strndup(body ? body : "", length);
+    gboolean json = type && g_ascii_strncasecmp(type, "application/json", 16) == 0;
+    if (type && length > 0 && !json &&
+        g_ascii_strncasecmp(type, "application/x-www-form-urlencoded", 33) != 0)
+        return wire_fail_null(error, WIRE_ERROR_PARAMS,
+                              "a body of type %.64s is not understood here", type);
+    json_t *params = json ? read_json(text, length, error) : read_form(text, error);
+    g_autoptr(json_t) more = params ? read_form(query ? query : "", error) : NULL;
+    if (more) {
+        json_object_update(params, more);
+        return params;
+    }
+    json_decref(params);
+    return NULL;
+}
+
+void api_http_credentials(const char *authorization, const char *cookie,
+                          ApiCredentials *credentials)
+{
+    static const char token[] = "PVEAPIToken=", ticket[] = "PVEAuthCookie=";
+    *credentials = (ApiCredentials){0};
+    if (authorization && g_str_has_prefix(authorization, token))
+        credentials->token = decode(authorization + strlen(token), FALSE);
+    else if (authorization && g_str_has_prefix(authorization, ticket))
+        credentials->ticket = decode(authorization + strlen(ticket), FALSE);
+    g_auto(GStrv) pairs = g_strsplit(cookie ? cookie : "", ";", 64);
+    for (char **pair = pairs; *pair && !credentials->token && !credentials->ticket; pair++)
+        if (g_str_has_prefix(g_strstrip(*pair), ticket))
+            credentials->ticket = decode(*pair + strlen(ticket), FALSE);
+}
+
+void api_credentials_clear(ApiCredentials *credentials)
+{
+    g_free(credentials->ticket);
+    g_free(credentials->token);
+    *credentials = (ApiCredentials){0};
+}
+
+char *api_http_csrf(const char *ticket)
+{
+    guint8 digest[32];
+    gsize size = sizeof digest;
+    const char *user = strchr(ticket, ':');
+    const char *time = user ? strchr(user + 1, ':') : NULL;
+    GChecksum *checksum = g_checksum_new(G_CHECKSUM_SHA256);
+    g_checksum_update(checksum, (const guchar *)"CSRFPreventionToken:", -1);
+    g_checksum_update(checksum, (const guchar *)ticket, -1);
+    g_checksum_get_digest(checksum, digest, &size);
+    g_checksum_free(checksum);
+    g_autofree char *text = g_base64_encode(digest, size);
+    return g_strdup_printf("%.*s:%s", TICKET_TIME, time ? time + 1 : "", text);
+}
+
+char *api_http_reason(const char *message)
+{
+    char *reason = g_strndup(message, MIN(strcspn(message, "\r\n"), REASON_MAX));
+    for (char *p = reason; *p; p++)
+        if (g_ascii_iscntrl(*p))
+            *p = ' ';
+    return reason;
+}

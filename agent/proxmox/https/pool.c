@@ -1,0 +1,98 @@
+#include "agent/proxmox/https/pool.h"
+
+#include "backend/wire/message.h"
+
+typedef struct {
+    GQueue idle; /* of ApiAgents, the last used first */
+    guint used;
+} Entry;
+
+struct ApiPool {
+    char *socket;
+    GMutex lock;
+    GCond given;
+    GHashTable *entries; /* credential -> Entry */
+};
+
+static void entry_free(gpointer data)
+{
+    Entry *entry = data;
+    g_queue_clear_full(&entry->idle, (GDestroyNotify)api_agents_free);
+    g_free(entry);
+}
+
+ApiPool *api_pool_new(const char *socket)
+{
+    ApiPool *pool = g_new0(ApiPool, 1);
+    pool->socket = g_strdup(socket);
+    g_mutex_init(&pool->lock);
+    g_cond_init(&pool->given);
+    pool->entries = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, entry_free);
+    return pool;
+}
+
+static const char *key_of(const ApiCredentials *credentials)
+{
+    return credentials->token ? credentials->token : credentials->ticket;
+}
+
+static Entry *find_entry(ApiPool *pool, const char *key)
+{
+    Entry *entry = g_hash_table_lookup(pool->entries, key);
+    if (!entry) {
+        entry = g_new0(Entry, 1);
+        g_queue_init(&entry->idle);
+        g_hash_table_insert(pool->entries, g_strdup(key), entry);
+    }
+    return entry;
+}
+
+ApiAgents *api_pool_log_in(const char *socket, const ApiCredentials *credentials)
+{
+    return api_agents_new(
+        socket, "gantry-api",
+        json_pack("{s:s}", credentials->token ? "token" : "ticket", key_of(credentials)));
+}
+
+ApiAgents *api_pool_take(ApiPool *pool, const ApiCredentials *credentials)
+{
+    const char *key = key_of(credentials);
+    g_mutex_lock(&pool->lock);
+    Entry *entry = find_entry(pool, key);
+    while (entry->used >= POOL_EACH) {
+        g_cond_wait(&pool->given, &pool->lock);
+        entry = find_entry(pool, key);
+    }
+    entry->used++;
+    ApiAgents *agents = g_queue_pop_head(&entry->idle);
+    g_mutex_unlock(&pool->lock);
+    return agents ? agents : api_pool_log_in(pool->socket, credentials);
+}
+
+void api_pool_give(ApiPool *pool, const ApiCredentials *credentials, ApiAgents *agents,
+                   gboolean keep)
+{
+    g_mutex_lock(&pool->lock);
+    Entry *entry = find_entry(pool, key_of(credentials));
+    entry->used--;
+    if (keep && api_agents_age(agents) < POOL_AGE)
+        g_queue_push_head(&entry->idle, g_steal_pointer(&agents));
+    g_cond_broadcast(&pool->given);
+    g_mutex_unlock(&pool->lock);
+    api_agents_free(agents);
+}
+
+static gboolean is_over(gpointer key, gpointer value, gpointer unused)
+{
+    Entry *entry = value;
+    while (entry->idle.tail && api_agents_age(entry->idle.tail->data) >= POOL_AGE)
+        api_agents_free(g_queue_pop_tail(&entry->idle));
+    return entry->used == 0 && g_queue_is_empty(&entry->idle);
+}
+
+void api_pool_tidy(ApiPool *pool)
+{
+    g_mutex_lock(&pool->lock);
+    (void)g_hash_table_foreach_remove(pool->entries, is_over, NULL);
+    g_mutex_unlock(&pool->lock);
+}

@@ -1,0 +1,165 @@
+#include "agent/proxmox/https/queue.h"
+
+#include <event2/event.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+struct ApiQueue {
+    ApiPool *pool;
+    const char *socket;
+    ApiQueueUpgrade upgrade;
+    GThreadPool *workers;
+    GAsyncQueue *done;   /* of Work */
+    int wake;            /* an eventfd: something is done */
+    guint64 count;       /* of requests so far */
+    GHashTable *running; /* a question -> the Work that answers it */
+};
+
+typedef struct Work {
+    GPtrArray *connections; /* does not change once a worker has it */
+    ApiRequest *request;
+    ApiReply reply;
+    gboolean old;      /* the reply: a new one should be made for the next */
+    struct Work *next; /* the same question, which waits for the end of this one */
+    /* Of api_queue_run(), instead of all that. */
+    void (*run)(const char *socket, gpointer data);
+    void (*done)(gpointer data);
+    gpointer data;
+} Work;
+
+static void work_free(Work *work)
+{
+    g_ptr_array_unref(work->connections);
+    if (work->request)
+        api_request_free(work->request);
+    api_reply_clear(&work->reply);
+    g_free(work);
+}
+
+/* Nobody is asked for clients that have given up. */
+static gboolean is_awaited(const Work *work)
+{
+    for (guint i = 0; i < work->connections->len; i++)
+        if (api_connection_is_open(work->connections->pdata[i]))
+            return TRUE;
+    return FALSE;
+}
+
+/* In a worker. */
+static void do_work(gpointer data, gpointer user)
+{
+    Work *work = data;
+    ApiQueue *queue = user;
+    const guint64 one = 1;
+    if (work->run)
+        work->run(queue->socket, work->data);
+    else if (work->connections->len == 0)
+        api_answer_anew(queue->pool, queue->socket, work->request, &work->reply);
+    else if (is_awaited(work))
+        work->old = api_answer(queue->pool, queue->socket, work->request, &work->reply);
+    g_async_queue_push(queue->done, work);
+    (void)!write(queue->wake, &one, sizeof one);
+}
+
+static void start(ApiQueue *queue, Work *work)
+{
+    if (work->request->question)
+        g_hash_table_insert(queue->running, work->request->question, work);
+    (void)g_thread_pool_push(queue->workers, work, NULL);
+}
+
+/* For nobody yet. */
+static void renew(ApiQueue *queue, ApiRequest *request)
+{
+    Work *work = g_new0(Work, 1);
+    *work = (Work){.connections = g_ptr_array_new(), .request = request};
+    (void)g_thread_pool_push(queue->workers, work, NULL);
+}
+
+static void finish(ApiQueue *queue, Work *work)
+{
+    Work *next = work->next;
+    if (work->done) {
+        work->done(work->data);
+        g_free(work);
+        return;
+    }
+    if (work->reply.stream) {
+        queue->upgrade(queue, work->connections->pdata[0], work->request,
+                       g_steal_pointer(&work->reply.stream));
+        work_free(work);
+        return;
+    }
+    if (work->request->question && work->connections->len > 0)
+        g_hash_table_remove(queue->running, work->request->question);
+    if (next)
+        start(queue, next);
+    /* Whoever has his answer may ask on at once. */
+    for (guint i = 0; i < work->connections->len; i++)
+        api_connection_answer(work->connections->pdata[i], &work->reply);
+    if (work->old)
+        renew(queue, g_steal_pointer(&work->request));
+    work_free(work);
+}
+
+static void on_done(evutil_socket_t descriptor, short what, void *user)
+{
+    ApiQueue *queue = user;
+    guint64 count;
+    Work *work;
+    (void)!read(descriptor, &count, sizeof count);
+    while ((work = g_async_queue_try_pop(queue->done)))
+        finish(queue, work);
+}
+
+void api_queue_run(ApiQueue *queue, void (*run)(const char *socket, gpointer data),
+                   void (*done)(gpointer data), gpointer data)
+{
+    Work *work = g_new0(Work, 1);
+    *work = (Work){.run = run, .done = done, .data = data};
+    (void)g_thread_pool_push(queue->workers, work, NULL);
+}
+
+guint64 api_queue_count(const ApiQueue *queue)
+{
+    return queue->count;
+}
+
+void api_queue_add(ApiQueue *queue, ApiConnection *connection, ApiRequest *request)
+{
+    queue->count++;
+    Work *same =
+        request->question ? g_hash_table_lookup(queue->running, request->question) : NULL;
+    if (same && same->next) {
+        g_ptr_array_add(same->next->connections, connection);
+        api_request_free(request);
+        return;
+    }
+    if (g_thread_pool_unprocessed(queue->workers) >= QUEUE_MAX) {
+        api_connection_refuse(connection, 503, "too many requests");
+        api_request_free(request);
+        return;
+    }
+    Work *work = g_new0(Work, 1);
+    *work = (Work){.connections = g_ptr_array_new(), .request = request};
+    g_ptr_array_add(work->connections, connection);
+    if (same)
+        same->next = work;
+    else
+        start(queue, work);
+}
+
+ApiQueue *api_queue_new(struct event_base *base, ApiPool *pool, const char *socket,
+                        ApiQueueUpgrade upgrade)
+{
+    ApiQueue *queue = g_new0(ApiQueue, 1);
+    *queue = (ApiQueue){.pool = pool,
+                        .socket = socket,
+                        .upgrade = upgrade,
+                        .done = g_async_queue_new(),
+                        .wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
+                        .running = g_hash_table_new(g_str_hash, g_str_equal)};
+    queue->workers = g_thread_pool_new(do_work, queue, QUEUE_WORKERS, FALSE, NULL);
+    (void)event_add(event_new(base, queue->wake, EV_READ | EV_PERSIST, on_done, queue), NULL);
+    return queue;
+}

@@ -1,0 +1,234 @@
+#include "agent/proxmox/https/talk.h"
+
+#include "backend/base/error.h"
+
+#include <openssl/crypto.h>
+#include <openssl/evp.h>
+#include <string.h>
+
+#define RFB_VERSION "RFB 003.008\n"
+
+enum { LINE_MAX_BYTES = 1024, DIGITS_MAX = 9, HEAD_MAX = 2 + 2 * (DIGITS_MAX + 1) };
+enum { VERSION_BYTES = 12, SECURITY_NONE = 1, SECURITY_VNC = 2, DES_BYTES = 8 };
+
+typedef enum { WHOLE, PARTIAL, BROKEN } Reading;
+
+/* ---- a terminal ---- */
+
+static gboolean read_login(ApiTalk *talk, GError **error)
+{
+    size_t length = 0;
+    char *line = evbuffer_readln(talk->from_client, &length, EVBUFFER_EOL_LF);
+    if (!line && evbuffer_get_length(talk->from_client) <= LINE_MAX_BYTES)
+        return TRUE;
+    /* With a token, clients name it behind its user: root@pam!deploy:TICKET. */
+    size_t user = line ? strcspn(line, "!:") : 0;
+    const char *ticket = line ? strchr(line, ':') : NULL;
+    g_autofree char *shown = ticket ? g_strdup_printf("%.*s%s", (int)user, line, ticket) : NULL;
+    free(line);
+    talk->is_open = shown && strlen(shown) == strlen(talk->secret) &&
+                    CRYPTO_memcmp(shown, talk->secret, strlen(shown)) == 0;
+    if (!talk->is_open)
+        return wire_fail(error, WIRE_ERROR_AUTH,
+                         "the first line must be USER:TICKET, as termproxy gave them");
+    (void)evbuffer_add(talk->to_client, "OK", 2);
+    return TRUE;
+}
+
+/* Digits and a colon, from *at on. */
+static Reading read_number(const char *text, size_t length, size_t *at, int *number)
+{
+    *number = 0;
+    for (size_t digits = 0; *at < length; digits++) {
+        char next = text[(*at)++];
+        if (next == ':' && digits > 0)
+            return WHOLE;
+        if (!g_ascii_isdigit(next) || digits == DIGITS_MAX)
+            return BROKEN;
+        *number = *number * 10 + (next - '0');
+    }
+    return PARTIAL;
+}
+
+/* Like the original it passes over any byte that begins no message: "2" is one of those. */
+static Reading read_message(ApiTalk *talk)
+{
+    char text[HEAD_MAX];
+    size_t length = (size_t)MAX(evbuffer_copyout(talk->from_client, text, sizeof text), 0),
+           at = 2;
+    int first = 0, second = 0;
+    if (length > 0 && text[0] != '0' && text[0] != '1') {
+        (void)evbuffer_drain(talk->from_client, 1);
+        return WHOLE;
+    }
+    if (length < at)
+        return PARTIAL;
+    Reading reading = text[1] == ':' ? read_number(text, length, &at, &first) : BROKEN;
+    if (reading == WHOLE && text[0] == '1')
+        reading = read_number(text, length, &at, &second);
+    if (reading != WHOLE)
+        return reading;
+    (void)evbuffer_drain(talk->from_client, at);
+    if (text[0] == '0') {
+        talk->keys = (size_t)first;
+    } else if (first > 0 && second > 0) { /* a hidden window has no size */
+        talk->columns = MIN(first, API_TALK_SIZE_MAX);
+        talk->rows = MIN(second, API_TALK_SIZE_MAX);
+    }
+    return WHOLE;
+}
+
+static gboolean step_terminal(ApiTalk *talk, GError **error)
+{
+    if (!talk->is_open && !read_login(talk, error))
+        return FALSE;
+    if (!talk->is_open)
+        return TRUE;
+    (void)evbuffer_add_buffer(talk->to_client, talk->from_guest);
+    Reading reading = WHOLE;
+    while (reading == WHOLE) {
+        size_t count = MIN(talk->keys, evbuffer_get_length(talk->from_client));
+        (void)evbuffer_remove_buffer(talk->from_client, talk->to_guest, count);
+        talk->keys -= count;
+        reading = read_message(talk);
+    }
+    return reading == PARTIAL ||
+           wire_fail(error, WIRE_ERROR_PARSE,
+                     "a message must be 0:LENGTH:BYTES, 1:COLUMNS:ROWS: or 2");
+}
+
+/* ---- a screen ---- */
+
+static void add_word(struct evbuffer *buffer, guint32 word)
+{
+    word = GUINT32_TO_BE(word);
+    (void)evbuffer_add(buffer, &word, sizeof word);
+}
+
+/* A stream that fails says why in its bytes: "\r\n[WHY]\r\n". */
+static gboolean on_guest_version(ApiTalk *talk, const guint8 *bytes, GError **error)
+{
+    char rest[LINE_MAX_BYTES] = "";
+    if (memcmp(bytes, RFB_VERSION, VERSION_BYTES) == 0) {
+        (void)evbuffer_add(talk->to_guest, RFB_VERSION, VERSION_BYTES);
+        return TRUE;
+    }
+    if (memcmp(bytes, "\r\n[", 3) != 0)
+        return wire_fail(error, WIRE_ERROR_PARSE, "the VM's screen does not speak RFB 3.8");
+    (void)evbuffer_remove(talk->from_guest, rest, sizeof rest - 1);
+    return wire_fail(error, WIRE_ERROR_PARSE, "%.*s%.*s", VERSION_BYTES - 3,
+                     (const char *)bytes + 3, (int)strcspn(rest, "]"), rest);
+}
+
+static gboolean on_guest_security(ApiTalk *talk, const guint8 *bytes, GError **error)
+{
+    if (bytes[0] != 1 || bytes[1] != SECURITY_NONE)
+        return wire_fail(error, WIRE_ERROR_PARSE,
+                         "the VM's screen asks for a password of its own");
+    (void)evbuffer_add(talk->to_guest, &bytes[1], 1);
+    return TRUE;
+}
+
+static gboolean on_guest_result(ApiTalk *talk, const guint8 *bytes, GError **error)
+{
+    if (memcmp(bytes, "\0\0\0\0", 4) != 0)
+        return wire_fail(error, WIRE_ERROR_PARSE, "the VM's screen refuses the connection");
+    (void)evbuffer_add(talk->to_client, RFB_VERSION, VERSION_BYTES);
+    return TRUE;
+}
+
+/* Before 3.7 the client has no choice, so that stage is left out. */
+static gboolean on_client_version(ApiTalk *talk, const guint8 *bytes, GError **error)
+{
+    if (memcmp(bytes, RFB_VERSION, VERSION_BYTES - 2) != 0 || !g_ascii_isdigit(bytes[10]))
+        return wire_fail(error, WIRE_ERROR_PARSE,
+                         "this ticket is for a screen, and the client does not speak VNC");
+    talk->version = bytes[10] - '0';
+    if (talk->version >= 7) {
+        (void)evbuffer_add(talk->to_client, (const guint8[]){1, SECURITY_VNC}, 2);
+        return TRUE;
+    }
+    add_word(talk->to_client, SECURITY_VNC);
+    (void)evbuffer_add(talk->to_client, talk->challenge, sizeof talk->challenge);
+    talk->stage++;
+    return TRUE;
+}
+
+static gboolean on_client_security(ApiTalk *talk, const guint8 *bytes, GError **error)
+{
+    if (bytes[0] != SECURITY_VNC)
+        return wire_fail(error, WIRE_ERROR_AUTH,
+                         "the screen needs VNC's password authentication");
+    (void)evbuffer_add(talk->to_client, talk->challenge, sizeof talk->challenge);
+    return TRUE;
+}
+
+/* DES, under the password with the bits of each byte turned round. OpenSSL offers only triple
+ * DES by default, which with three equal keys is the same. */
+static gboolean is_right_response(const ApiTalk *talk, const guint8 *response)
+{
+    guint8 key[3 * DES_BYTES] = {0}, right[sizeof talk->challenge + DES_BYTES];
+    size_t length = strlen(talk->secret);
+    for (size_t i = 0; i < sizeof key; i++)
+        for (guint bit = 0; bit < 8 && i % DES_BYTES < length; bit++)
+            key[i] |=
+                (guint8)((((guint8)talk->secret[i % DES_BYTES] >> bit) & 1U) << (7 - bit));
+    int made = 0;
+    EVP_CIPHER_CTX *cipher = EVP_CIPHER_CTX_new();
+    gboolean good =
+        cipher && EVP_EncryptInit_ex(cipher, EVP_des_ede3_ecb(), NULL, key, NULL) == 1 &&
+        EVP_EncryptUpdate(cipher, right, &made, talk->challenge, sizeof talk->challenge) == 1 &&
+        made == sizeof talk->challenge;
+    EVP_CIPHER_CTX_free(cipher);
+    return good && CRYPTO_memcmp(right, response, sizeof talk->challenge) == 0;
+}
+
+static gboolean on_client_response(ApiTalk *talk, const guint8 *bytes, GError **error)
+{
+    static const char why[] = "Authentication failed";
+    talk->is_open = is_right_response(talk, bytes);
+    add_word(talk->to_client, !talk->is_open);
+    if (!talk->is_open && talk->version >= 8) {
+        add_word(talk->to_client, sizeof why - 1);
+        (void)evbuffer_add(talk->to_client, why, sizeof why - 1);
+    }
+    return talk->is_open ||
+           wire_fail(error, WIRE_ERROR_AUTH, "the password is not the one that vncproxy gave");
+}
+
+/* The guest's come first, so that a client is asked nothing for a screen that is not there. */
+static const struct {
+    gboolean of_guest;
+    size_t length;
+    gboolean (*take)(ApiTalk *talk, const guint8 *bytes, GError **error);
+} stages[] = {
+    {TRUE, VERSION_BYTES, on_guest_version},
+    {TRUE, 2, on_guest_security},
+    {TRUE, 4, on_guest_result},
+    {FALSE, VERSION_BYTES, on_client_version},
+    {FALSE, 1, on_client_security},
+    {FALSE, 16, on_client_response},
+};
+
+static gboolean step_screen(ApiTalk *talk, GError **error)
+{
+    while (!talk->is_open) {
+        guint8 bytes[sizeof talk->challenge];
+        int stage = talk->stage;
+        struct evbuffer *source = stages[stage].of_guest ? talk->from_guest : talk->from_client;
+        if (evbuffer_get_length(source) < stages[stage].length)
+            return TRUE;
+        (void)evbuffer_remove(source, bytes, stages[stage].length);
+        if (!stages[stage].take(talk, bytes, error))
+            return FALSE;
+        talk->stage++;
+    }
+    (void)evbuffer_add_buffer(talk->to_client, talk->from_guest);
+    (void)evbuffer_add_buffer(talk->to_guest, talk->from_client);
+    return TRUE;
+}
+
+gboolean api_talk_step(ApiTalk *talk, GError **error)
+{
+    return talk->screen ? step_screen(talk, error) : step_terminal(talk, error);
+}

@@ -1,0 +1,83 @@
+#include "agent/proxmox/pvefs/caller.h"
+
+#include "backend/base/io.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+enum {
+    STATUS_MAX = 65536,
+    FLAGS_WORD = 7,     /* of /proc/THREAD/stat, counted from the ')' after the name */
+    PF_SIGNALED = 0x400 /* the kernel's include/linux/sched.h */
+};
+
+/* A line of /proc/THREAD/status, to be freed; "" without it. */
+static char *status_of(pid_t thread, const char *name)
+{
+    g_autofree char *path = g_strdup_printf("/proc/%d/status", (int)thread);
+    g_autofree char *label = g_strconcat(name, ":\t", NULL);
+    g_autoptr(GString) status = io_read_file(AT_FDCWD, path, STATUS_MAX);
+    const char *line = status ? strstr(status->str, label) : NULL;
+    const char *value = line ? line + strlen(label) : "";
+    return g_strndup(value, strcspn(value, "\n"));
+}
+
+pid_t pvefs_caller_process(pid_t thread)
+{
+    g_autofree char *number = status_of(thread, "\nTgid");
+    return (pid_t)g_ascii_strtoll(number, NULL, 10);
+}
+
+gboolean pvefs_caller_is(pid_t thread, const char *program)
+{
+    g_autofree char *name = status_of(thread, "Name");
+    return g_str_equal(name, program);
+}
+
+gboolean pvefs_caller_is_killed(pid_t thread)
+{
+    /* Who ends has given up its memory before its files. The stat of anybody else is not read:
+     * it waits for execve(), which may be waiting for this very close(). */
+    g_autofree char *memory = status_of(thread, "\nVmSize");
+    if (*memory)
+        return FALSE;
+    g_autofree char *path = g_strdup_printf("/proc/%d/stat", (int)thread);
+    g_autoptr(GString) line = io_read_file(AT_FDCWD, path, STATUS_MAX);
+    const char *rest = line ? strrchr(line->str, ')') : NULL;
+    g_auto(GStrv) words = g_strsplit(rest ? rest : "", " ", -1);
+    return g_strv_length(words) > FLAGS_WORD &&
+           g_ascii_strtoull(words[FLAGS_WORD], NULL, 10) & PF_SIGNALED;
+}
+
+/* A regular file is left alone: its owner's next write would go over the message, and it may
+ * be one of this file system. The O_PATH descriptor keeps it from becoming one meanwhile. */
+static int open_standard_error(pid_t thread)
+{
+    g_autofree char *path = g_strdup_printf("/proc/%d/fd/2", (int)thread);
+    int held = open(path, O_PATH | O_CLOEXEC), opened = -1;
+    if (held < 0)
+        return -1;
+    g_autofree char *own = g_strdup_printf("/proc/self/fd/%d", held);
+    g_autofree char *target = g_file_read_link(own, NULL);
+    if (target &&
+        g_regex_match_simple("^(pipe:|/dev/(pts/|tty)S?[0-9]+$)", target, G_REGEX_RAW, 0))
+        opened = open(own, O_WRONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+    (void)close(held);
+    return opened;
+}
+
+void pvefs_caller_tell(pid_t thread, const char *message)
+{
+    g_autofree char *line = g_strdup_printf("gantry-pvefs: %s\n", message);
+    for (char *at = line; at[1]; at++)
+        if (g_ascii_iscntrl(*at))
+            *at = '?';
+    (void)fputs(line, stderr);
+    int theirs = open_standard_error(thread);
+    if (theirs < 0)
+        return;
+    G_GNUC_UNUSED ssize_t written = write(theirs, line, strlen(line));
+    (void)close(theirs);
+}

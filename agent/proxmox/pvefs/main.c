@@ -1,0 +1,150 @@
+/* gantry-pvefs: mounts /etc/pve (pvefs.h), and goes into the background when it is there. */
+#include "agent/proxmox/pvefs/pvefs.h"
+#include "conf/agent.h"
+
+#include <errno.h>
+#include <fuse_lowlevel.h>
+#include <mntent.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/statfs.h>
+#include <unistd.h>
+
+enum {
+    USAGE = 2,
+    NOT_HERE = 3, /* no failure for gantry-pvefs.service: nothing needs the mount */
+    STOP_SECONDS = 1,
+    THREADS = 256 /* each change that waits for its guest holds one */
+};
+
+#define NAME   "gantry-pvefs"
+#define PMXCFS "/usr/bin/pmxcfs"
+
+static int complain(int status, const char *what, const char *why)
+{
+    (void)fprintf(stderr, NAME ": can't %s " PVEFS_PATH ": %s\n", what, why);
+    return status;
+}
+
+/* The type of what is mounted there, to be freed; NULL: nothing is. */
+static char *mounted_type(void)
+{
+    char *type = NULL;
+    FILE *mounts = setmntent("/proc/self/mounts", "re");
+    for (const struct mntent *mount; mounts && (mount = getmntent(mounts));)
+        if (g_str_equal(mount->mnt_dir, PVEFS_PATH)) {
+            g_free(type);
+            type = g_strdup(mount->mnt_type);
+        }
+    if (mounts)
+        (void)endmntent(mounts);
+    return type;
+}
+
+static gboolean is_ours(void)
+{
+    g_autofree char *type = mounted_type();
+    return g_strcmp0(type, "fuse." NAME) == 0;
+}
+
+/* The directory goes too, since scripts take it for a sign of Proxmox VE. rmdir() leaves one
+ * that holds anything or is somebody's mount. */
+static int unmount(void)
+{
+    if (is_ours() && umount2(PVEFS_PATH, MNT_DETACH | UMOUNT_NOFOLLOW) != 0)
+        return complain(1, "unmount", g_strerror(errno));
+    if (access(PMXCFS, F_OK) != 0)
+        (void)rmdir(PVEFS_PATH);
+    return 0;
+}
+
+/* Why the place is not free; NULL: it is. */
+static const char *obstacle(void)
+{
+    struct statfs unused;
+    if (is_ours() && statfs(PVEFS_PATH, &unused) != 0 && errno == ENOTCONN)
+        (void)unmount(); /* what a crash has left */
+    g_autofree char *type = mounted_type();
+    if (type)
+        return "something is mounted there already";
+    if (access(PMXCFS, F_OK) == 0)
+        return "Proxmox VE's pve-cluster is installed, and needs it";
+    if (mkdir(PVEFS_PATH, 0700) == 0)
+        return NULL;
+    if (errno != EEXIST)
+        return g_strerror(errno);
+    g_autoptr(GDir) folder = g_dir_open(PVEFS_PATH, 0, NULL);
+    return !folder || g_dir_read_name(folder) || g_file_test(PVEFS_PATH, G_FILE_TEST_IS_SYMLINK)
+               ? "it is not an empty directory: move it away, and restart gantry-pvefs"
+               : NULL;
+}
+
+static struct fuse_session *session;
+
+/* The loop ends with its last request, and one may wait minutes for an agent. */
+static void on_stop(int number)
+{
+    fuse_session_exit(session);
+    (void)alarm(STOP_SECONDS);
+}
+
+static void on_alarm(int number)
+{
+    (void)umount2(PVEFS_PATH, MNT_DETACH | UMOUNT_NOFOLLOW);
+    _exit(0);
+}
+
+static int serve(struct fuse *fuse)
+{
+    session = fuse_get_session(fuse);
+    if (fuse_mount(fuse, PVEFS_PATH) != 0) {
+        (void)unmount();
+        return complain(NOT_HERE, "mount", "FUSE is missing here, or not allowed");
+    }
+    int result = -1;
+    (void)sigaction(SIGTERM, &(struct sigaction){.sa_handler = on_stop}, NULL);
+    (void)sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_alarm}, NULL);
+    if (daemon(0, 1) == 0 && fuse_set_signal_handlers(session) == 0) { /* the other signals */
+        struct fuse_loop_config *config = fuse_loop_cfg_create();
+        fuse_loop_cfg_set_max_threads(config, THREADS);
+        fuse_loop_cfg_set_idle_threads(config, 2);
+        result = fuse_loop_mt(fuse, config); /* or the signal that has ended it */
+        (void)signal(SIGTERM, SIG_IGN);
+        (void)alarm(0);
+        fuse_loop_cfg_destroy(config);
+        fuse_remove_signal_handlers(session);
+    }
+    fuse_unmount(fuse);
+    return result < 0;
+}
+
+int main(int argc, char **argv)
+{
+    if (argc == 2 && g_str_equal(argv[1], "--unmount"))
+        return unmount();
+    if (argc != 1) {
+        (void)fputs("usage: " NAME " [--unmount]\nSee " NAME "(8).\n", stderr);
+        return USAGE;
+    }
+    g_autoptr(GError) error = NULL;
+    g_autoptr(AgentConfig) config = conf_agent_load(NULL, &error);
+    if (!config)
+        return complain(1, "mount", error->message);
+    const char *why = obstacle();
+    if (why)
+        return complain(NOT_HERE, "mount", why);
+    g_autofree char *spare = g_build_filename(config->state, "pvefs", NULL);
+    PvefsSettings settings = {.socket = config->socket, .spare = spare};
+    /* Everybody may see that the directory is there; its mode keeps all but root out. */
+    char options[] = "-oallow_other,default_permissions,noexec,fsname=" NAME ",subtype=" NAME;
+    struct fuse_args arguments = FUSE_ARGS_INIT(2, ((char *[]){argv[0], options, NULL}));
+    struct fuse *fuse =
+        fuse_new(&arguments, &pvefs_operations, sizeof pvefs_operations, &settings);
+    int status = fuse ? serve(fuse) : 1;
+    if (fuse)
+        fuse_destroy(fuse);
+    fuse_opt_free_args(&arguments);
+    return status;
+}

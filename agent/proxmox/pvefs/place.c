@@ -1,0 +1,99 @@
+#include "agent/proxmox/pvefs/place.h"
+
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+
+#include <fcntl.h>
+
+/* Proxmox VE acts on these names at the top. As plain files they would seem to be in force. */
+#define RESERVED                                                                               \
+    "^(priv|ha|sdn|mapping|virtual-guest|openvz|ceph|\\.(clusterlog|debug|rrd)|"               \
+    "(datacenter|domains|jobs|notifications|replication|status|user)\\.cfg|"                   \
+    "(ceph|vzdump)\\.conf|corosync\\.conf\\.new|vzdump\\.cron|authkey\\.pub|"                  \
+    "pve-root-ca\\.pem|pve-www\\.key)$"
+
+struct timespec pvefs_mounted;
+
+static char *corosync_text(const char *socket, GError **error)
+{
+    GString *text = io_read_file(AT_FDCWD, COROSYNC_CONF, PVEFS_FILE_MAX);
+    return text ? g_string_free(text, FALSE)
+                : wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "this node is in no cluster");
+}
+
+/* etckeeper leaves it all out, so apt does not depend on the agent. */
+static char *gitignore_text(const char *socket, GError **error)
+{
+    return g_strdup("*\n");
+}
+
+/* Scripts know Proxmox VE by it. The original has counters of changes too. */
+static char *version_text(const char *socket, GError **error)
+{
+    return g_strdup_printf("{\n\"starttime\": %" G_GINT64_FORMAT "\n}\n",
+                           (gint64)pvefs_mounted.tv_sec);
+}
+
+const PvefsTop pvefs_tops[] = {{".gitignore", gitignore_text},
+                               {".members", pvefs_members},
+                               {".version", version_text},
+                               {".vmlist", pvefs_vmlist},
+                               {"corosync.conf", corosync_text},
+                               {"storage.cfg", pvefs_storages},
+                               {"local", .below = ""},
+                               {"lxc", .below = "/lxc"},
+                               {"qemu-server", .below = "/qemu-server"},
+                               {NULL}};
+
+static gboolean fits(const char *pattern, const char *name)
+{
+    return g_regex_match_simple(pattern, name, G_REGEX_RAW | G_REGEX_DOLLAR_ENDONLY, 0);
+}
+
+/* Another NAME.fw would seem to be in force as a plain file. */
+static Place in_firewall(const char *name)
+{
+    if (!fits("^(cluster|[1-9][0-9]{2,8})\\.fw$", name))
+        return (Place){g_str_has_suffix(name, ".fw") ? NOWHERE : SPARE};
+    return (Place){GUEST,
+                   .guest = {.number = (int)g_ascii_strtoll(name, NULL, 10), .rules = TRUE}};
+}
+
+/* Beside host.fw there is room only for what sed and editors make while they change it. */
+static Place in_node(const char *node, const char *name)
+{
+    Place place = {GUEST, .guest.rules = TRUE};
+    (void)g_strlcpy(place.guest.node, node, sizeof place.guest.node);
+    return g_str_equal(name, "host.fw")
+               ? place
+               : (Place){fits("^(sed[[:alnum:]]{6}|\\.?host\\.fw.+)$", name) ? SPARE : NOWHERE};
+}
+
+Place place_of(const char *path)
+{
+    Place place = {NOWHERE};
+    if (!path)
+        return place;
+    g_auto(GStrv) parts = g_strsplit(path + 1, "/", -1);
+    guint depth = g_strv_length(parts);
+    for (size_t i = 0; depth == 1 && pvefs_tops[i].name; i++)
+        if (g_str_equal(pvefs_tops[i].name, parts[0]))
+            return (Place){pvefs_tops[i].text ? TOP_FILE : LINK, &pvefs_tops[i]};
+    if (depth == 0)
+        return (Place){ROOT};
+    if (g_str_equal(parts[0], "firewall"))
+        return depth == 1 ? (Place){FIREWALL} : depth == 2 ? in_firewall(parts[1]) : place;
+    if (!g_str_equal(parts[0], "nodes"))
+        return fits(RESERVED, parts[0]) ? place : (Place){SPARE};
+    if (depth > 2 && !g_str_equal(parts[2], "lxc") && !g_str_equal(parts[2], "qemu-server"))
+        return depth == 3 ? in_node(parts[1], parts[2]) : place;
+    place.kind = (const PlaceKind[]){NODES, NODE, FOLDER, SPARE}[MIN(depth, 4) - 1];
+    (void)g_strlcpy(place.guest.node, depth > 1 ? parts[1] : "", sizeof place.guest.node);
+    place.guest.kind =
+        depth > 2 && g_str_equal(parts[2], "lxc") ? GUEST_KIND_CT : GUEST_KIND_VM;
+    if (depth == 4 && fits("^[1-9][0-9]{0,8}\\.conf$", parts[3])) {
+        place.kind = GUEST;
+        place.guest.number = (int)g_ascii_strtoll(parts[3], NULL, 10);
+    }
+    return place;
+}

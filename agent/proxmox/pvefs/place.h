@@ -1,0 +1,43 @@
+/* pvefs/place - what a path below /etc/pve stands for. */
+#pragma once
+
+#include "agent/proxmox/pvefs/cluster.h"
+
+#include <time.h>
+
+#define PVEFS_FILE_MAX (1 << 20) /* bytes, as in Proxmox VE */
+#define COROSYNC_CONF  "/etc/corosync/corosync.conf"
+
+/* Set once, before the first request. */
+extern struct timespec pvefs_mounted;
+
+/* What is at the top beside the folders: a file, or a link into this node's folder. */
+typedef struct {
+    const char *name;
+    char *(*text)(const char *socket, GError **error);
+    const char *below;
+} PvefsTop;
+/* Ended by one without a name. */
+extern const PvefsTop pvefs_tops[];
+
+typedef enum {
+    NOWHERE,
+    ROOT,
+    TOP_FILE,
+    LINK,
+    NODES,
+    NODE,
+    FOLDER,   /* of a node's VMs or containers */
+    FIREWALL, /* the folder */
+    GUEST,    /* a file whose edits become requests: a guest's configuration, or rules */
+    SPARE     /* a plain file or folder */
+} PlaceKind;
+
+typedef struct {
+    PlaceKind kind;
+    const PvefsTop *top;
+    PvefsGuest guest; /* as far as the path says */
+} Place;
+
+/* By the path alone, which may be NULL. The kernel has looked up each folder on the way. */
+Place place_of(const char *path);

@@ -1,0 +1,737 @@
+#include "agent/proxmox/pvefs/pvefs.h"
+
+#include "agent/proxmox/pvefs/caller.h"
+#include "agent/proxmox/pvefs/place.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+enum {
+    FILE_MAX = PVEFS_FILE_MAX,
+    BLOCK = 512,
+    STAMPS_MAX = 65536,
+    MOVE_SECONDS = 10 /* from mv's unlink() to its open() */
+};
+
+#define READ_ONLY "of Proxmox VE's own files, only guests and firewall rules can be changed"
+
+static const PvefsSettings *settings(void)
+{
+    return fuse_get_context()->private_data;
+}
+
+static pid_t caller(void)
+{
+    return fuse_get_context()->pid;
+}
+
+/* ---- failures, as negative errnos ---- */
+
+static int refuse(const char *act, const char *path, int number, const char *why)
+{
+    g_autofree char *message = g_strdup_printf("can't %s " PVEFS_PATH "%s: %s", act, path, why);
+    pvefs_caller_tell(caller(), message);
+    return -number;
+}
+
+static int fail(const char *act, const char *path, const GError *error)
+{
+    g_return_val_if_fail(error, -EIO);
+    switch (wire_error_code(error)) {
+    case WIRE_ERROR_NOT_FOUND:
+        return -ENOENT;
+    case WIRE_ERROR_PARAMS:
+        return refuse(act, path, EINVAL, error->message);
+    case WIRE_ERROR_UNREACHABLE:
+    case WIRE_ERROR_TIMEOUT:
+        return refuse(act, path, EHOSTDOWN, error->message);
+    default:
+        return refuse(act, path, EIO, error->message);
+    }
+}
+
+static int or_errno(ssize_t result)
+{
+    return result < 0 ? -errno : (int)result;
+}
+
+/* ---- places ---- */
+
+/* Of a TOP_FILE or a GUEST. */
+static char *text_of(const Place *place, GError **error)
+{
+    if (place->kind == TOP_FILE)
+        return place->top->text(settings()->socket, error);
+    if (!place->guest.rules && place->guest.number < GUEST_NUMBER_MIN)
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "no guest has such a number");
+    return pvefs_guest_read(settings()->socket, &place->guest, error);
+}
+
+static char *spare_path(const char *path)
+{
+    return g_strconcat(settings()->spare, path, NULL);
+}
+
+/* The same, for a file that is about to be made. */
+static char *new_spare_path(const char *path)
+{
+    char *spare = spare_path(path);
+    g_autofree char *folder = g_path_get_dirname(spare);
+    (void)g_mkdir_with_parents(folder, 0700);
+    /* Who puts a file at the top may count on finding it on the other nodes. */
+    if (!strchr(path + 1, '/') && access(COROSYNC_CONF, F_OK) == 0 &&
+        access(spare, F_OK) != 0) {
+        g_autofree char *note = g_strdup_printf(PVEFS_PATH "%s is only on this node", path);
+        pvefs_caller_tell(caller(), note);
+    }
+    return spare;
+}
+
+/* ---- the little that is remembered ---- */
+
+static GMutex remembering;
+
+/* When a file was first seen with its present text. tar and editors need a time that stands
+ * still, and rsync one that moves with each change. */
+typedef struct {
+    guint hash;
+    struct timespec time;
+} Stamp;
+static GHashTable *stamps; /* by path */
+
+static struct timespec stamp_of(const char *path, const char *text)
+{
+    g_autoptr(GMutexLocker) held = g_mutex_locker_new(&remembering);
+    Stamp *stamp = g_hash_table_lookup(stamps, path);
+    if (!stamp || stamp->hash != g_str_hash(text)) {
+        if (g_hash_table_size(stamps) >= STAMPS_MAX)
+            g_hash_table_remove_all(stamps);
+        stamp = g_new0(Stamp, 1);
+        stamp->hash = g_str_hash(text);
+        (void)clock_gettime(CLOCK_REALTIME, &stamp->time);
+        g_hash_table_insert(stamps, g_strdup(path), stamp);
+    }
+    return stamp->time;
+}
+
+/* mv from another file system unlinks its target, and then creates it with O_EXCL. In between
+ * the guest's file is missing for that process alone. */
+typedef struct {
+    pid_t mover;
+    PvefsGuest guest;
+    gint64 until; /* monotonic */
+} Move;
+static Move moves[64];
+static guint next_move;
+
+static void move_begin(const PvefsGuest *guest)
+{
+    g_autoptr(GMutexLocker) held = g_mutex_locker_new(&remembering);
+    moves[next_move++ % G_N_ELEMENTS(moves)] = (Move){
+        caller(), *guest, g_get_monotonic_time() + (gint64)MOVE_SECONDS * G_USEC_PER_SEC};
+}
+
+/* Whether the caller has unlinked it; with `ends`, for the last time. */
+static gboolean is_moving(const PvefsGuest *guest, gboolean ends)
+{
+    g_autoptr(GMutexLocker) held = g_mutex_locker_new(&remembering);
+    for (Move *move = moves; move < moves + G_N_ELEMENTS(moves); move++)
+        if (move->mover == caller() && pvefs_guest_equal(&move->guest, guest) &&
+            g_get_monotonic_time() < move->until) {
+            move->until = ends ? 0 : move->until;
+            return TRUE;
+        }
+    return FALSE;
+}
+
+/* ---- open files ---- */
+
+typedef struct {
+    Place place;
+    char *path;     /* as it was opened */
+    int descriptor; /* of the plain file, or of a copy in memory */
+    /* The rest is about a guest's file. */
+    GMutex lock;
+    pid_t opener;
+    gboolean appends; /* and has never been truncated */
+    char *settled;    /* the start of the copy that was read or has been applied */
+    gboolean changed; /* since the last try to apply it */
+    int refusal;      /* of that try, or 0 */
+    gboolean broken;  /* a write was refused; what follows may depend on it, so it is too */
+} Handle;
+
+/* sed -i and perl -i make the new file while they read the old one. Their edit is the
+ * difference to what they have read: to the present text, it would undo what others have done
+ * meanwhile. Any other file that is renamed onto a guest's, such as a backup, is meant as a
+ * whole. */
+static GSList *readers; /* the Handles that only read a guest's file */
+static GSList *writers; /* and the others of a guest's file */
+typedef struct {
+    pid_t maker;
+    PvefsGuest guest;
+    char text[];
+} Origin;
+static GHashTable *origins; /* by the plain file's path */
+
+static void origin_note(const char *path)
+{
+    pid_t maker = pvefs_caller_process(caller());
+    g_autoptr(GMutexLocker) held = g_mutex_locker_new(&remembering);
+    for (const GSList *each = readers; each; each = each->next) {
+        const Handle *reader = each->data;
+        if (reader->opener != maker)
+            continue;
+        size_t size = strlen(reader->settled) + 1;
+        Origin *origin = g_malloc(sizeof *origin + size);
+        origin->maker = maker;
+        origin->guest = reader->place.guest;
+        memcpy(origin->text, reader->settled, size);
+        g_hash_table_insert(origins, g_strdup(path), origin);
+        return;
+    }
+}
+
+/* Forgets it. To be freed; NULL: it has none. */
+static Origin *origin_take(const char *path)
+{
+    g_autoptr(GMutexLocker) held = g_mutex_locker_new(&remembering);
+    g_autofree gpointer key = NULL;
+    gpointer origin = NULL;
+    (void)g_hash_table_steal_extended(origins, path, &key, &origin);
+    return origin;
+}
+
+/* As in Proxmox VE, there is no file without rules; but one that is being written is there. */
+static gboolean is_absent(const PvefsGuest *guest, const char *text)
+{
+    g_autoptr(GMutexLocker) held = g_mutex_locker_new(&remembering);
+    for (const GSList *each = writers; each; each = each->next)
+        if (pvefs_guest_equal(&((const Handle *)each->data)->place.guest, guest))
+            return FALSE;
+    return guest->rules && !*text;
+}
+
+static Handle *handle_of(const struct fuse_file_info *info)
+{
+    return (Handle *)(uintptr_t)info->fh; /* NOLINT(performance-no-int-to-ptr): FUSE's way */
+}
+
+/* What a file holds, to be freed; NULL with the error. */
+static char *read_text(int descriptor, GError **error)
+{
+    g_autoptr(GString) text =
+        lseek(descriptor, 0, SEEK_SET) == 0 ? io_read_rest(descriptor, FILE_MAX) : NULL;
+    if (!text)
+        return wire_fail_null(error, WIRE_ERROR_FAILED, "%s", g_strerror(errno));
+    if (strlen(text->str) != text->len)
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "the new text has a NUL byte");
+    return g_strdup(text->str);
+}
+
+static int apply(Handle *handle)
+{
+    const PvefsGuest *guest = &handle->place.guest;
+    g_autoptr(GError) error = NULL;
+    char *text = read_text(handle->descriptor, &error);
+    size_t settled = strlen(handle->settled);
+    handle->changed = FALSE;
+    if (text &&
+        (handle->appends
+             ? pvefs_guest_append(settings()->socket, guest, text + settled, &error)
+             : pvefs_guest_replace(settings()->socket, guest, handle->settled, text, &error))) {
+        g_free(handle->settled);
+        handle->settled = text;
+        return 0;
+    }
+    g_free(text);
+    if (handle->appends && ftruncate(handle->descriptor, (off_t)settled) != 0)
+        return -errno;
+    return fail("change", handle->path, error);
+}
+
+static int open_copy(Handle *handle, int flags)
+{
+    g_autoptr(GError) error = NULL;
+    if (handle->place.kind != GUEST && ((flags & O_ACCMODE) != O_RDONLY || flags & O_TRUNC))
+        return refuse("write", handle->path, EROFS, READ_ONLY);
+    handle->settled = text_of(&handle->place, &error);
+    if (!handle->settled)
+        return fail("open", handle->path, error);
+    handle->opener = pvefs_caller_process(caller());
+    handle->changed = (flags & O_TRUNC) != 0;
+    handle->appends = flags & O_APPEND && !handle->changed;
+    handle->descriptor = io_memory_file("pvefs", handle->changed ? "" : handle->settled);
+    return handle->descriptor < 0
+               ? -errno
+               : or_errno(fcntl(handle->descriptor, F_SETFL, flags & O_APPEND));
+}
+
+static void handle_free(Handle *handle)
+{
+    g_mutex_lock(&remembering);
+    readers = g_slist_remove(readers, handle);
+    writers = g_slist_remove(writers, handle);
+    g_mutex_unlock(&remembering);
+    if (handle->descriptor >= 0)
+        (void)close(handle->descriptor);
+    g_mutex_clear(&handle->lock);
+    g_free(handle->settled);
+    g_free(handle->path);
+    g_free(handle);
+}
+
+static int open_file(const char *path, mode_t mode, struct fuse_file_info *info)
+{
+    Handle *handle = g_new0(Handle, 1);
+    *handle = (Handle){.place = place_of(path), .path = g_strdup(path), .descriptor = -1};
+    g_mutex_init(&handle->lock);
+    int result = -ENOENT;
+    if (handle->place.kind == SPARE) {
+        g_autofree char *spare =
+            info->flags & O_CREAT ? new_spare_path(path) : spare_path(path);
+        int flags = info->flags & (O_ACCMODE | O_APPEND | O_CREAT | O_EXCL | O_TRUNC);
+        handle->descriptor = open(spare, flags | O_NOFOLLOW | O_CLOEXEC, mode & 0777);
+        result = or_errno(handle->descriptor);
+    } else if (handle->place.kind == GUEST || handle->place.kind == TOP_FILE) {
+        result = open_copy(handle, info->flags);
+    }
+    if (result < 0) {
+        handle_free(handle);
+        return result;
+    }
+    info->fh = (uintptr_t)handle;
+    g_autoptr(GMutexLocker) held = g_mutex_locker_new(&remembering);
+    if (handle->place.kind == GUEST &&
+        (info->flags & (O_ACCMODE | O_TRUNC | O_CREAT)) == O_RDONLY)
+        readers = g_slist_prepend(readers, handle);
+    else if (handle->place.kind == GUEST)
+        writers = g_slist_prepend(writers, handle);
+    return 0;
+}
+
+static int on_open(const char *path, struct fuse_file_info *info)
+{
+    return open_file(path, 0, info);
+}
+
+static int refuse_new(const char *path)
+{
+    if (place_of(path).guest.rules)
+        return refuse("create", path, EPERM, "there is no such guest: create it first");
+    return place_of(path).kind == GUEST
+               ? refuse("create", path, EPERM,
+                        "no such guest is on this node: use qm or pct to create or migrate one")
+               : refuse("create", path, EROFS, READ_ONLY);
+}
+
+static int on_create(const char *path, mode_t mode, struct fuse_file_info *info)
+{
+    const Place place = place_of(path);
+    if (place.kind == GUEST && is_moving(&place.guest, TRUE))
+        info->flags |= O_TRUNC;
+    else if (place.kind == SPARE)
+        origin_note(path);
+    else if (!place.guest.rules)
+        return refuse_new(path);
+    int result = open_file(path, mode, info);
+    return result == -ENOENT && place.guest.rules ? refuse_new(path) : result;
+}
+
+static int on_read(const char *path, char *data, size_t size, off_t offset,
+                   struct fuse_file_info *info)
+{
+    return or_errno(io_read_up_to_at(handle_of(info)->descriptor, data, size, offset));
+}
+
+static int on_write(const char *path, const char *data, size_t size, off_t offset,
+                    struct fuse_file_info *info)
+{
+    Handle *handle = handle_of(info);
+    g_autoptr(GMutexLocker) held = g_mutex_locker_new(&handle->lock);
+    int result = 0;
+    if (handle->broken)
+        return handle->refusal;
+    if (offset > FILE_MAX - (off_t)size)
+        result = refuse("write", handle->path, EFBIG, "a file here has at most 1 MiB");
+    else if (!io_write_all_at(handle->descriptor, data, size, offset))
+        result = -errno;
+    handle->changed = result == 0 && handle->place.kind == GUEST;
+    if (handle->changed && handle->appends && size > 0 && data[size - 1] == '\n')
+        result = apply(handle);
+    handle->refusal = result;
+    handle->broken = result < 0;
+    return result < 0 ? result : (int)size;
+}
+
+static int on_truncate(const char *path, off_t size, struct fuse_file_info *info)
+{
+    if (size > FILE_MAX)
+        return -EFBIG;
+    if (!info) {
+        g_autofree char *spare = spare_path(path);
+        return place_of(path).kind == SPARE
+                   ? or_errno(truncate(spare, size))
+                   : refuse("truncate", path, EPERM, "write the whole new text instead");
+    }
+    Handle *handle = handle_of(info);
+    g_autoptr(GMutexLocker) held = g_mutex_locker_new(&handle->lock);
+    if (handle->broken)
+        return handle->refusal;
+    handle->appends = FALSE;
+    handle->changed = handle->place.kind == GUEST;
+    return or_errno(ftruncate(handle->descriptor, size));
+}
+
+/* It comes with each close() of a duplicate. A shell closes one before it writes anything, so
+ * an empty file is complained about only when the last has gone. */
+static int on_flush(const char *path, struct fuse_file_info *info)
+{
+    Handle *handle = handle_of(info);
+    g_autoptr(GMutexLocker) held = g_mutex_locker_new(&handle->lock);
+    if (!handle->changed)
+        return handle->refusal;
+    if (pvefs_caller_process(caller()) != handle->opener)
+        return 0;
+    if (lseek(handle->descriptor, 0, SEEK_END) == 0)
+        return *handle->settled ? -EINVAL : 0;
+    handle->changed = FALSE;
+    handle->refusal = pvefs_caller_is_killed(caller())
+                          ? refuse("change", handle->path, EIO, "its writer was killed")
+                          : apply(handle);
+    return handle->refusal;
+}
+
+static int on_fsync(const char *path, int only_data, struct fuse_file_info *info)
+{
+    const Handle *handle = handle_of(info);
+    return handle->place.kind == SPARE ? or_errno(fsync(handle->descriptor))
+                                       : on_flush(path, info);
+}
+
+/* Nobody waits for this one, and the kernel names no caller. */
+static int on_release(const char *path, struct fuse_file_info *info)
+{
+    Handle *handle = handle_of(info);
+    fuse_get_context()->pid = handle->opener;
+    if (handle->changed)
+        (void)apply(handle);
+    handle_free(handle);
+    return 0;
+}
+
+/* ---- names ---- */
+
+static void describe(struct stat *status, mode_t mode, size_t size, struct timespec time)
+{
+    *status = (struct stat){.st_mode = mode,
+                            .st_nlink = 1,
+                            .st_size = (off_t)size,
+                            .st_blocks = (blkcnt_t)((size + BLOCK - 1) / BLOCK),
+                            .st_atim = time,
+                            .st_mtim = time,
+                            .st_ctim = time};
+}
+
+static char *target_of(const Place *place, GError **error)
+{
+    g_auto(GStrv) nodes = pvefs_nodes(settings()->socket, FALSE, error);
+    return nodes ? g_strconcat("nodes/", nodes[0], place->top->below, NULL) : NULL;
+}
+
+static int describe_text(const char *path, const Place *place, struct stat *status)
+{
+    g_autoptr(GError) error = NULL;
+    g_autofree char *text =
+        place->kind == LINK ? target_of(place, &error) : text_of(place, &error);
+    if (!text)
+        return fail("read", path, error);
+    if (is_absent(&place->guest, text))
+        return -ENOENT;
+    describe(status,
+             place->kind == LINK    ? S_IFLNK | 0777
+             : place->kind == GUEST ? S_IFREG | 0640
+                                    : S_IFREG | 0440,
+             strlen(text), stamp_of(path, text));
+    return 0;
+}
+
+static int find_node(const char *path, const char *node)
+{
+    g_autoptr(GError) error = NULL;
+    g_auto(GStrv) nodes = pvefs_nodes(settings()->socket, FALSE, &error);
+    if (!nodes)
+        return fail("read", path, error);
+    return g_strv_contains((const char *const *)nodes, node) ? 0 : -ENOENT;
+}
+
+static int on_getattr(const char *path, struct stat *status, struct fuse_file_info *info)
+{
+    const Place place = place_of(path);
+    g_autofree char *spare = place.kind == SPARE ? spare_path(path) : NULL;
+    if (info) {
+        const Handle *handle = handle_of(info);
+        int result = or_errno(fstat(handle->descriptor, status));
+        if (handle->place.kind != SPARE)
+            status->st_mode = S_IFREG | 0640;
+        return result;
+    }
+    switch (place.kind) {
+    case NOWHERE:
+        return -ENOENT;
+    case SPARE:
+        return or_errno(lstat(spare, status));
+    case GUEST:
+        return is_moving(&place.guest, FALSE) ? -ENOENT : describe_text(path, &place, status);
+    case TOP_FILE:
+    case LINK:
+        return describe_text(path, &place, status);
+    default:
+        describe(status, S_IFDIR | 0700, 0, pvefs_mounted);
+        return place.kind == NODE ? find_node(path, place.guest.node) : 0;
+    }
+}
+
+static int on_readlink(const char *path, char *target, size_t size)
+{
+    const Place place = place_of(path);
+    g_autoptr(GError) error = NULL;
+    if (place.kind != LINK)
+        return -EINVAL;
+    g_autofree char *text = target_of(&place, &error);
+    if (!text)
+        return fail("read", path, error);
+    (void)g_strlcpy(target, text, size);
+    return 0;
+}
+
+/* Without the agent it is empty, as Proxmox's is without its daemon: backups of /etc go on.
+ * etckeeper walks /etc many times for one commit, so only the first walk waits long. */
+static GStrv list_root(void)
+{
+    static gint was_silent;
+    g_autoptr(GError) error = NULL;
+    g_autoptr(GStrvBuilder) names = g_strv_builder_new();
+    g_auto(GStrv) nodes =
+        pvefs_nodes(settings()->socket, g_atomic_int_get(&was_silent), &error);
+    g_atomic_int_set(&was_silent, !nodes && wire_error_code(error) == WIRE_ERROR_TIMEOUT);
+    if (nodes)
+        g_strv_builder_add_many(names, "nodes", "firewall", NULL);
+    else
+        (void)fail("list", "", error);
+    for (const PvefsTop *top = pvefs_tops; nodes && top->name; top++)
+        if (!g_str_equal(top->name, "corosync.conf") || access(COROSYNC_CONF, F_OK) == 0)
+            g_strv_builder_add(names, top->name);
+    return g_strv_builder_end(names);
+}
+
+static GStrv list(const Place *place, GError **error)
+{
+    switch (place->kind) {
+    case ROOT:
+        return list_root();
+    case NODES:
+        return pvefs_nodes(settings()->socket, FALSE, error);
+    case NODE:
+        return pvefs_node_files(settings()->socket, place->guest.node, error);
+    case FIREWALL:
+        return pvefs_rule_files(settings()->socket, error);
+    case FOLDER:
+        return pvefs_guests(settings()->socket, place->guest.node, place->guest.kind, error);
+    case SPARE:
+        return g_new0(char *, 1);
+    default:
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "it is no folder");
+    }
+}
+
+/* With the type in the listing, find and git need not ask the cluster about each guest. */
+static mode_t type_of(const char *folder, const char *name)
+{
+    g_autofree char *path = g_build_filename(folder, name, NULL);
+    PlaceKind kind = place_of(path).kind;
+    return kind == LINK ? S_IFLNK : kind == GUEST || kind == TOP_FILE ? S_IFREG : S_IFDIR;
+}
+
+static int on_readdir(const char *path, void *entries, fuse_fill_dir_t fill, off_t offset,
+                      struct fuse_file_info *info, enum fuse_readdir_flags flags)
+{
+    const Place place = place_of(path);
+    g_autoptr(GError) error = NULL;
+    g_auto(GStrv) names = list(&place, &error);
+    if (!names)
+        return fail("list", path, error);
+    (void)fill(entries, ".", NULL, 0, 0);
+    (void)fill(entries, "..", NULL, 0, 0);
+    for (char **name = names; *name; name++)
+        (void)fill(entries, *name, &(struct stat){.st_mode = type_of(path, *name)}, 0, 0);
+    g_autofree char *spare = spare_path(path);
+    gboolean has_spares = place.kind == ROOT ? *names != NULL : place.kind >= NODE;
+    g_autoptr(GDir) folder = has_spares ? g_dir_open(spare, 0, NULL) : NULL;
+    for (const char *name; folder && (name = g_dir_read_name(folder));)
+        if (!g_strv_contains((const char *const *)names, name))
+            (void)fill(entries, name, NULL, 0, 0);
+    return 0;
+}
+
+static int on_unlink(const char *path)
+{
+    const Place place = place_of(path);
+    g_autofree char *spare = spare_path(path);
+    g_free(origin_take(path));
+    if (place.kind == SPARE)
+        return or_errno(unlink(spare));
+    if (place.kind != GUEST)
+        return refuse("remove", path, EROFS, READ_ONLY);
+    g_autoptr(GError) error = NULL;
+    if (pvefs_caller_is(caller(), "mv"))
+        move_begin(&place.guest);
+    else if (!place.guest.rules)
+        return refuse("remove", path, EPERM, "use 'qm destroy' or 'pct destroy'");
+    else if (!pvefs_rules_remove(settings()->socket, &place.guest, &error))
+        return fail("remove", path, error);
+    return 0;
+}
+
+static int rename_onto_guest(const char *from, const char *to, const Place *target,
+                             const Origin *origin)
+{
+    g_autoptr(GError) error = NULL;
+    g_autofree char *spare = spare_path(from), *now = text_of(target, &error);
+    if (!now)
+        return wire_error_code(error) == WIRE_ERROR_NOT_FOUND ? refuse_new(to)
+                                                              : fail("change", to, error);
+    int descriptor = open(spare, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    if (descriptor < 0)
+        return -errno;
+    g_autofree char *text = read_text(descriptor, &error);
+    (void)close(descriptor);
+    gboolean is_edit = origin && pvefs_guest_equal(&origin->guest, &target->guest) &&
+                       origin->maker == pvefs_caller_process(caller());
+    if (!text || !pvefs_guest_replace(settings()->socket, &target->guest,
+                                      is_edit ? origin->text : now, text, &error))
+        return fail("change", to, error);
+    (void)unlink(spare);
+    return 0;
+}
+
+/* Editors and sed -i.bak make their backup so, and then write the file anew. The guest stays.
+ */
+static int rename_from_guest(const char *from, const Place *source, const char *to)
+{
+    g_autoptr(GError) error = NULL;
+    g_autofree char *spare = new_spare_path(to), *text = text_of(source, &error);
+    if (!text)
+        return fail("read", from, error);
+    return g_file_set_contents_full(spare, text, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0640,
+                                    &error)
+               ? 0
+               : refuse("write", to, EIO, error->message);
+}
+
+/* The kernel has seen to RENAME_NOREPLACE. */
+static int on_rename(const char *from, const char *to, unsigned flags)
+{
+    const Place source = place_of(from), target = place_of(to);
+    if (flags & ~(unsigned)RENAME_NOREPLACE)
+        return -EINVAL;
+    g_autofree Origin *origin = origin_take(from);
+    g_free(origin_take(to));
+    if (source.kind == SPARE && target.kind == GUEST)
+        return rename_onto_guest(from, to, &target, origin);
+    if (source.kind == GUEST && target.kind == SPARE)
+        return rename_from_guest(from, &source, to);
+    if (source.kind == GUEST && target.kind == GUEST &&
+        (source.guest.rules || target.guest.rules))
+        return refuse("move", from, EPERM, "copy it, and then remove it");
+    if (source.kind == GUEST && target.kind == GUEST)
+        return refuse("move", from, EPERM,
+                      "use 'qm migrate' or 'pct migrate', and 'gantry guest take' for the "
+                      "guest of a node that is gone; a clone gets another number");
+    if (source.kind != SPARE || target.kind != SPARE)
+        return refuse("move", from, EROFS, READ_ONLY);
+    g_autofree char *old = spare_path(from), *new = new_spare_path(to);
+    return or_errno(rename(old, new));
+}
+
+/* `mkdir -p` of a folder that is there does not come here. */
+static int on_mkdir(const char *path, mode_t mode)
+{
+    if (place_of(path).kind != SPARE)
+        return refuse("create", path, EROFS, READ_ONLY);
+    g_autofree char *spare = new_spare_path(path);
+    return or_errno(mkdir(spare, mode & 0777));
+}
+
+static int on_rmdir(const char *path)
+{
+    g_autofree char *spare = spare_path(path);
+    return place_of(path).kind == SPARE ? or_errno(rmdir(spare))
+                                        : refuse("remove", path, EROFS, READ_ONLY);
+}
+
+/* Modes, owners and times are fixed, but cp -p, mv and sed -i must not fail for that. */
+static int on_chmod(const char *path, mode_t mode, struct fuse_file_info *info)
+{
+    return 0;
+}
+
+static int on_chown(const char *path, uid_t user, gid_t group, struct fuse_file_info *info)
+{
+    return 0;
+}
+
+static int on_utimens(const char *path, const struct timespec times[2],
+                      struct fuse_file_info *info)
+{
+    return 0;
+}
+
+/* ---- the file system ---- */
+
+static void *on_init(struct fuse_conn_info *connection, struct fuse_config *config)
+{
+    /* Each use of a path looks it up anew, and that renews its attributes. */
+    config->entry_timeout = config->negative_timeout = 0;
+    config->attr_timeout = 1;
+    config->direct_io = 1;
+    config->hard_remove = 1;
+    (void)clock_gettime(CLOCK_REALTIME, &pvefs_mounted);
+    stamps = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
+    origins = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
+    return fuse_get_context()->private_data;
+}
+
+static void on_destroy(void *data)
+{
+    g_clear_pointer(&stamps, g_hash_table_unref);
+    g_clear_pointer(&origins, g_hash_table_unref);
+}
+
+const struct fuse_operations pvefs_operations = {
+    .init = on_init,
+    .destroy = on_destroy,
+    .getattr = on_getattr,
+    .readlink = on_readlink,
+    .readdir = on_readdir,
+    .open = on_open,
+    .create = on_create,
+    .read = on_read,
+    .write = on_write,
+    .truncate = on_truncate,
+    .flush = on_flush,
+    .fsync = on_fsync,
+    .release = on_release,
+    .unlink = on_unlink,
+    .rename = on_rename,
+    .mkdir = on_mkdir,
+    .rmdir = on_rmdir,
+    .chmod = on_chmod,
+    .chown = on_chown,
+    .utimens = on_utimens,
+};

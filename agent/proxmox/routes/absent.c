@@ -1,0 +1,64 @@
+/* What Gantry does not have, or not yet, and clients ask for all the same: an error would cost
+ * them everything, and an honest answer is that there is none. Whoever builds one of these
+ * moves its row to the file of its noun. */
+#include "agent/proxmox/routes/row.h"
+
+static json_t *none(const ProxmoxCall *call, GError **error)
+{
+    return json_array();
+}
+
+static json_t *no_subscription(const ProxmoxCall *call, GError **error)
+{
+    return json_pack("{s:s}", "status", "notfound");
+}
+
+static json_t *no_options(const ProxmoxCall *call, GError **error)
+{
+    return json_object();
+}
+
+static const ProxmoxParameter any_parameters[] = {
+    {"guest", PROXMOX_STRING},    {"poolid", PROXMOX_STRING},   {"type", PROXMOX_STRING},
+    {"pending", PROXMOX_BOOLEAN}, {"running", PROXMOX_BOOLEAN}, PROXMOX_END};
+
+#define NONE(path, what)                                                                       \
+    PROXMOX_ONE("GET", path, any_parameters, .answer = none,                                   \
+                .help = what ", of which there are none")
+
+const ProxmoxRow proxmox_rows_absent[] = {
+    NONE("/access/acl", "rights by path"),
+    NONE("/access/groups", "groups of users"),
+    NONE("/cluster/sdn/controllers", "controllers of EVPN or BGP"),
+    NONE("/cluster/sdn/dns", "external DNS servers of zones"),
+    {"GET", "/cluster/options", .answer = no_options, .help = "options of the datacenter"},
+    {"GET", "/nodes/{node}/subscription", .answer = no_subscription,
+     .help = "the node's subscription"},
+    {.verb = NULL},
+};
+
+/* ---- calls that are refused, and why ---- */
+
+const char *proxmox_absence(const char *path)
+{
+    static const struct {
+        const char *pattern, *why;
+    } absences[] = {
+        /* The agent gives nobody a shell on its node: the console's is the person's own SSH
+         * session. A ticket for one would make each admin's token a key to root. */
+        {"^/?nodes/[^/]+/(termproxy|vncshell|spiceshell|vncwebsocket)/?$",
+         "no role or token of Gantry gives a shell on a node; log in with SSH, or press S on "
+         "the "
+         "node in the console"},
+        {"^/?cluster/sdn/vnets/[^/]+/firewall(/|$)",
+         "a virtual network has no firewall of its own; put the rules into a security group, "
+         "and "
+         "give that to its guests"},
+        {"^/?nodes/[^/]+/(qemu|lxc)/[^/]+/spiceproxy/?$",
+         "consoles are served by VNC and as text; use vncproxy or termproxy"},
+    };
+    for (size_t i = 0; i < G_N_ELEMENTS(absences); i++)
+        if (g_regex_match_simple(absences[i].pattern, path, G_REGEX_RAW, 0))
+            return absences[i].why;
+    return NULL;
+}

@@ -1,0 +1,139 @@
+/* People and what they may: /access. */
+#include "agent/proxmox/routes/row.h"
+#include "agent/proxmox/routes/upid.h"
+
+/* The privileges of Proxmox that a role of Gantry has, each includes those before it. Old
+ * releases had VM.Monitor, and clients of that time ask for it. */
+static const char *const privileges[] = {
+    [WIRE_ROLE_NONE] = "",
+    [WIRE_ROLE_VIEWER] =
+        "Datastore.Audit Mapping.Audit Pool.Audit SDN.Audit Sys.Audit VM.Audit "
+        "VM.GuestAgent.Audit",
+    [WIRE_ROLE_OPERATOR] =
+        "Sys.Console VM.Backup VM.Console VM.Migrate VM.Monitor VM.PowerMgmt VM.Snapshot "
+        "VM.Snapshot.Rollback",
+    [WIRE_ROLE_ADMIN] =
+        "Datastore.Allocate Datastore.AllocateSpace Datastore.AllocateTemplate Group.Allocate "
+        "Mapping.Modify Mapping.Use Permissions.Modify Pool.Allocate Realm.Allocate "
+        "Realm.AllocateUser SDN.Allocate SDN.Use Sys.AccessNetwork Sys.Incoming Sys.Modify "
+        "Sys.PowerMgmt Sys.Syslog User.Modify VM.Allocate VM.Clone VM.Config.CDROM "
+        "VM.Config.CPU VM.Config.Cloudinit VM.Config.Disk VM.Config.HWType VM.Config.Memory "
+        "VM.Config.Network VM.Config.Options VM.GuestAgent.FileRead "
+        "VM.GuestAgent.FileSystemMgmt "
+        "VM.GuestAgent.FileWrite VM.GuestAgent.Unrestricted VM.Replicate",
+};
+
+static json_t *privileges_of(WireRole role)
+{
+    json_t *made = json_object();
+    for (WireRole each = WIRE_ROLE_VIEWER; each <= role && each <= WIRE_ROLE_ADMIN; each++) {
+        g_auto(GStrv) words = g_strsplit(privileges[each], " ", -1);
+        for (char **word = words; *word; word++)
+            json_object_set_new(made, *word, json_integer(1));
+    }
+    return made;
+}
+
+static const char *const paths[] = {"/",    "/access",  "/nodes", "/pool",
+                                    "/sdn", "/storage", "/vms",   "/mapping"};
+
+/* Gantry's roles hold for everything, so all paths have the same. */
+static json_t *permissions(const ProxmoxCall *call, GError **error)
+{
+    const char *wanted = wire_get_string(call->params, "path", NULL);
+    const char *who = wire_get_string(call->params, "userid", NULL);
+    g_autofree char *own = proxmox_user_id(wire_get_string(call->greeting, "user", ""));
+    WireRole role = WIRE_ROLE_NONE;
+    (void)wire_role_from_name(wire_get_string(call->greeting, "role", ""), &role);
+    if (who && g_strcmp0(who, own) != 0)
+        return wire_fail_field_null(
+            error, WIRE_ERROR_NOT_ALLOWED, "userid",
+            "only what you may yourself is told here; gantry role list has "
+            "the others");
+    json_t *made = json_object();
+    for (size_t i = 0; !wanted && i < G_N_ELEMENTS(paths); i++)
+        json_object_set_new(made, paths[i], privileges_of(role));
+    if (wanted)
+        json_object_set_new(made, wanted, privileges_of(role));
+    return made;
+}
+
+static json_t *domains(const ProxmoxCall *call, GError **error)
+{
+    return json_pack("[{s:s,s:s,s:s,s:i}]", "realm", PROXMOX_REALM, "type", PROXMOX_REALM,
+                     "comment", "users of the nodes' system", "default", 1);
+}
+
+static json_t *users(const ProxmoxCall *call, GError **error)
+{
+    g_autofree char *own = proxmox_user_id(wire_get_string(call->greeting, "user", ""));
+    g_autoptr(json_t) roles = proxmox_ask(call, "role.list", NULL, NULL);
+    g_autoptr(json_t) seen = json_object();
+    json_object_set_new(seen, own, json_true());
+    JSON_EACH (role, json_object_get(roles, "roles")) {
+        const char *who = wire_get_string(role, "who", "@");
+        g_autofree char *id = *who == '@' ? NULL : proxmox_user_id(who);
+        if (id)
+            json_object_set_new(seen, id, json_true());
+    }
+    if (!wire_get_boolean(call->params, "enabled", TRUE))
+        json_object_clear(seen);
+    json_t *made = json_array();
+    JSON_MEMBERS (id, unused, seen)
+        json_array_append_new(made, json_pack("{s:s,s:i,s:i,s:s,s:s}", "userid", id, "enable",
+                                              1, "expire", 0, "realm-type", PROXMOX_REALM,
+                                              "groups", ""));
+    return made;
+}
+
+static json_t *user(const ProxmoxCall *call, GError **error)
+{
+    const char *id = wire_get_string(call->params, "userid", "");
+    g_autoptr(json_t) all = users(call, error);
+    if (!wire_array_find(all, "userid", id))
+        return wire_fail_null(error, WIRE_ERROR_FAILED, "no such user ('%s')", id);
+    return json_pack("{s:i,s:i,s:[]}", "enable", 1, "expire", 0, "groups");
+}
+
+static json_t *roles(const ProxmoxCall *call, GError **error)
+{
+    json_t *made = json_array();
+    g_autoptr(GString) list = g_string_new(NULL);
+    for (WireRole each = WIRE_ROLE_VIEWER; each <= WIRE_ROLE_ADMIN; each++) {
+        g_string_append_printf(list, "%s%s", list->len ? " " : "", privileges[each]);
+        json_array_append_new(made, json_pack("{s:s,s:s,s:i}", "roleid", wire_role_name(each),
+                                              "privs", g_strdelimit(list->str, " ", ','),
+                                              "special", 1));
+    }
+    return made;
+}
+
+static json_t *one_role(const ProxmoxCall *call, GError **error)
+{
+    const char *id = wire_get_string(call->params, "roleid", "");
+    WireRole found = WIRE_ROLE_NONE;
+    if (!wire_role_from_name(id, &found) || found == WIRE_ROLE_NONE)
+        return wire_fail_null(error, WIRE_ERROR_FAILED,
+                              "role '%s' does not exist: there are viewer, operator and admin",
+                              id);
+    return privileges_of(found);
+}
+
+static const ProxmoxParameter permissions_parameters[] = {
+    {"path", PROXMOX_STRING, .min = 1, .max = 256},
+    {"userid", PROXMOX_STRING, .min = 1, .max = 128},
+    PROXMOX_END};
+static const ProxmoxParameter users_parameters[] = {
+    {"enabled", PROXMOX_BOOLEAN}, {"full", PROXMOX_BOOLEAN}, PROXMOX_END};
+
+const ProxmoxRow proxmox_rows_access[] = {
+    {"GET", "/access/permissions", permissions_parameters, .answer = permissions,
+     .help = "what you may do"},
+    {"GET", "/access/domains", .answer = domains, .help = "where users are known"},
+    {"GET", "/access/users", users_parameters, .answer = users,
+     .help = "you, and who has a role in the whole cluster"},
+    {"GET", "/access/users/{userid}", .answer = user, .help = "one of these users"},
+    {"GET", "/access/roles", .answer = roles, .help = "the roles and their privileges"},
+    {"GET", "/access/roles/{roleid}", .answer = one_role, .help = "the privileges of a role"},
+    {.verb = NULL},
+};

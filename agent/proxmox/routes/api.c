@@ -1,0 +1,356 @@
+#include "agent/proxmox/routes/api.h"
+
+#include "agent/proxmox/routes/objects.h"
+#include "agent/proxmox/routes/upid.h"
+#include "backend/wire/method.h"
+
+#include <string.h>
+
+enum { FINISH_SECONDS = 6 * 3600, KIB_IN_MIB = 1024 };
+
+/* Whatever is not here is 500, also what was not found. */
+static const struct {
+    WireErrorCode code;
+    guint status;
+} statuses[] = {
+    {WIRE_ERROR_PARAMS, 400},      {WIRE_ERROR_AUTH, 401},    {WIRE_ERROR_NOT_ALLOWED, 403},
+    {WIRE_ERROR_UNREACHABLE, 595}, {WIRE_ERROR_TIMEOUT, 596},
+};
+
+static guint status_of(WireErrorCode code)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(statuses); i++)
+        if (statuses[i].code == code)
+            return statuses[i].status;
+    return 500;
+}
+
+/* ---- asking ---- */
+
+void proxmox_question_clear(ProxmoxQuestion *question)
+{
+    json_decref(question->params);
+    json_decref(question->result);
+    g_clear_error(&question->error);
+    *question = (ProxmoxQuestion){0};
+}
+
+static json_t *ask(const ProxmoxAgents *agents, const char *node, const char *method,
+                   json_t *params, GError **error)
+{
+    ProxmoxQuestion question = {.node = node, .method = method, .params = params};
+    agents->ask(&question, 1, agents->user);
+    if (!question.result)
+        g_propagate_error(error, g_steal_pointer(&question.error));
+    json_t *result = g_steal_pointer(&question.result);
+    proxmox_question_clear(&question);
+    return result;
+}
+
+static json_t *ask_for_watch(const TaskWatch *watch, const char *method, json_t *params,
+                             GError **error)
+{
+    return ask(watch->user, watch->node, method, params, error);
+}
+
+TaskWatch proxmox_task_watch(const ProxmoxAgents *agents, const char *node, const char *id)
+{
+    return (TaskWatch){.call = ask_for_watch, .user = agents, .node = node, .id = id};
+}
+
+json_t *proxmox_ask(const ProxmoxCall *call, const char *method, json_t *params, GError **error)
+{
+    const WireMethod *row = wire_method_find(method);
+    json_t *result = ask(call->agents, call->node, method, params, error);
+    if (result && call->has_acted && (!row || row->audited))
+        *call->has_acted = TRUE;
+    return result;
+}
+
+json_t *proxmox_ask_list(const ProxmoxCall *call, const char *method, json_t *params,
+                         const char *member, GError **error)
+{
+    g_autoptr(json_t) answer = proxmox_ask(call, method, params, error);
+    return json_incref(json_object_get(answer, member));
+}
+
+json_t *proxmox_ask_guest(const ProxmoxCall *call, const char *method, GError **error)
+{
+    return proxmox_ask(call, method, json_pack("{s:s}", "guest", call->guest), error);
+}
+
+void proxmox_pass(json_t *params, const char *ours, const ProxmoxCall *call, const char *theirs)
+{
+    if (json_object_get(call->params, theirs))
+        json_object_set(params, ours, json_object_get(call->params, theirs));
+}
+
+gboolean proxmox_deletes(const ProxmoxCall *call, const char *name)
+{
+    return wire_array_has(json_object_get(call->params, "delete"), name);
+}
+
+/* Rounded down, since it is a limit. */
+gboolean proxmox_pass_bandwidth(json_t *params, const ProxmoxCall *call, GError **error)
+{
+    gint64 kib = wire_get_integer(call->params, "bwlimit", 0);
+    if (kib >= KIB_IN_MIB)
+        json_object_set_new(params, "bandwidth", json_integer(kib / KIB_IN_MIB));
+    return kib == 0 || kib >= KIB_IN_MIB ||
+           wire_fail_field(error, WIRE_ERROR_PARAMS, "bwlimit",
+                           "the lowest limit is %d KiB/s, and 0 is none", KIB_IN_MIB);
+}
+
+gboolean proxmox_guest_is(const char *id, const char *sid)
+{
+    g_autofree char *wanted = g_strdelimit(g_strdup(sid), ":", '/');
+    const char *slash = id ? strchr(id, '/') : NULL;
+    return slash && (g_str_equal(id, wanted) || g_str_equal(slash + 1, wanted));
+}
+
+json_t *proxmox_guest_find(const ProxmoxCall *call, const char *sid, GError **error)
+{
+    g_autoptr(json_t) guests = proxmox_ask_list(call, "cluster.guests", NULL, "guests", error);
+    for (size_t i = 0; i < json_array_size(guests); i++)
+        if (proxmox_guest_is(wire_get_string(json_array_get(guests, i), "id", NULL), sid))
+            return json_incref(json_array_get(guests, i));
+    return guests
+               ? wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "guest '%s' does not exist", sid)
+               : NULL;
+}
+
+static json_t *given(const ProxmoxCall *call)
+{
+    json_t *params = json_object();
+    if (call->guest)
+        json_object_set_new(params, "guest", json_string(call->guest));
+    for (const ProxmoxParameter *p = call->row->parameters; p && p->name; p++) {
+        json_t *value = json_object_get(call->params, p->name);
+        if (!value || !p->gives || (p->word && !json_is_true(value)))
+            continue;
+        if (p->word)
+            json_object_set_new(params, p->gives, json_string(p->word));
+        else
+            json_object_set(params, p->gives, value);
+    }
+    return params;
+}
+
+json_t *proxmox_task_name(const ProxmoxCall *call, const char *method, const char *object,
+                          const json_t *result)
+{
+    const char *task = wire_get_string(result, "task", NULL);
+    g_autofree char *upid =
+        task ? proxmox_upid_make(task, method, object,
+                                 wire_get_string(call->greeting, "user", "root"))
+             : NULL;
+    return upid ? json_string(upid) : NULL;
+}
+
+json_t *proxmox_start(const ProxmoxCall *call, const char *method, json_t *params,
+                      const char *object, GError **error)
+{
+    g_autoptr(json_t) result = proxmox_ask(call, method, params, error);
+    return proxmox_task_name(call, method, object, result);
+}
+
+json_t *proxmox_act(const ProxmoxCall *call, const char *method, GError **error)
+{
+    return proxmox_start(call, method, given(call), call->guest, error);
+}
+
+json_t *proxmox_await(const ProxmoxCall *call, json_t *started, GError **error)
+{
+    const char *id = wire_get_string(started, "task", NULL);
+    if (!id)
+        return json_incref(started);
+    g_auto(TaskWatch) watch = proxmox_task_watch(call->agents, call->node, id);
+    if (!task_await(&watch, FINISH_SECONDS, NULL, error))
+        return NULL;
+    return watch.result ? json_deep_copy(watch.result) : json_object();
+}
+
+json_t *proxmox_finish(const ProxmoxCall *call, const char *method, json_t *params,
+                       GError **error)
+{
+    g_autoptr(json_t) started = proxmox_ask(call, method, params, error);
+    return proxmox_await(call, started, error);
+}
+
+/* ---- objects ---- */
+
+static json_t *turn(const json_t *value, ProxmoxForm form)
+{
+    switch (form) {
+    case PROXMOX_BIT:
+        return json_integer(json_is_true(value));
+    case PROXMOX_FLAG:
+        return json_is_true(value) ? json_integer(1) : NULL;
+    case PROXMOX_WHOLE:
+        return json_integer((json_int_t)json_number_value(value));
+    case PROXMOX_PART:
+        return json_real(json_number_value(value) / 100);
+    case PROXMOX_SINCE:
+        return json_integer(
+            MAX(0, g_get_real_time() / G_USEC_PER_SEC - (gint64)json_number_value(value)));
+    case PROXMOX_WORDS: {
+        g_auto(GStrv) items = wire_strings_dup(wire_strings(value));
+        g_autofree char *text = g_strjoinv(";", items);
+        return *text ? json_string(text) : NULL;
+    }
+    case PROXMOX_COPY:
+    default:
+        return json_incref((json_t *)(gintptr)value);
+    }
+}
+
+void proxmox_fields_add(json_t *object, const json_t *source, const ProxmoxField *fields)
+{
+    for (const ProxmoxField *field = fields; field->theirs; field++) {
+        const json_t *value = json_object_get(source, field->ours);
+        json_t *made = value && !json_is_null(value) ? turn(value, field->form) : NULL;
+        if (made)
+            json_object_set_new(object, field->theirs, made);
+    }
+}
+
+json_t *proxmox_object(const json_t *source, const ProxmoxField *fields)
+{
+    json_t *object = source ? json_object() : NULL;
+    proxmox_fields_add(object, source, fields);
+    return object;
+}
+
+/* ---- answering ---- */
+
+static void name_guest(ProxmoxCall *call)
+{
+    const char *kind = wire_get_string(call->params, "kind", NULL);
+    call->number = (int)wire_get_integer(call->params, "vmid", 0);
+    call->kind = g_strcmp0(kind, "lxc") == 0 ? GUEST_KIND_CT : GUEST_KIND_VM;
+    if (kind && call->number > 0)
+        call->guest = g_strdup_printf("%s/%d", guest_kind_name(call->kind), call->number);
+}
+
+/* Clients look for Proxmox's own words in the text of some failures. */
+static char *message_of(const ProxmoxCall *call, const GError *error)
+{
+    const char *what = call->kind == GUEST_KIND_CT ? "CT" : "VM";
+    switch (wire_error_code(error)) {
+    case WIRE_ERROR_NOT_FOUND:
+        if (call->guest && g_strcmp0(wire_error_field(error), "guest") == 0)
+            return g_strdup_printf(
+                "Configuration file 'nodes/%s/%s/%d.conf' does not exist", call->node,
+                call->kind == GUEST_KIND_CT ? "lxc" : "qemu-server", call->number);
+        return g_strdup(error->message);
+    case WIRE_ERROR_STATE:
+        if (!proxmox_state_is_wrong(call))
+            return g_strdup(error->message);
+        return g_strdup_printf("%s %d %s", what, call->number,
+                               call->row->needs == PROXMOX_RUNNING ? "is not running"
+                                                                   : "already running");
+    case WIRE_ERROR_BUSY:
+        return g_strdup_printf("%s - got timeout", error->message);
+    case WIRE_ERROR_NOT_ALLOWED:
+        return g_strdup_printf("Permission check failed (%s)", error->message);
+    default:
+        return g_strdup(error->message);
+    }
+}
+
+static void fail(ProxmoxAnswer *answer, const ProxmoxCall *call, const GError *error)
+{
+    const char *field = wire_error_field(error);
+    answer->status = status_of(wire_error_code(error));
+    if (answer->status != 400) {
+        answer->message = message_of(call, error);
+        return;
+    }
+    answer->message = g_strdup("Parameter verification failed.");
+    answer->errors = json_object();
+    for (const ProxmoxParameter *p = call->row->parameters; field && p && p->name; p++)
+        if (g_strcmp0(p->gives, field) == 0)
+            field = p->name;
+    json_object_set_new(answer->errors, field && strcmp(field, "guest") != 0 ? field : "vmid",
+                        wire_string(error->message));
+}
+
+/* A call that finds its guest busy begins anew, since what it has read may be outdated by then.
+ * Rows change their parameters, so each try has a copy. */
+static json_t *try_row(const ProxmoxCall *call, GError **error)
+{
+    gint64 deadline =
+        g_get_monotonic_time() + (gint64)call->agents->lock_seconds * G_USEC_PER_SEC;
+    for (;; g_clear_error(error)) {
+        g_autoptr(json_t) params = json_copy(call->params);
+        gboolean has_acted = FALSE;
+        ProxmoxCall anew = *call;
+        anew.params = params;
+        anew.has_acted = &has_acted;
+        json_t *data = call->row->answer ? call->row->answer(&anew, error)
+                                         : proxmox_act(&anew, call->row->method, error);
+        if (!g_error_matches(*error, WIRE_ERROR, WIRE_ERROR_BUSY) || has_acted ||
+            !call->guest || !proxmox_lock_await(call, deadline, error))
+            return data;
+        json_decref(data);
+    }
+}
+
+static void serve(ProxmoxCall *call, ProxmoxAnswer *answer)
+{
+    g_autoptr(GError) error = NULL;
+    g_autoptr(json_t) greeting = call->agents->greeting(call->agents->user, &error);
+    call->greeting = greeting;
+    call->own = wire_get_string(greeting, "node", "");
+    call->node = wire_get_string(call->params, "node", NULL);
+    if (g_strcmp0(call->node, "localhost") == 0)
+        call->node = call->own;
+    name_guest(call);
+    gboolean good = greeting && (!call->node || strcmp(call->node, call->own) == 0 ||
+                                 !proxmox_peer_is_lost(json_object_get(greeting, "peers"),
+                                                       call->node, &error));
+    if (good)
+        answer->data = try_row(call, &error);
+    if (error)
+        fail(answer, call, error);
+}
+
+void proxmox_api_answer(const ProxmoxRequest *request, const ProxmoxAgents *agents,
+                        ProxmoxAnswer *answer)
+{
+    g_autoptr(json_t) params = json_object();
+    g_autoptr(json_t) errors = json_object();
+    *answer = (ProxmoxAnswer){.status = 200, .total = -1};
+    const ProxmoxRow *row = proxmox_row_find(request->verb, request->path, params);
+    if (!row) {
+        const char *why = proxmox_absence(request->path);
+        answer->status = 501;
+        answer->message = g_strdup_printf("Method '%s %s' not implemented%s%s", request->verb,
+                                          request->path, why ? ": " : "", why ? why : "");
+        return;
+    }
+    if (!proxmox_parameters_check(row, request, params, errors)) {
+        answer->status = 400;
+        answer->message = g_strdup("Parameter verification failed.");
+        answer->errors = g_steal_pointer(&errors);
+        return;
+    }
+    ProxmoxCall call = {.row = row,
+                        .path = request->path,
+                        .params = params,
+                        .agents = agents,
+                        .total = &answer->total,
+                        .file = request->file,
+                        .client = request->client,
+                        .console = request->console};
+    serve(&call, answer);
+    g_free(call.guest);
+}
+
+void proxmox_answer_clear(ProxmoxAnswer *answer)
+{
+    json_decref(answer->data);
+    json_decref(answer->errors);
+    g_free(answer->message);
+    *answer = (ProxmoxAnswer){0};
+}

@@ -1,0 +1,467 @@
+/* Backups: vzdump and the jobs that call it. What a backup is called stands in storage.c. */
+#include "agent/proxmox/routes/objects.h"
+
+#include <string.h>
+
+#define HOOKS "/etc/gantry/backup-hooks/"
+
+enum { KIB_IN_MIB = 1024, MINUTE = 60 };
+
+/* "keep-last=3,keep-daily=7" as {keep_last: 3, keep_daily: 7}. */
+static gboolean add_retention(json_t *params, const char *text, GError **error)
+{
+    g_auto(GStrv) parts = g_strsplit(text ? text : "", ",", 16);
+    if (g_strv_contains((const char *const *)parts, "keep-all=1"))
+        return TRUE;
+    for (char **part = parts; *part; part++) {
+        char *equals = strchr(*part, '=');
+        gint64 count = equals ? g_ascii_strtoll(equals + 1, NULL, 10) : 0;
+        if (!**part || strcmp(*part, "keep-all=0") == 0)
+            continue;
+        if (!equals || count < 0 || count > 1000 || !g_str_has_prefix(*part, "keep-"))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "prune-backups",
+                                   "'%s' is no rule like keep-last=3", *part);
+        *equals = '\0';
+        g_strdelimit(*part, "-", '_');
+        json_object_set_new(params, *part, json_integer(count));
+    }
+    return TRUE;
+}
+
+static gboolean add_hook(json_t *params, const char *script, GError **error)
+{
+    if (script && !g_str_has_prefix(script, HOOKS))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "script",
+                               "only scripts in " HOOKS " are run: move %s there, on each node",
+                               script);
+    if (script)
+        json_object_set_new(params, "hook", json_string(script + strlen(HOOKS)));
+    return TRUE;
+}
+
+/* Names the storage whose dump/ is the directory that the parameter has given. */
+static gboolean add_storage_of(json_t *params, const ProxmoxCall *call, const char *parameter,
+                               const char *given, GError **error)
+{
+    g_autofree char *directory = g_canonicalize_filename(given, "/");
+    g_autoptr(json_t) storages =
+        proxmox_ask_list(call, "storage.list", NULL, "storages", error);
+    JSON_EACH (storage, storages) {
+        g_autofree char *dumps =
+            g_build_filename(wire_get_string(storage, "path", ""), "dump", NULL);
+        if (!g_str_equal(dumps, directory))
+            continue;
+        json_object_set(params, "storage", json_object_get(storage, "id"));
+        return TRUE;
+    }
+    return storages && wire_fail_field(error, WIRE_ERROR_PARAMS, parameter,
+                                       "%s is not the directory dump/ of a storage: add one "
+                                       "with 'gantry storage add NAME dir "
+                                       "--path PATH --content backup', and give PATH/dump",
+                                       given);
+}
+
+/* Archives go only into the directory dump/ of a storage. */
+static gboolean add_directory(json_t *params, const ProxmoxCall *call, GError **error)
+{
+    const char *given = wire_get_string(call->params, "dumpdir", NULL);
+    if (given)
+        wire_set_text(params, "format", "vzdump");
+    return !given || add_storage_of(params, call, "dumpdir", given, error);
+}
+
+/* What a single run and a job say alike. NULL: error is set. */
+static json_t *choice(const ProxmoxCall *call, GError **error)
+{
+    json_t *params = json_object();
+    proxmox_pass(params, "storage", call, "storage");
+    proxmox_pass(params, "notes", call, "notes-template");
+    proxmox_pass(params, "guests", call, "vmid");
+    proxmox_pass(params, "except", call, "exclude");
+    proxmox_pass(params, "pools", call, "pool");
+    proxmox_pass(params, "exclude_paths", call, "exclude-path");
+    proxmox_pass(params, "mode", call, "mode");
+    proxmox_pass(params, "format", call, "format");
+    if (json_object_get(call->params, "stopwait"))
+        json_object_set_new(
+            params, "stop_timeout",
+            json_integer(wire_get_integer(call->params, "stopwait", 0) * MINUTE));
+    if (wire_get_boolean(call->params, "remove", TRUE) &&
+        !json_object_get(call->params, "prune-backups"))
+        proxmox_pass(params, "keep_last", call, "maxfiles");
+    if (!json_object_get(params, "guests") && !json_object_get(params, "pools") &&
+        !json_array_size(json_object_get(params, "except")) &&
+        !g_str_equal(call->row->verb, "PUT") && !wire_get_boolean(call->params, "all", FALSE))
+        wire_error_set_field(error, WIRE_ERROR_PARAMS, "vmid",
+                             "say which guests, or all=1 for all of them");
+    else if (proxmox_pass_bandwidth(params, call, error) &&
+             add_directory(params, call, error) &&
+             add_hook(params, wire_get_string(call->params, "script", NULL), error) &&
+             (!wire_get_boolean(call->params, "remove", TRUE) ||
+              add_retention(params, wire_get_string(call->params, "prune-backups", NULL),
+                            error)))
+        return params;
+    json_decref(params);
+    return NULL;
+}
+
+/* Clients name guests of the whole cluster, and each node saves its own. */
+static gboolean has_one(const ProxmoxCall *call, const json_t *wanted, GError **error)
+{
+    g_autoptr(json_t) guests = proxmox_ask_list(call, "guest.list", NULL, "guests", error);
+    for (size_t i = 0; i < json_array_size(guests); i++) {
+        const char *slash = strchr(wire_get_string(json_array_get(guests, i), "id", ""), '/');
+        if (slash && wire_strings_contain(wire_strings(wanted), slash + 1))
+            return TRUE;
+    }
+    return FALSE;
+}
+
+static json_t *vzdump(const ProxmoxCall *call, GError **error)
+{
+    json_t *params = choice(call, error);
+    const json_t *guests = json_object_get(params, "guests");
+    if (!params)
+        return NULL;
+    if (guests && !has_one(call, guests, error)) {
+        json_decref(params);
+        return *error ? NULL : json_string("OK");
+    }
+    if (wire_get_boolean(call->params, "protected", FALSE))
+        proxmox_pass(params, "protected", call, "protected");
+    const char *only =
+        json_array_size(guests) == 1 ? json_string_value(json_array_get(guests, 0)) : "";
+    g_autofree char *object = g_strdup_printf("%s%s", *only ? "vm/" : "", only);
+    return proxmox_start(call, "backup.all", params, object, error);
+}
+
+/* volume: local:backup/NAME, or the path of an archive. */
+static json_t *extract_config(const ProxmoxCall *call, GError **error)
+{
+    const char *volume = wire_get_string(call->params, "volume", "");
+    g_autoptr(json_t) params = json_object();
+    if (*volume == '/') {
+        g_autofree char *directory = g_path_get_dirname(volume);
+        wire_set_text(params, "backup", strrchr(volume, '/') + 1);
+        if (!add_storage_of(params, call, "volume", directory, error))
+            return NULL;
+    } else {
+        g_auto(GStrv) halves = g_strsplit(volume, ":backup/", 2);
+        if (g_strv_length(halves) != 2)
+            return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "volume",
+                                        "'%s' is no backup: 'pvesm list STORAGE --content "
+                                        "backup' has their names",
+                                        volume);
+        wire_set_text(params, "storage", halves[0]);
+        wire_set_text(params, "backup", halves[1]);
+    }
+    g_autoptr(json_t) read = proxmox_finish(call, "backup.config", json_incref(params), error);
+    if (read && !json_object_get(read, "config"))
+        return wire_fail_null(error, WIRE_ERROR_LIMIT, "the configuration in %s is too long",
+                              volume);
+    return json_incref(json_object_get(read, "config"));
+}
+
+/* ---- jobs ---- */
+
+static const char *const rules[] = {"last", "hourly", "daily", "weekly", "monthly", "yearly"};
+
+static char *retention_of(const json_t *params)
+{
+    GString *text = g_string_new(NULL);
+    for (size_t i = 0; i < G_N_ELEMENTS(rules); i++) {
+        g_autofree char *ours = g_strdup_printf("keep_%s", rules[i]);
+        gint64 count = wire_get_integer(params, ours, 0);
+        if (count > 0)
+            g_string_append_printf(text, "%skeep-%s=%" G_GINT64_FORMAT, text->len ? "," : "",
+                                   rules[i], count);
+    }
+    return g_string_free(text, FALSE);
+}
+
+/* [vm/100, 101] as "100,101". */
+static char *numbers_of(const json_t *guests)
+{
+    GString *text = g_string_new(NULL);
+    for (size_t i = 0; i < json_array_size(guests); i++) {
+        const char *id = json_string_value(json_array_get(guests, i));
+        const char *slash = strchr(id, '/');
+        g_string_append_printf(text, "%s%s", i ? "," : "", slash ? slash + 1 : id);
+    }
+    return g_string_free(text, FALSE);
+}
+
+static json_t *make(const json_t *job)
+{
+    static const ProxmoxField fields[] = {{"id", "name", PROXMOX_COPY},
+                                          {"schedule", "when", PROXMOX_COPY},
+                                          {"enabled", "enabled", PROXMOX_BIT},
+                                          {"node", "node", PROXMOX_COPY},
+                                          {"mailnotification", "notify", PROXMOX_COPY},
+                                          {"storage", "storage", PROXMOX_COPY},
+                                          {"next-run", "next", PROXMOX_COPY},
+                                          PROXMOX_FIELDS_END};
+    const json_t *params = json_object_get(job, "params");
+    g_autofree char *guests = numbers_of(json_object_get(params, "guests"));
+    g_autofree char *except = numbers_of(json_object_get(params, "except"));
+    g_autofree char *keeps = retention_of(params);
+    const gint64 bandwidth = wire_get_integer(params, "bandwidth", 0);
+    const char *hook = wire_get_string(params, "hook", "");
+    json_t *made = json_pack("{s:s,s:s}", "type", "vzdump", "mode",
+                             wire_get_string(params, "mode", "snapshot"));
+    wire_set_text(made, "notes-template", wire_get_string(params, "notes", NULL));
+    proxmox_fields_add(made, job, fields);
+    if (*guests)
+        json_object_set_new(made, "vmid", wire_string(guests));
+    else if (json_array_size(json_object_get(params, "pools")) > 0)
+        json_object_set(made, "pool", json_array_get(json_object_get(params, "pools"), 0));
+    else
+        json_object_set_new(made, "all", json_integer(1));
+    if (*except)
+        json_object_set_new(made, "exclude", wire_string(except));
+    if (*keeps)
+        json_object_set_new(made, "prune-backups", json_string(keeps));
+    if (json_array_size(json_object_get(params, "exclude_paths")) > 0)
+        json_object_set(made, "exclude-path", json_object_get(params, "exclude_paths"));
+    if (wire_get_integer(params, "stop_timeout", 0) >= MINUTE)
+        json_object_set_new(made, "stopwait",
+                            json_integer(wire_get_integer(params, "stop_timeout", 0) / MINUTE));
+    if (bandwidth > 0)
+        json_object_set_new(made, "bwlimit", json_integer(bandwidth * KIB_IN_MIB));
+    if (*hook)
+        json_object_set_new(made, "script",
+                            json_sprintf("%s%s", *hook == '/' ? "" : HOOKS, hook));
+    return made;
+}
+
+static json_t *jobs(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) all = proxmox_ask_list(call, "backup.jobs", NULL, "jobs", error);
+    json_t *made = all ? json_array() : NULL;
+    for (size_t i = 0; i < json_array_size(all); i++)
+        json_array_append_new(made, make(json_array_get(all, i)));
+    return made;
+}
+
+static json_t *job(const ProxmoxCall *call, GError **error)
+{
+    const char *wanted = wire_get_string(call->params, "id", "");
+    g_autoptr(json_t) all = jobs(call, error);
+    if (all && !wire_array_find(all, "id", wanted))
+        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "id", "No such job '%s'", wanted);
+    return json_incref(wire_array_find(all, "id", wanted));
+}
+
+/* Clients delete what they do not set. dumpdir and maxfiles are kept as a storage and as
+ * keep_last, so to delete them must not touch what `storage` and `prune-backups` have set. */
+static gboolean spare_others(json_t *resets, const ProxmoxCall *call, GError **error)
+{
+    if (!proxmox_deletes(call, "dumpdir") && !proxmox_deletes(call, "maxfiles"))
+        return TRUE;
+    ProxmoxCall here = *call;
+    here.node = NULL;
+    g_autoptr(json_t) all = proxmox_ask_list(&here, "backup.jobs", NULL, "jobs", error);
+    const json_t *stored = json_object_get(
+        wire_array_find(all, "name", wire_get_string(call->params, "id", "")), "params");
+    g_autofree char *keeps = retention_of(stored);
+    if (!g_str_equal(wire_get_string(stored, "format", ""), "vzdump"))
+        (void)json_object_clear(json_object_get(resets, "dumpdir"));
+    if (strchr(keeps, ','))
+        (void)json_object_clear(json_object_get(resets, "maxfiles"));
+    return all != NULL;
+}
+
+/* What `delete` names, and what a new selection or retention replaces, is set to nothing. */
+static gboolean add_resets(json_t *params, const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) resets = json_pack(
+        "{s:{s:[]},s:{s:[]},s:{s:[]},s:{s:[]},s:{s:s},s:{s:s},s:{s:s},s:{s:s},s:{s:s},s:{s:i},"
+        "s:{s:i},s:{s:b},s:{s:s},s:{s:i},s:{s:s,s:s},s:{},s:{}}",
+        "vmid", "guests", "pool", "pools", "exclude", "except", "exclude-path", "exclude_paths",
+        "storage", "storage", "", "notes-template", "notes", "", "script", "hook", "", "node",
+        "node", "", "mode", "mode", "snapshot", "bwlimit", "bandwidth", 0, "stopwait",
+        "stop_timeout", 0, "enabled", "enabled", TRUE, "mailnotification", "notify", "failure",
+        "maxfiles", "keep_last", 0, "dumpdir", "storage", "", "format", "datastore", "all",
+        "prune-backups");
+    if (!spare_others(resets, call, error))
+        return FALSE;
+    JSON_EACH (name, json_object_get(call->params, "delete")) {
+        json_t *reset = json_object_get(resets, json_string_value(name));
+        if (reset)
+            (void)json_object_update_missing(params, reset);
+        else if (g_str_equal(json_string_value(name), "schedule"))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "delete",
+                                   "a job needs its schedule: enabled=0 keeps it from running");
+        else if (!proxmox_parameter_find(call->row->parameters, json_string_value(name)))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "delete", "a job has no '%s' here",
+                                   json_string_value(name));
+    }
+    if (json_object_get(params, "guests") || json_object_get(params, "pools") ||
+        wire_get_boolean(call->params, "all", FALSE)) {
+        (void)json_object_update_missing(params, json_object_get(resets, "vmid"));
+        (void)json_object_update_missing(params, json_object_get(resets, "pool"));
+    }
+    gboolean keeps_anew = json_object_get(call->params, "prune-backups") ||
+                          proxmox_deletes(call, "prune-backups") ||
+                          !wire_get_boolean(call->params, "remove", TRUE);
+    for (size_t i = 0; keeps_anew && i < G_N_ELEMENTS(rules); i++) {
+        g_autofree char *ours = g_strdup_printf("keep_%s", rules[i]);
+        json_object_set_new(params, ours, json_integer(wire_get_integer(params, ours, 0)));
+    }
+    return TRUE;
+}
+
+static json_t *put_job(const ProxmoxCall *call, GError **error)
+{
+    gboolean is_new = g_str_equal(call->row->verb, "POST");
+    g_autoptr(json_t) params = choice(call, error);
+    g_autofree char *made_up = g_strdup_printf("backup-%08x", g_random_int());
+    if (!params || (!is_new && !add_resets(params, call, error)))
+        return NULL;
+    proxmox_pass(params, "notify", call, "mailnotification");
+    json_object_set_new(params, "name",
+                        wire_string(wire_get_string(call->params, "id", made_up)));
+    proxmox_pass(params, "when", call, "schedule");
+    proxmox_pass(params, "enabled", call, "enabled");
+    proxmox_pass(params, "node", call, "node");
+    ProxmoxCall here = *call;
+    here.node = NULL;
+    json_decref(proxmox_ask(&here, is_new ? "backup.job_add" : "backup.job_set",
+                            json_incref(params), error));
+    return NULL;
+}
+
+static json_t *not_backed_up(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) guests = proxmox_ask_list(call, "backup.jobs", NULL, "uncovered", error);
+    json_t *made = guests ? json_array() : NULL;
+    JSON_EACH (guest, guests) {
+        GuestKind kind;
+        int number;
+        if (guest_id_parse(wire_get_string(guest, "id", NULL), &kind, &number))
+            json_array_append_new(made, json_pack("{s:i,s:s,s:O?}", "vmid", number, "type",
+                                                  kind == GUEST_KIND_CT ? "lxc" : "qemu",
+                                                  "name", json_object_get(guest, "name")));
+    }
+    return made;
+}
+
+/* ---- pruning ---- */
+
+/* A backup's name ends in its guest and its time: vm/100/2026-01-31T12:00:00Z. */
+static json_t *make_mark(const char *storage, const json_t *backup)
+{
+    const char *id = wire_get_string(backup, "id", "");
+    json_t *made =
+        json_pack("{s:o,s:s}", "volid", json_sprintf("%s:backup/%s", storage, id), "mark",
+                  wire_get_boolean(backup, "kept", TRUE) ? "keep" : "remove");
+    g_auto(GStrv) parts = g_regex_split_simple("(vm|ct)/(\\d+)/([^/]+)$", id, 0, 0);
+    g_autoptr(GDateTime) time =
+        g_strv_length(parts) >= 4 ? g_date_time_new_from_iso8601(parts[3], NULL) : NULL;
+    if (time) {
+        wire_set_text(made, "type", g_str_equal(parts[1], "ct") ? "lxc" : "qemu");
+        json_object_set_new(made, "vmid", json_integer(g_ascii_strtoll(parts[2], NULL, 10)));
+        json_object_set_new(made, "ctime", json_integer(g_date_time_to_unix(time)));
+    }
+    return made;
+}
+
+/* GET only shows what DELETE does. Without a rule Proxmox would use the storage's: there is
+ * none. */
+static json_t *prune(const ProxmoxCall *call, GError **error)
+{
+    gboolean shows = g_str_equal(call->row->verb, "GET");
+    const char *storage = wire_get_string(call->params, "storage", "");
+    g_autoptr(json_t) keep = json_object(), no_steps = json_array();
+    if (!add_retention(keep, wire_get_string(call->params, "prune-backups", NULL), error))
+        return NULL;
+    json_t *params = json_pack("{s:s,s:b,s:o*}", "storage", storage, "preview", shows, "of",
+                               call->number ? json_sprintf("%d", call->number) : NULL);
+    JSON_MEMBERS (name, count, keep)
+        json_object_set(params, name + strlen("keep_"), count);
+    g_autoptr(json_t) backups =
+        proxmox_ask_list(call, "backup.prune", params, "backups", error);
+    if (!backups || !shows)
+        return backups ? proxmox_steps_start(call, no_steps, "backup.prune", error) : NULL;
+    json_t *made = json_array();
+    JSON_EACH (backup, backups)
+        json_array_append_new(made, make_mark(storage, backup));
+    return made;
+}
+
+#define IDLE(name) PROXMOX_ONE(name, PROXMOX_STRING, .max = 1024, .idle = TRUE)
+
+/* Chunks are packed by zstd whatever `compress` says, as in Proxmox Backup Server. What only
+ * tunes vzdump's own way of working changes nothing in a backup. */
+#define CHOICE                                                                                 \
+    {"vmid", PROXMOX_LIST}, {"all", PROXMOX_BOOLEAN}, {"pool", PROXMOX_LIST},                  \
+        {"exclude", PROXMOX_LIST}, {"storage", PROXMOX_STRING, .min = 1, .max = 256},          \
+        {"mode", PROXMOX_STRING, .choices = "snapshot|suspend|stop"},                          \
+        {"stopwait", PROXMOX_INTEGER, .max = 1440},                                            \
+        {"maxfiles", PROXMOX_INTEGER, .max = 1000},                                            \
+        {"dumpdir", PROXMOX_STRING, .min = 1, .max = 1024}, PROXMOX_IDLE("quiet", BOOLEAN),    \
+        PROXMOX_REFUSED("stop", BOOLEAN), IDLE("tmpdir"), IDLE("pigz"), IDLE("zstd"),          \
+        IDLE("ionice"), IDLE("lockwait"), IDLE("fleecing"), IDLE("performance"),               \
+        IDLE("pbs-change-detection-mode"), {"stdexcludes", PROXMOX_BOOLEAN, .idle = TRUE},     \
+        {"compress", PROXMOX_STRING, .choices = "0|1|gzip|lzo|zstd", .idle = TRUE},            \
+        {"notification-mode", PROXMOX_STRING, .choices = "auto|notification-system",           \
+         .idle = TRUE},                                                                        \
+        {"remove", PROXMOX_BOOLEAN}, {"prune-backups", PROXMOX_STRING, .max = 256},            \
+        {"bwlimit", PROXMOX_INTEGER, .max = 1 << 30}, {"exclude-path", PROXMOX_TEXTS},         \
+        {"script", PROXMOX_STRING, .min = 1, .max = 256},                                      \
+        PROXMOX_ONE("notes-template", PROXMOX_STRING, .max = 4096)
+
+static const ProxmoxParameter vzdump_parameters[] = {
+    CHOICE,
+    IDLE("mailto"),
+    {"format", PROXMOX_STRING, .choices = "datastore|vzdump"},
+    IDLE("mailnotification"),
+    PROXMOX_REFUSED("job-id", STRING),
+    {"protected", PROXMOX_BOOLEAN},
+    {"stdout", PROXMOX_BOOLEAN, .refused = TRUE},
+    PROXMOX_END};
+
+/* A run that was missed is always made up for. */
+#define JOB(is_new)                                                                            \
+    CHOICE, {"id", PROXMOX_STRING, .min = 1, .max = 64},                                       \
+        {"schedule", PROXMOX_STRING, is_new, .min = 1, .max = 256},                            \
+        {"mailnotification", PROXMOX_STRING, .choices = "always|failure"},                     \
+        PROXMOX_IDLE("repeat-missed", BOOLEAN), PROXMOX_REFUSED("protected", BOOLEAN),         \
+        PROXMOX_REFUSED("comment", STRING), PROXMOX_REFUSED("mailto", STRING),                 \
+        PROXMOX_REFUSED("dow", STRING), PROXMOX_REFUSED("starttime", STRING),                  \
+        {"enabled", PROXMOX_BOOLEAN}, PROXMOX_ONE("node", PROXMOX_STRING, .min = 1, .max = 63)
+
+static const ProxmoxParameter job_parameters[] = {JOB(TRUE), PROXMOX_END};
+static const ProxmoxParameter change_parameters[] = {
+    JOB(FALSE), {"delete", PROXMOX_LIST}, PROXMOX_END};
+static const ProxmoxParameter prune_parameters[] = {
+    {"prune-backups", PROXMOX_STRING, TRUE, .max = 256},
+    PROXMOX_VMID("vmid", FALSE),
+    PROXMOX_REFUSED("type", STRING),
+    PROXMOX_END};
+static const ProxmoxParameter extract_parameters[] = {
+    {"volume", PROXMOX_STRING, TRUE, .min = 1, .max = 1024, .gives = "backup"}, PROXMOX_END};
+static const ProxmoxParameter remove_parameters[] = {{"id", PROXMOX_STRING, .gives = "name"},
+                                                     PROXMOX_END};
+
+const ProxmoxRow proxmox_rows_backup[] = {
+    {"POST", "/nodes/{node}/vzdump", vzdump_parameters, .answer = vzdump,
+     .help = "saves guests of a node"},
+    {"GET", "/nodes/{node}/vzdump/extractconfig", extract_parameters, .answer = extract_config,
+     .help = "the configuration of the guest in a backup"},
+    {"GET", "/cluster/backup", .answer = jobs, .help = "the jobs that save guests"},
+    {"POST", "/cluster/backup", job_parameters, .answer = put_job,
+     .help = "has guests saved at certain times"},
+    {"GET", "/cluster/backup/{id}", .answer = job, .help = "a job that saves guests"},
+    {"PUT", "/cluster/backup/{id}", change_parameters, .answer = put_job,
+     .help = "changes a job that saves guests"},
+    {"DELETE", "/cluster/backup/{id}", remove_parameters, "schedule.remove",
+     .help = "removes a job that saves guests"},
+    {"GET", "/nodes/{node}/storage/{storage}/prunebackups", prune_parameters, .answer = prune,
+     .help = "which backups these rules would keep"},
+    {"DELETE", "/nodes/{node}/storage/{storage}/prunebackups", prune_parameters,
+     .answer = prune, .help = "deletes the backups that these rules do not keep"},
+    {"GET", "/cluster/backup-info/not-backed-up", .answer = not_backed_up,
+     .help = "guests that no job saves"},
+    {.verb = NULL},
+};

@@ -1,0 +1,10 @@
+/* routes/compat - a guest's keys as release 0.1.0 had them (backend/wire/compat.h). Both
+ * functions do nothing unless this process follows that release. */
+#pragma once
+
+#include "backend/guest/spec/spec.h"
+
+/* Adds 0.1.0's defaults to the keys of a new guest, an object of strings. */
+void proxmox_compat_add_defaults(GuestKind kind, json_t *keys);
+/* Adds the keys that 0.1.0 showed unasked to a result of proxmox_config_write(). */
+void proxmox_compat_add_keys(const GuestSpec *spec, json_t *config);

@@ -1,0 +1,349 @@
+/* The firewall: /cluster/firewall, and the same below a node and a guest. Its rules, options
+ * and log are here; its aliases, IP sets and groups in firewall_names.c.
+ *
+ * A program cannot confirm a change over a new connection, so each change names the client, and
+ * is refused if it would shut that or a person out (agent/firewall/ways.h). */
+#include "agent/proxmox/routes/firewall.h"
+
+#include <string.h>
+
+enum { LOG_LINES = 50 };
+
+static json_t *target_of(const ProxmoxCall *call)
+{
+    const char *group =
+        strstr(call->row->path, "{group}") ? wire_get_string(call->params, "group", "") : NULL;
+    return call->guest  ? json_string(call->guest)
+           : group      ? json_sprintf("group/%s", group)
+           : call->node ? json_sprintf("node/%s", call->node)
+                        : json_string("cluster");
+}
+
+json_t *proxmox_firewall_list(const ProxmoxCall *call, GError **error)
+{
+    return proxmox_ask(call, "firewall.list", json_pack("{s:o}", "target", target_of(call)),
+                       error);
+}
+
+json_t *proxmox_firewall_change(const ProxmoxCall *call, const char *method,
+                                const json_t *listed, json_t *params, GError **error)
+{
+    const char *digest = wire_get_string(call->params, "digest", "");
+    if (wire_parameter_find(wire_method_find(method), "target"))
+        json_object_set_new(params, "target", target_of(call));
+    json_object_set_new(params, "client", wire_string(call->client ? call->client : "local"));
+    wire_set_text(params, "digest", *digest ? digest : wire_get_string(listed, "digest", NULL));
+    json_decref(proxmox_ask(call, method, params, error));
+    return NULL;
+}
+
+/* ---- rules ---- */
+
+/* In the order of a rule's text. */
+static const struct {
+    const char *name, *option;
+} parts[] = {{"iface", "-i"}, {"source", "-source"},      {"dest", "-dest"},
+             {"proto", "-p"}, {"dport", "-dport"},        {"sport", "-sport"},
+             {"log", "-log"}, {"icmp-type", "-icmp-type"}};
+
+static json_t *rule_object(const json_t *rule, const json_t *listed)
+{
+    static const ProxmoxField fields[] = {
+        {"pos", "pos"},     {"type", "type"},       {"action", "action"},
+        {"macro", "macro"}, {"comment", "comment"}, {"enable", "enabled", PROXMOX_BIT},
+        PROXMOX_FIELDS_END};
+    json_t *object = proxmox_object(rule, fields);
+    for (size_t i = 0; i < G_N_ELEMENTS(parts); i++)
+        (void)json_object_set(object, parts[i].name, json_object_get(rule, parts[i].name));
+    (void)json_object_set(object, "digest", json_object_get(listed, "digest"));
+    return object;
+}
+
+static json_t *list_rules(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) listed = proxmox_firewall_list(call, error);
+    json_t *rules = listed ? json_array() : NULL;
+    JSON_EACH (rule, json_object_get(listed, "rules"))
+        json_array_append_new(rules, rule_object(rule, listed));
+    return rules;
+}
+
+static json_t *find_rule(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) rules = list_rules(call, error);
+    const char *text = wire_get_string(call->params, "pos", "");
+    guint64 pos;
+    json_t *rule = g_ascii_string_to_unsigned(text, 10, 0, G_MAXINT, &pos, NULL)
+                       ? json_array_get(rules, pos)
+                       : NULL;
+    return rule || !rules
+               ? json_incref(rule)
+               : wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "no rule at position %s", text);
+}
+
+/* Here Proxmox has the position as it stands in the path, and bpg's provider takes no number.
+ */
+static json_t *show_rule(const ProxmoxCall *call, GError **error)
+{
+    json_t *rule = find_rule(call, error);
+    if (rule)
+        json_object_set_new(rule, "pos",
+                            json_sprintf("%d", (int)wire_get_integer(rule, "pos", 0)));
+    return rule;
+}
+
+/* NULL for what is not given, as "" and "-" say too. */
+static const char *word_of(const json_t *fields, const char *name)
+{
+    const char *text = wire_get_string(fields, name, "");
+    return *text && !g_str_equal(text, "-") ? text : NULL;
+}
+
+/* The text of a rule with these fields: a new string. */
+static json_t *rule_text(const json_t *fields, GError **error)
+{
+    g_autoptr(GString) text = g_string_new(word_of(fields, "type"));
+    JSON_MEMBERS (name, value, fields)
+        if (json_is_string(value) && !g_str_equal(name, "comment") &&
+            !g_str_equal(name, "digest") && strpbrk(json_string_value(value), " \t#()"))
+            return wire_fail_field_null(error, WIRE_ERROR_PARAMS, name, "it must be one word");
+    if (word_of(fields, "macro"))
+        g_string_append_printf(text, " %s(%s)", word_of(fields, "macro"),
+                               wire_get_string(fields, "action", ""));
+    else
+        g_string_append_printf(text, " %s", wire_get_string(fields, "action", ""));
+    for (size_t i = 0; i < G_N_ELEMENTS(parts); i++)
+        if (word_of(fields, parts[i].name))
+            g_string_append_printf(text, " %s %s", parts[i].option,
+                                   word_of(fields, parts[i].name));
+    if (word_of(fields, "comment"))
+        g_string_append_printf(text, " # %s", word_of(fields, "comment"));
+    if (!wire_get_integer(fields, "enable", 0) && !wire_get_boolean(fields, "enable", FALSE))
+        g_string_prepend_c(text, '|');
+    return wire_string(text->str);
+}
+
+static json_t *add_rule(const ProxmoxCall *call, GError **error)
+{
+    json_t *text = rule_text(call->params, error);
+    return text ? proxmox_firewall_change(
+                      call, "firewall.add", NULL,
+                      json_pack("{s:o,s:I}", "rule", text, "at",
+                                (json_int_t)wire_get_integer(call->params, "pos", 0)),
+                      error)
+                : NULL;
+}
+
+/* moveto is the position of the rule that it is put in front of. */
+static json_t *change_rule(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) rule = find_rule(call, error), fields = json_copy(rule);
+    json_int_t pos = wire_get_integer(rule, "pos", 0),
+               to = wire_get_integer(call->params, "moveto", pos);
+    if (!rule)
+        return NULL;
+    if (to != pos)
+        return proxmox_firewall_change(
+            call, "firewall.set", rule,
+            json_pack("{s:I,s:I}", "pos", pos, "to", to - (to > pos)), error);
+    (void)json_object_update(fields, call->params);
+    JSON_EACH (name, json_object_get(call->params, "delete"))
+        (void)json_object_del(fields, json_string_value(name));
+    json_t *text = rule_text(fields, error);
+    return text ? proxmox_firewall_change(call, "firewall.set", rule,
+                                          json_pack("{s:I,s:b,s:o}", "pos", pos, "enabled",
+                                                    *json_string_value(text) != '|', "rule",
+                                                    text),
+                                          error)
+                : NULL;
+}
+
+static json_t *remove_rule(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) rule = find_rule(call, error);
+    return rule ? proxmox_firewall_change(
+                      call, "firewall.remove", rule,
+                      json_pack("{s:O}", "pos", json_object_get(rule, "pos")), error)
+                : NULL;
+}
+
+/* ---- options ---- */
+
+static json_t *show_options(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) listed = proxmox_firewall_list(call, error);
+    json_t *options =
+        listed ? json_pack("{s:O}", "digest", json_object_get(listed, "digest")) : NULL;
+    JSON_EACH (option, json_object_get(listed, "options")) {
+        const char *value = wire_get_string(option, "value", "");
+        gint64 number;
+        if (wire_get_boolean(option, "given", FALSE))
+            json_object_set_new(options, wire_get_string(option, "option", ""),
+                                g_ascii_string_to_signed(value, 10, 0, G_MAXINT, &number, NULL)
+                                    ? json_integer(number)
+                                    : json_string(value));
+    }
+    return options;
+}
+
+static json_t *set_options(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) options = json_array();
+    JSON_EACH (name, json_object_get(call->params, "delete"))
+        json_array_append_new(options, json_sprintf("%s=", json_string_value(name)));
+    for (const ProxmoxParameter *p = call->row->parameters; p->name; p++) {
+        const json_t *value = json_object_get(call->params, p->name);
+        if (value && !p->refused && p->type != PROXMOX_LIST && !g_str_equal(p->name, "digest"))
+            json_array_append_new(options,
+                                  json_sprintf("%s=%s", p->name,
+                                               json_is_string(value) ? json_string_value(value)
+                                               : json_is_true(value) ? "1"
+                                                                     : "0"));
+    }
+    return json_array_size(options)
+               ? proxmox_firewall_change(call, "firewall.option", NULL,
+                                         json_pack("{s:O}", "options", options), error)
+               : NULL;
+}
+
+/* ---- macros and the log ---- */
+
+static json_t *list_macros(const ProxmoxCall *call, GError **error)
+{
+    static const ProxmoxField fields[] = {
+        {"macro", "macro"}, {"descr", "description"}, PROXMOX_FIELDS_END};
+    g_autoptr(json_t) macros = proxmox_ask_list(call, "firewall.macros", NULL, "macros", error);
+    json_t *list = macros ? json_array() : NULL;
+    JSON_EACH (macro, macros)
+        json_array_append_new(list, proxmox_object(macro, fields));
+    return list;
+}
+
+/* As pvefw-logger begins its lines: guest, level, chain, time. */
+static json_t *log_line(const json_t *drop)
+{
+    const char *target = wire_get_string(drop, "target", "-");
+    gboolean of_guest = g_str_has_prefix(target, "vm/") || g_str_has_prefix(target, "ct/");
+    g_autoptr(GDateTime) time =
+        g_date_time_new_from_unix_local(wire_get_integer(drop, "time", 0));
+    g_autofree char *when = time ? g_date_time_format(time, "%d/%b/%Y:%H:%M:%S %z") : NULL;
+    g_autofree char *proto = g_ascii_strup(wire_get_string(drop, "proto", "-"), -1);
+    return json_sprintf(
+        "%s 6 %s %s %s: SRC=%s DST=%s PROTO=%s DPT=%d PACKETS=%d",
+        of_guest ? target + strlen("vm/") : "0", target, when ? when : "-",
+        wire_get_string(drop, "rule", "DROP"), wire_get_string(drop, "source", "-"),
+        wire_get_string(drop, "dest", "-"), proto, (int)wire_get_integer(drop, "dport", 0),
+        (int)wire_get_integer(drop, "packets", 0));
+}
+
+static json_t *show_log(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) drops = proxmox_ask_list(
+        call, "firewall.drops", json_pack("{s:s*}", "target", call->guest), "drops", error);
+    gint64 start = wire_get_integer(call->params, "start", 0), count = 0;
+    gint64 limit = wire_get_integer(call->params, "limit", LOG_LINES);
+    json_t *lines = drops ? json_array() : NULL;
+    for (size_t i = json_array_size(drops); i-- > 0;) {
+        gint64 time = wire_get_integer(json_array_get(drops, i), "time", 0);
+        if (time >= wire_get_integer(call->params, "since", 0) &&
+            time <= wire_get_integer(call->params, "until", time) && count++ >= start &&
+            (!limit || (gint64)json_array_size(lines) < limit))
+            json_array_append_new(lines, json_pack("{s:I,s:o}", "n", (json_int_t)count, "t",
+                                                   log_line(json_array_get(drops, i))));
+    }
+    *call->total = count;
+    return lines;
+}
+
+/* ---- the rows ---- */
+
+#define TEXT(name)   PROXMOX_ONE(name, PROXMOX_STRING, .max = 512)
+#define SWITCH(name) PROXMOX_ONE(name, PROXMOX_BOOLEAN)
+#define NUMBER(name) PROXMOX_ONE(name, PROXMOX_INTEGER, .max = G_MAXINT64)
+#define DELETE       PROXMOX_ONE("delete", PROXMOX_LIST)
+#define RULE(needed)                                                                           \
+    PROXMOX_ONE("type", PROXMOX_STRING, needed, .choices = "in|out|forward|group"),            \
+        PROXMOX_ONE("action", PROXMOX_STRING, needed, 2, 64), SWITCH("enable"), TEXT("macro"), \
+        TEXT("iface"), TEXT("source"), TEXT("dest"), TEXT("proto"), TEXT("dport"),             \
+        TEXT("sport"), TEXT("log"), TEXT("icmp-type"), FIREWALL_COMMENT, FIREWALL_DIGEST
+
+static const ProxmoxParameter add_parameters[] = {RULE(TRUE), NUMBER("pos"), TEXT("group"),
+                                                  PROXMOX_END};
+static const ProxmoxParameter change_parameters[] = {
+    RULE(FALSE), NUMBER("moveto"), DELETE, TEXT("pos"), TEXT("group"), PROXMOX_END};
+static const ProxmoxParameter remove_parameters[] = {FIREWALL_DIGEST, PROXMOX_END};
+static const ProxmoxParameter log_parameters[] = {
+    NUMBER("start"), NUMBER("limit"), NUMBER("since"), NUMBER("until"), PROXMOX_END};
+
+static const ProxmoxParameter cluster_options[] = {SWITCH("enable"),
+                                                   SWITCH("ebtables"),
+                                                   TEXT("policy_in"),
+                                                   TEXT("policy_out"),
+                                                   TEXT("policy_forward"),
+                                                   TEXT("log_ratelimit"),
+                                                   DELETE,
+                                                   FIREWALL_DIGEST,
+                                                   PROXMOX_END};
+
+static const ProxmoxParameter node_options[] = {SWITCH("enable"),
+                                                SWITCH("ndp"),
+                                                SWITCH("nftables"),
+                                                SWITCH("nosmurfs"),
+                                                SWITCH("tcpflags"),
+                                                SWITCH("protection_synflood"),
+                                                SWITCH("nf_conntrack_allow_invalid"),
+                                                SWITCH("log_nf_conntrack"),
+                                                TEXT("log_level_in"),
+                                                TEXT("log_level_out"),
+                                                TEXT("log_level_forward"),
+                                                TEXT("smurf_log_level"),
+                                                TEXT("tcp_flags_log_level"),
+                                                TEXT("protection_synflood_rate"),
+                                                TEXT("protection_synflood_burst"),
+                                                TEXT("nf_conntrack_max"),
+                                                PROXMOX_REFUSED("nf_conntrack_helpers", STRING),
+                                                TEXT("nf_conntrack_tcp_timeout_established"),
+                                                TEXT("nf_conntrack_tcp_timeout_syn_recv"),
+                                                DELETE,
+                                                FIREWALL_DIGEST,
+                                                PROXMOX_END};
+
+static const ProxmoxParameter guest_options[] = {SWITCH("enable"),
+                                                 SWITCH("dhcp"),
+                                                 SWITCH("ndp"),
+                                                 SWITCH("radv"),
+                                                 SWITCH("macfilter"),
+                                                 SWITCH("ipfilter"),
+                                                 TEXT("policy_in"),
+                                                 TEXT("policy_out"),
+                                                 TEXT("log_level_in"),
+                                                 TEXT("log_level_out"),
+                                                 DELETE,
+                                                 FIREWALL_DIGEST,
+                                                 PROXMOX_END};
+
+/* clang-format off */
+#define RULE_ROWS(path) \
+    {"GET", path, .answer = list_rules, .help = "the firewall's rules"}, \
+    {"POST", path, add_parameters, .answer = add_rule, .help = "adds a rule, at the top"}, \
+    {"GET", path "/{pos}", .answer = show_rule, .help = "a rule"}, \
+    {"PUT", path "/{pos}", change_parameters, .answer = change_rule, .help = "changes or moves a rule"}, \
+    {"DELETE", path "/{pos}", remove_parameters, .answer = remove_rule, .help = "removes a rule"}
+
+#define FIREWALL_ROWS(path, options) \
+    {"GET", path, .answer = proxmox_children, .help = "what the firewall has"}, \
+    {"GET", path "/options", .answer = show_options, .help = "the firewall's options"}, \
+    {"PUT", path "/options", options, .answer = set_options, .help = "sets the firewall's options"}, \
+    RULE_ROWS(path "/rules")
+
+const ProxmoxRow proxmox_rows_firewall[] = {
+    FIREWALL_ROWS(FIREWALL_OF_CLUSTER, cluster_options),
+    FIREWALL_ROWS(FIREWALL_OF_NODE, node_options),
+    FIREWALL_ROWS(FIREWALL_OF_GUEST, guest_options),
+    RULE_ROWS(FIREWALL_OF_CLUSTER "/groups/{group}"),
+    {"GET", FIREWALL_OF_CLUSTER "/macros", .answer = list_macros, .help = "the macros that rules can use"},
+    {"GET", FIREWALL_OF_NODE "/log", log_parameters, .answer = show_log, .help = "what the node has dropped lately"},
+    {"GET", FIREWALL_OF_GUEST "/log", log_parameters, .answer = show_log, .help = "what the guest's firewall has dropped lately"},
+    {.verb = NULL},
+};
+/* clang-format on */

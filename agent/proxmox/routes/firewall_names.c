@@ -1,0 +1,298 @@
+/* The names that the firewall's rules use: aliases, IP sets and security groups. Gantry's
+ * methods create or change alike; these calls are one or the other, so they look first. */
+#include "agent/proxmox/routes/firewall.h"
+
+#include <string.h>
+
+/* One kind of them. key: the parameter with its name. */
+typedef struct {
+    const char *member, *key, *noun;
+    const ProxmoxField *fields;
+} Kind;
+
+static const Kind aliases = {
+    "aliases", "name", "alias",
+    (const ProxmoxField[]){
+        {"name", "name"}, {"cidr", "address"}, {"comment", "comment"}, PROXMOX_FIELDS_END}};
+static const Kind ipsets = {
+    "ipsets", "name", "IPSet",
+    (const ProxmoxField[]){{"name", "name"}, {"comment", "comment"}, PROXMOX_FIELDS_END}};
+static const Kind groups = {
+    "groups", "group", "Security group",
+    (const ProxmoxField[]){{"group", "name"}, {"comment", "comment"}, PROXMOX_FIELDS_END}};
+static const Kind entries = {"entries", "cidr", "IP/Network",
+                             (const ProxmoxField[]){{"cidr", "address"},
+                                                    {"nomatch", "excluded", PROXMOX_FLAG},
+                                                    {"comment", "comment"},
+                                                    PROXMOX_FIELDS_END}};
+
+static const char *given(const ProxmoxCall *call, const char *name)
+{
+    return wire_get_string(call->params, name, NULL);
+}
+
+/* Proxmox keeps a single address without its prefix length. */
+static char *plain(const char *text)
+{
+    const char *whole = strchr(text, ':') ? "/128" : "/32";
+    return g_strndup(text, strlen(text) - (g_str_has_suffix(text, whole) ? strlen(whole) : 0));
+}
+
+/* holder: the answer of firewall.list, or one of its IP sets. */
+static json_t *find(const json_t *holder, const Kind *kind, const char *name)
+{
+    g_autofree char *wanted = plain(name);
+    JSON_EACH (one, json_object_get(holder, kind->member)) {
+        g_autofree char *its = plain(wire_get_string(one, kind->fields->ours, ""));
+        if (g_ascii_strcasecmp(its, wanted) == 0)
+            return one;
+    }
+    return NULL;
+}
+
+/* holder may be NULL, when its error is set already. */
+static json_t *require(const json_t *holder, const Kind *kind, const char *name, GError **error)
+{
+    json_t *one = find(holder, kind, name);
+    return one || !holder ? one
+                          : wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "no such %s '%s'",
+                                           kind->noun, name);
+}
+
+static gboolean require_free(const json_t *holder, const Kind *kind, const char *name,
+                             GError **error)
+{
+    return holder && (!find(holder, kind, name) ||
+                      wire_fail_field(error, WIRE_ERROR_PARAMS, kind->key,
+                                      "%s '%s' already exists", kind->noun, name));
+}
+
+static json_t *object_of(const json_t *one, const Kind *kind, const json_t *listed)
+{
+    json_t *object = proxmox_object(one, kind->fields);
+    (void)json_object_set(object, "digest", json_object_get(listed, "digest"));
+    if (object && kind == &aliases)
+        json_object_set_new(
+            object, "ipversion",
+            json_integer(strchr(wire_get_string(one, "address", ""), ':') ? 6 : 4));
+    return object;
+}
+
+static json_t *list_of(const json_t *holder, const Kind *kind, const json_t *listed)
+{
+    json_t *list = holder ? json_array() : NULL;
+    JSON_EACH (one, json_object_get(holder, kind->member))
+        json_array_append_new(list, object_of(one, kind, listed));
+    return list;
+}
+
+static json_t *list_all(const ProxmoxCall *call, const Kind *kind, GError **error)
+{
+    g_autoptr(json_t) listed = proxmox_firewall_list(call, error);
+    return list_of(listed, kind, listed);
+}
+
+/* With `rename`, that one gets the name, or just its comment. */
+static json_t *put_section(const ProxmoxCall *call, const Kind *kind, const char *method,
+                           GError **error)
+{
+    g_autoptr(json_t) listed = proxmox_firewall_list(call, error);
+    const char *name = given(call, kind->key), *old = given(call, "rename");
+    if (old ? !require(listed, kind, old, error) : !require_free(listed, kind, name, error))
+        return NULL;
+    return proxmox_firewall_change(call, method, NULL,
+                                   json_pack("{s:s,s:s*,s:s*}", "name", old ? old : name,
+                                             "rename", old ? name : NULL, "comment",
+                                             given(call, "comment")),
+                                   error);
+}
+
+/* ---- aliases ---- */
+
+static json_t *list_aliases(const ProxmoxCall *call, GError **error)
+{
+    return list_all(call, &aliases, error);
+}
+
+static json_t *show_alias(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) listed = proxmox_firewall_list(call, error);
+    return object_of(require(listed, &aliases, given(call, "name"), error), &aliases, listed);
+}
+
+static json_t *put_alias(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) listed = proxmox_firewall_list(call, error);
+    const char *name = given(call, "name");
+    if (g_str_equal(call->row->verb, "PUT") ? !require(listed, &aliases, name, error)
+                                            : !require_free(listed, &aliases, name, error))
+        return NULL;
+    return proxmox_firewall_change(call, "firewall.alias_add", NULL,
+                                   json_pack("{s:s,s:s,s:s,s:s*}", "name", name, "address",
+                                             given(call, "cidr"), "comment",
+                                             wire_get_string(call->params, "comment", ""),
+                                             "rename", given(call, "rename")),
+                                   error);
+}
+
+static json_t *remove_alias(const ProxmoxCall *call, GError **error)
+{
+    return proxmox_firewall_change(call, "firewall.alias_remove", NULL,
+                                   json_pack("{s:s}", "name", given(call, "name")), error);
+}
+
+/* ---- IP sets ---- */
+
+static json_t *list_ipsets(const ProxmoxCall *call, GError **error)
+{
+    return list_all(call, &ipsets, error);
+}
+
+static json_t *put_ipset(const ProxmoxCall *call, GError **error)
+{
+    return put_section(call, &ipsets, "firewall.ipset_add", error);
+}
+
+static json_t *remove_ipset(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) listed = proxmox_firewall_list(call, error);
+    const json_t *ipset = require(listed, &ipsets, given(call, "name"), error);
+    if (json_array_size(json_object_get(ipset, "entries")) &&
+        !wire_get_boolean(call->params, "force", FALSE))
+        return wire_fail_null(error, WIRE_ERROR_STATE, "IPSet '%s' is not empty",
+                              given(call, "name"));
+    return ipset
+               ? proxmox_firewall_change(call, "firewall.ipset_remove", NULL,
+                                         json_pack("{s:s}", "name", given(call, "name")), error)
+               : NULL;
+}
+
+static json_t *show_entries(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) listed = proxmox_firewall_list(call, error);
+    const json_t *ipset = require(listed, &ipsets, given(call, "name"), error);
+    return given(call, "cidr") ? object_of(require(ipset, &entries, given(call, "cidr"), error),
+                                           &entries, listed)
+                               : list_of(ipset, &entries, listed);
+}
+
+static json_t *change_entry(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) listed = proxmox_firewall_list(call, error);
+    const char *name = given(call, "name"), *cidr = given(call, "cidr");
+    const json_t *ipset = require(listed, &ipsets, name, error);
+    if (g_str_equal(call->row->verb, "POST") ? !require_free(ipset, &entries, cidr, error)
+                                             : !require(ipset, &entries, cidr, error))
+        return NULL;
+    cidr = wire_get_string(find(ipset, &entries, cidr), "address", cidr);
+    json_t *params = json_pack(
+        "{s:s,s:[o]}", "name", name, "addresses",
+        json_sprintf("%s%s", wire_get_boolean(call->params, "nomatch", FALSE) ? "!" : "",
+                     cidr));
+    if (g_str_equal(call->row->verb, "DELETE"))
+        return proxmox_firewall_change(call, "firewall.ipset_remove", NULL, params, error);
+    json_object_set_new(params, "comment",
+                        json_string(wire_get_string(call->params, "comment", "")));
+    return proxmox_firewall_change(call, "firewall.ipset_add", NULL, params, error);
+}
+
+/* ---- groups ---- */
+
+static json_t *list_groups(const ProxmoxCall *call, GError **error)
+{
+    return list_all(call, &groups, error);
+}
+
+static json_t *put_group(const ProxmoxCall *call, GError **error)
+{
+    return put_section(call, &groups, "firewall.group_add", error);
+}
+
+static json_t *remove_group(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) listed = proxmox_firewall_list(call, error);
+    if (json_array_size(json_object_get(listed, "rules")))
+        return wire_fail_null(error, WIRE_ERROR_STATE, "Security group '%s' is not empty",
+                              given(call, "group"));
+    return listed ? proxmox_firewall_change(call, "firewall.group_remove", listed,
+                                            json_pack("{s:s}", "name", given(call, "group")),
+                                            error)
+                  : NULL;
+}
+
+/* ---- all that a rule can name ---- */
+
+static gboolean add_refs(const ProxmoxCall *call, json_t *refs, GError **error)
+{
+    g_autoptr(json_t) listed = proxmox_firewall_list(call, error);
+    for (int is_set = 0; is_set <= 1; is_set++) {
+        const char *type = is_set ? "ipset" : "alias";
+        if (!g_str_equal(wire_get_string(call->params, "type", type), type))
+            continue;
+        JSON_EACH (one, json_object_get(listed, is_set ? ipsets.member : aliases.member)) {
+            const char *name = wire_get_string(one, "name", "");
+            json_array_append_new(refs, json_pack("{s:s,s:s,s:o,s:s,s:O*}", "type", type,
+                                                  "name", name, "ref",
+                                                  json_sprintf("%s%s", is_set ? "+" : "", name),
+                                                  "scope", call->guest ? "guest" : "dc",
+                                                  "comment", json_object_get(one, "comment")));
+        }
+    }
+    return listed != NULL;
+}
+
+static json_t *list_refs(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) refs = json_array();
+    ProxmoxCall of_cluster = *call;
+    of_cluster.guest = NULL;
+    of_cluster.node = NULL;
+    return add_refs(&of_cluster, refs, error) && (!call->guest || add_refs(call, refs, error))
+               ? g_steal_pointer(&refs)
+               : NULL;
+}
+
+/* ---- the rows ---- */
+
+#define NAME(name, needed) PROXMOX_ONE(name, PROXMOX_STRING, needed, 1, 64)
+#define ABOUT              FIREWALL_COMMENT, FIREWALL_DIGEST, PROXMOX_END
+
+static const ProxmoxParameter alias_parameters[] = {NAME("name", TRUE), NAME("cidr", TRUE),
+                                                    NAME("rename", FALSE), ABOUT};
+static const ProxmoxParameter ipset_parameters[] = {NAME("name", TRUE), NAME("rename", FALSE),
+                                                    ABOUT};
+static const ProxmoxParameter group_parameters[] = {NAME("group", TRUE), NAME("rename", FALSE),
+                                                    ABOUT};
+static const ProxmoxParameter entry_parameters[] = {
+    NAME("name", TRUE), NAME("cidr", TRUE), {"nomatch", PROXMOX_BOOLEAN}, ABOUT};
+static const ProxmoxParameter remove_parameters[] = {FIREWALL_DIGEST, PROXMOX_END};
+static const ProxmoxParameter force_parameters[] = {{"force", PROXMOX_BOOLEAN}, PROXMOX_END};
+static const ProxmoxParameter refs_parameters[] = {
+    {"type", PROXMOX_STRING, .choices = "alias|ipset"}, PROXMOX_END};
+
+/* clang-format off */
+#define NAME_ROWS(path) \
+    {"GET", path "/refs", refs_parameters, .answer = list_refs, .help = "the aliases and IP sets that rules can use"}, \
+    {"GET", path "/aliases", .answer = list_aliases, .help = "the aliases"}, \
+    {"POST", path "/aliases", alias_parameters, .answer = put_alias, .help = "makes an alias"}, \
+    {"GET", path "/aliases/{name}", .answer = show_alias, .help = "an alias"}, \
+    {"PUT", path "/aliases/{name}", alias_parameters, .answer = put_alias, .help = "changes an alias"}, \
+    {"DELETE", path "/aliases/{name}", remove_parameters, .answer = remove_alias, .help = "removes an alias"}, \
+    {"GET", path "/ipset", .answer = list_ipsets, .help = "the IP sets"}, \
+    {"POST", path "/ipset", ipset_parameters, .answer = put_ipset, .help = "makes or renames an IP set"}, \
+    {"GET", path "/ipset/{name}", .answer = show_entries, .help = "the entries of an IP set"}, \
+    {"POST", path "/ipset/{name}", entry_parameters, .answer = change_entry, .help = "adds an entry to an IP set"}, \
+    {"DELETE", path "/ipset/{name}", force_parameters, .answer = remove_ipset, .help = "removes an IP set"}, \
+    {"GET", path "/ipset/{name}/{cidr*}", .answer = show_entries, .help = "an entry of an IP set"}, \
+    {"PUT", path "/ipset/{name}/{cidr*}", entry_parameters, .answer = change_entry, .help = "changes an entry of an IP set"}, \
+    {"DELETE", path "/ipset/{name}/{cidr*}", remove_parameters, .answer = change_entry, .help = "removes an entry of an IP set"}
+
+const ProxmoxRow proxmox_rows_firewall_names[] = {
+    NAME_ROWS(FIREWALL_OF_CLUSTER),
+    NAME_ROWS(FIREWALL_OF_GUEST),
+    {"GET", FIREWALL_OF_CLUSTER "/groups", .answer = list_groups, .help = "the security groups"},
+    {"POST", FIREWALL_OF_CLUSTER "/groups", group_parameters, .answer = put_group, .help = "makes or renames a security group"},
+    {"DELETE", FIREWALL_OF_CLUSTER "/groups/{group}", .answer = remove_group, .help = "removes an empty security group"},
+    {.verb = NULL},
+};
+/* clang-format on */

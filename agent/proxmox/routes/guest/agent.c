@@ -1,0 +1,226 @@
+/* QEMU's agent in a VM: /nodes/{node}/qemu/{vmid}/agent. Its protocol has bytes in base64, and
+ * Proxmox's clients have them as text. */
+#include "agent/proxmox/routes/row.h"
+
+#include <string.h>
+
+enum { READ_MAX = 1 << 20 /* bytes */ };
+
+static json_t *tell(const ProxmoxCall *call, GError **error)
+{
+    return proxmox_ask(call, "guest.agent_info",
+                       json_pack("{s:s,s:s}", "guest", call->guest, "command",
+                                 strrchr(call->row->path, '/') + 1),
+                       error);
+}
+
+/* Steals arguments. What the agent returns, a new reference. */
+static json_t *ask(const ProxmoxCall *call, const char *command, json_t *arguments,
+                   GError **error)
+{
+    g_autofree char *text = json_dumps(arguments, JSON_COMPACT);
+    json_decref(arguments);
+    g_autoptr(json_t) answer = proxmox_ask(call, "guest.agent",
+                                           json_pack("{s:s,s:s,s:s*}", "guest", call->guest,
+                                                     "command", command, "arguments", text),
+                                           error);
+    return json_incref(json_object_get(answer, "result"));
+}
+
+static json_t *encode(const ProxmoxCall *call, const char *parameter)
+{
+    const char *text = wire_get_string(call->params, parameter, NULL);
+    g_autofree char *encoded =
+        text ? g_base64_encode((const guchar *)text, strlen(text)) : NULL;
+    return encoded ? json_string(encoded) : NULL;
+}
+
+static void decode(json_t *made, const char *theirs, const json_t *source, const char *ours)
+{
+    const char *encoded = wire_get_string(source, ours, NULL);
+    gsize length = 0;
+    g_autofree guchar *bytes = encoded ? g_base64_decode(encoded, &length) : NULL;
+    g_autofree char *text =
+        bytes ? g_utf8_make_valid((const char *)bytes, (gssize)length) : NULL;
+    if (text)
+        json_object_set_new(made, theirs, json_string(text));
+}
+
+static json_t *exec(const ProxmoxCall *call, GError **error)
+{
+    json_t *words = json_object_get(call->params, "command"), *rest = json_copy(words);
+    json_array_remove(rest, 0);
+    return ask(call, "exec",
+               json_pack("{s:O,s:o,s:b,s:o*}", "path", json_array_get(words, 0), "arg", rest,
+                         "capture-output", TRUE, "input-data", encode(call, "input-data")),
+               error);
+}
+
+static json_t *exec_status(const ProxmoxCall *call, GError **error)
+{
+    static const ProxmoxField fields[] = {{"exited", "exited", PROXMOX_BIT},
+                                          {"exitcode", "exitcode", PROXMOX_COPY},
+                                          {"signal", "signal", PROXMOX_COPY},
+                                          {"out-truncated", "out-truncated", PROXMOX_FLAG},
+                                          {"err-truncated", "err-truncated", PROXMOX_FLAG},
+                                          PROXMOX_FIELDS_END};
+    g_autoptr(json_t) status =
+        ask(call, "exec-status",
+            json_pack("{s:O}", "pid", json_object_get(call->params, "pid")), error);
+    json_t *made = proxmox_object(status, fields);
+    decode(made, "out-data", status, "out-data");
+    decode(made, "err-data", status, "err-data");
+    return made;
+}
+
+static gboolean seek(const ProxmoxCall *call, json_t *handle, GError **error)
+{
+    json_int_t offset = wire_get_integer(call->params, "offset", 0);
+    g_autoptr(json_t) moved = offset ? ask(call, "file-seek",
+                                           json_pack("{s:O,s:I,s:s}", "handle", handle,
+                                                     "offset", offset, "whence", "set"),
+                                           error)
+                                     : NULL;
+    return !offset || moved;
+}
+
+/* Opens the file, has one command done with it at the call's offset, and closes it. Steals
+ * arguments. */
+static json_t *with_file(const ProxmoxCall *call, const char *mode, const char *command,
+                         json_t *arguments, GError **error)
+{
+    g_autoptr(json_t) given = arguments;
+    g_autoptr(json_t) handle =
+        ask(call, "file-open",
+            json_pack("{s:O,s:s}", "path", json_object_get(call->params, "file"), "mode", mode),
+            error);
+    if (!handle)
+        return NULL;
+    json_object_set(given, "handle", handle);
+    g_autoptr(json_t) result =
+        seek(call, handle, error) ? ask(call, command, json_incref(given), error) : NULL;
+    g_autoptr(json_t) closed =
+        ask(call, "file-close", json_pack("{s:O}", "handle", handle), result ? error : NULL);
+    return closed ? json_incref(result) : NULL;
+}
+
+static json_t *file_read(const ProxmoxCall *call, GError **error)
+{
+    json_int_t count = wire_get_integer(call->params, "count", READ_MAX);
+    g_autoptr(json_t) piece =
+        with_file(call, "rb", "file-read", json_pack("{s:I}", "count", count), error);
+    if (!piece)
+        return NULL;
+    json_t *made = json_pack("{s:s,s:I}", "content", "", "bytes-read",
+                             (json_int_t)wire_get_integer(piece, "count", 0));
+    if (wire_get_boolean(call->params, "decode", TRUE))
+        decode(made, "content", piece, "buf-b64");
+    else
+        json_object_set_new(made, "content",
+                            json_string(wire_get_string(piece, "buf-b64", "")));
+    if (!wire_get_boolean(piece, "eof", FALSE))
+        json_object_set_new(made, "truncated", json_integer(1));
+    return made;
+}
+
+static json_t *file_write(const ProxmoxCall *call, GError **error)
+{
+    json_t *content = wire_get_boolean(call->params, "encode", TRUE)
+                          ? encode(call, "content")
+                          : json_incref(json_object_get(call->params, "content"));
+    json_decref(
+        with_file(call, "wb", "file-write", json_pack("{s:o}", "buf-b64", content), error));
+    return NULL;
+}
+
+static json_t *set_password(const ProxmoxCall *call, GError **error)
+{
+    json_t *result =
+        ask(call, "set-user-password",
+            json_pack("{s:O,s:o,s:b}", "username", json_object_get(call->params, "username"),
+                      "password", encode(call, "password"), "crypted",
+                      wire_get_boolean(call->params, "crypted", FALSE)),
+            error);
+    return result ? json_pack("{s:o}", "result", result) : NULL;
+}
+
+static json_t *order(const ProxmoxCall *call, GError **error)
+{
+    json_t *result = ask(call, strrchr(call->row->path, '/') + 1, json_object(), error);
+    return result ? json_pack("{s:o}", "result", result) : NULL;
+}
+
+/* The older form names in a parameter what the others have in their paths. */
+static json_t *by_name(const ProxmoxCall *call, GError **error)
+{
+    const char *command = wire_get_string(call->params, "command", "");
+    ProxmoxCall named = *call;
+    for (named.row = proxmox_rows_agent; named.row->verb; named.row++)
+        if (named.row->answer != by_name && !named.row->parameters &&
+            g_str_equal(strrchr(named.row->path, '/') + 1, command))
+            return named.row->answer(&named, error);
+    return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "command",
+                                "Gantry passes no command '%s' on to a VM's agent", command);
+}
+
+static json_t *shut_down(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) upid = proxmox_act(call, "guest.shutdown", error);
+    return upid ? json_pack("{s:{}}", "result") : NULL;
+}
+
+static const ProxmoxParameter name_parameters[] = {{"command", PROXMOX_STRING, TRUE, .max = 64},
+                                                   PROXMOX_END};
+static const ProxmoxParameter exec_parameters[] = {
+    {"command", PROXMOX_ARRAY, TRUE}, {"input-data", PROXMOX_STRING}, PROXMOX_END};
+static const ProxmoxParameter status_parameters[] = {{"pid", PROXMOX_INTEGER, TRUE},
+                                                     PROXMOX_END};
+static const ProxmoxParameter read_parameters[] = {
+    {"file", PROXMOX_STRING, TRUE},
+    {"count", PROXMOX_INTEGER, .min = 1, .max = READ_MAX},
+    {"offset", PROXMOX_INTEGER, .max = G_MAXINT64},
+    {"decode", PROXMOX_BOOLEAN},
+    PROXMOX_END};
+static const ProxmoxParameter write_parameters[] = {{"file", PROXMOX_STRING, TRUE},
+                                                    {"content", PROXMOX_STRING, TRUE},
+                                                    {"encode", PROXMOX_BOOLEAN},
+                                                    PROXMOX_END};
+static const ProxmoxParameter password_parameters[] = {{"username", PROXMOX_STRING, TRUE},
+                                                       {"password", PROXMOX_STRING, TRUE},
+                                                       {"crypted", PROXMOX_BOOLEAN},
+                                                       PROXMOX_END};
+
+#define AGENT(verb, command, parameters, function, text)                                       \
+    {                                                                                          \
+        verb, VM_PATH "/agent/" command, parameters, .answer = (function), .help = (text),     \
+                                                     .needs = PROXMOX_RUNNING                  \
+    }
+
+const ProxmoxRow proxmox_rows_agent[] = {
+    AGENT("POST", "ping", NULL, tell, "whether a VM's agent answers"),
+    AGENT("GET", "info", NULL, tell, "what a VM's agent can do"),
+    AGENT("GET", "get-osinfo", NULL, tell, "the system in a VM"),
+    AGENT("GET", "get-host-name", NULL, tell, "the host name in a VM"),
+    AGENT("GET", "get-fsinfo", NULL, tell, "the file systems in a VM"),
+    AGENT("GET", "get-time", NULL, tell, "the time in a VM"),
+    AGENT("GET", "network-get-interfaces", NULL, tell, "the network interfaces in a VM"),
+    AGENT("GET", "get-users", NULL, tell, "who is logged in to a VM"),
+    AGENT("GET", "get-timezone", NULL, tell, "the time zone in a VM"),
+    AGENT("GET", "get-vcpus", NULL, tell, "the processors in a VM"),
+    AGENT("GET", "get-memory-blocks", NULL, tell, "the blocks of memory in a VM"),
+    AGENT("GET", "get-memory-block-info", NULL, tell, "the size of such a block"),
+    AGENT("POST", "fsfreeze-status", NULL, tell, "whether a VM's file systems are frozen"),
+    AGENT("POST", "fsfreeze-freeze", NULL, order, "freezes a VM's file systems"),
+    AGENT("POST", "fsfreeze-thaw", NULL, order, "thaws them"),
+    AGENT("POST", "fstrim", NULL, order, "discards the free blocks of a VM's file systems"),
+    AGENT("POST", "shutdown", NULL, shut_down, "asks a VM to shut down"),
+    {"POST", VM_PATH "/agent", name_parameters, .answer = by_name,
+     .help = "one of the agent's commands that take no parameters", .needs = PROXMOX_RUNNING},
+    AGENT("POST", "exec", exec_parameters, exec, "starts a program in a VM"),
+    AGENT("GET", "exec-status", status_parameters, exec_status, "what came of such a program"),
+    AGENT("GET", "file-read", read_parameters, file_read, "up to 1 MiB of a file in a VM"),
+    AGENT("POST", "file-write", write_parameters, file_write, "writes a file in a VM"),
+    AGENT("POST", "set-user-password", password_parameters, set_password,
+          "sets a password in a VM"),
+    {.verb = NULL},
+};

@@ -1,0 +1,121 @@
+/* All guests of a node at once: startall, stopall, migrateall. Each is one task that takes them
+ * in turn, and ends at the first that fails. */
+#include "agent/proxmox/routes/row.h"
+#include "backend/formats/pveconf/property.h"
+
+#include <string.h>
+
+enum { SHUTDOWN_SECONDS = 180 };
+
+/* Guests without a place in the start order come last. */
+static gint64 order_of(const ProxmoxCall *call, const json_t *guest, int number)
+{
+    g_autofree char *path = g_strdup_printf(
+        "/nodes/%s/%s/%d/config", call->node,
+        g_str_equal(wire_get_string(guest, "type", ""), "ct") ? "lxc" : "qemu", number);
+    g_auto(ProxmoxAnswer) answer = {0};
+    proxmox_api_answer(&(ProxmoxRequest){.verb = "GET", .path = path}, call->agents, &answer);
+    g_autoptr(json_t) parts =
+        proxmox_property_parse(wire_get_string(answer.data, "startup", ""), "order", NULL);
+    const char *order = wire_get_string(parts, "order", NULL);
+    return order ? g_ascii_strtoll(order, NULL, 10) : G_MAXINT32;
+}
+
+/* The node's guests, or those of `vms`, in the order of their start: a new array, or NULL. */
+static json_t *find_guests(const ProxmoxCall *call, GError **error)
+{
+    const json_t *wanted = json_object_get(call->params, "vms");
+    g_autoptr(json_t) all = proxmox_ask_list(call, "guest.list", NULL, "guests", error);
+    json_t *guests = all ? json_array() : NULL;
+    JSON_EACH (guest, all) {
+        const char *id = wire_get_string(guest, "id", "");
+        GuestKind kind;
+        int number;
+        if (!guest_id_parse(id, &kind, &number) ||
+            (wanted && !wire_array_has(wanted, strchr(id, '/') + 1)))
+            continue;
+        gint64 rank = (CLAMP(order_of(call, guest, number), 0, G_MAXINT32) << 32) + number;
+        size_t at = json_array_size(guests);
+        while (at > 0 && wire_get_integer(json_array_get(guests, at - 1), "rank", 0) > rank)
+            at--;
+        json_object_set_new(guest, "rank", json_integer(rank));
+        (void)json_array_insert(guests, at, guest);
+    }
+    return guests;
+}
+
+static gboolean is_in(const json_t *guest, const char *states)
+{
+    return proxmox_is_one_of(wire_get_string(guest, "state", ""), states);
+}
+
+static json_t *start_all(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) guests = find_guests(call, error), steps = json_array();
+    JSON_EACH (guest, guests)
+        if (is_in(guest, "stopped|saved") && !wire_get_string(guest, "ha", NULL) &&
+            (wire_get_boolean(guest, "autostart", FALSE) ||
+             wire_get_boolean(call->params, "force", FALSE)))
+            proxmox_steps_add(steps, wire_get_string(guest, "id", ""), "guest.start",
+                              json_object());
+    return guests ? proxmox_steps_start(call, steps, "startall", error) : NULL;
+}
+
+static json_t *stop_all(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) guests = find_guests(call, error), steps = json_array();
+    json_int_t seconds = MAX(wire_get_integer(call->params, "timeout", SHUTDOWN_SECONDS), 1);
+    const char *then = wire_get_boolean(call->params, "force-stop", TRUE) ? "stop" : "fail";
+    for (size_t i = json_array_size(guests); i-- > 0;) {
+        const json_t *guest = json_array_get(guests, i);
+        if (is_in(guest, "running|paused") && !wire_get_string(guest, "ha", NULL))
+            proxmox_steps_add(steps, wire_get_string(guest, "id", ""), "guest.shutdown",
+                              json_pack("{s:I,s:s,s:b}", "timeout", seconds, "then", then,
+                                        "if_running", TRUE));
+    }
+    return guests ? proxmox_steps_start(call, steps, "stopall", error) : NULL;
+}
+
+static json_t *migrate_all(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) guests = find_guests(call, error), steps = json_array();
+    JSON_EACH (guest, guests) {
+        gboolean runs = is_in(guest, "running|paused");
+        gboolean container = g_str_equal(wire_get_string(guest, "type", ""), "ct");
+        /* Proxmox copies local disks unasked, unless a VM moves while it runs. */
+        proxmox_steps_add(
+            steps, wire_get_string(guest, "id", ""), "guest.migrate",
+            json_pack("{s:O,s:b,s:s*}", "node", json_object_get(call->params, "target"),
+                      "with_disks",
+                      wire_get_boolean(call->params, "with-local-disks", container || !runs),
+                      "mode", container && runs ? "restart" : NULL));
+    }
+    return guests ? proxmox_steps_start(call, steps, "node.drain", error) : NULL;
+}
+
+#define GUESTS                                                                                 \
+    {"vms", PROXMOX_LIST},                                                                     \
+        PROXMOX_ONE("max-workers", PROXMOX_INTEGER, .min = 1, .max = 64, .idle = TRUE)
+
+static const ProxmoxParameter start_parameters[] = {
+    GUESTS, {"force", PROXMOX_BOOLEAN}, PROXMOX_END};
+static const ProxmoxParameter stop_parameters[] = {GUESTS,
+                                                   {"force-stop", PROXMOX_BOOLEAN},
+                                                   {"timeout", PROXMOX_INTEGER, .max = 7200},
+                                                   PROXMOX_END};
+static const ProxmoxParameter migrate_parameters[] = {
+    GUESTS,
+    {"target", PROXMOX_STRING, TRUE, .min = 1, .max = 63},
+    {"with-local-disks", PROXMOX_BOOLEAN},
+    {"maxworkers", PROXMOX_INTEGER, .min = 1, .max = 64, .idle = TRUE},
+    PROXMOX_END};
+
+const ProxmoxRow proxmox_rows_bulk[] = {
+    {"POST", "/nodes/{node}/startall", start_parameters, .answer = start_all,
+     .help = "starts the guests that start at boot, or with force all"},
+    {"POST", "/nodes/{node}/stopall", stop_parameters, .answer = stop_all,
+     .help = "shuts the node's guests down"},
+    {"POST", "/nodes/{node}/migrateall", migrate_parameters, .answer = migrate_all,
+     .help = "migrates the node's guests"},
+    {.verb = NULL},
+};

@@ -1,0 +1,115 @@
+#include "agent/proxmox/routes/guest/console.h"
+
+#include "agent/proxmox/routes/row.h"
+#include "agent/proxmox/routes/upid.h"
+
+#include <string.h>
+
+/* Nothing listens at these ports: clients only hand the number back. */
+enum { PORT_FIRST = 5900, PORTS = 100 };
+enum { PASSWORD_LENGTH = 8, ROWS = 24, COLUMNS = 80 };
+
+void proxmox_console_clear(ProxmoxConsole *console)
+{
+    g_free(console->node);
+    g_free(console->stream);
+    g_free(console->secret);
+    *console = (ProxmoxConsole){0};
+}
+
+static char *user_of(const ProxmoxCall *call)
+{
+    return proxmox_user_id(wire_get_string(call->greeting, "user", ""));
+}
+
+static char *make_ticket(const ProxmoxCall *call, const char *stream, int port, gboolean screen)
+{
+    g_autofree char *user = user_of(call);
+    g_autofree char *facts = g_strdup_printf("%s\n%s\n%s\n%s\n%d\n%d", stream, user, call->node,
+                                             call->guest, port, screen);
+    g_autofree char *check = g_compute_checksum_for_string(G_CHECKSUM_SHA256, facts, -1);
+    return screen ? g_strdup_printf("%.*s:PVEVNC:%s::%s", PASSWORD_LENGTH, check, stream,
+                                    check + PASSWORD_LENGTH)
+                  : g_strdup_printf("PVEVNC:%s::%s", stream, check);
+}
+
+/* Steals params. Clients expect a task, so there is an empty one, for those who may start it.
+ */
+static json_t *open_console(const ProxmoxCall *call, gboolean screen, json_t *params,
+                            GError **error)
+{
+    const char *method = screen ? "guest.display" : "guest.console";
+    json_object_set_new(params, "guest", json_string(call->guest));
+    g_autoptr(json_t) opened = proxmox_ask(call, method, params, error),
+                      no_steps = json_array();
+    if (!opened)
+        return NULL;
+    int port = PORT_FIRST + call->number % PORTS;
+    g_autofree char *user = user_of(call);
+    g_autofree char *ticket =
+        make_ticket(call, wire_get_string(opened, "stream", ""), port, screen);
+    return json_pack("{s:s,s:s,s:i,s:o*,s:o*}", "user", user, "ticket", ticket, "port", port,
+                     "upid", proxmox_steps_start(call, no_steps, method, NULL), "password",
+                     screen ? json_stringn(ticket, PASSWORD_LENGTH) : NULL);
+}
+
+static json_t *open_terminal(const ProxmoxCall *call, GError **error)
+{
+    return open_console(call, FALSE, json_pack("{s:i,s:i}", "rows", ROWS, "columns", COLUMNS),
+                        error);
+}
+
+static json_t *open_screen(const ProxmoxCall *call, GError **error)
+{
+    if (call->kind == GUEST_KIND_CT)
+        return wire_fail_null(
+            error, WIRE_ERROR_UNAVAILABLE,
+            "CT %d has no screen to show by VNC: open its console with termproxy (xterm.js)",
+            call->number);
+    return open_console(call, TRUE, json_object(), error);
+}
+
+static json_t *check_ticket(const ProxmoxCall *call, GError **error)
+{
+    const char *shown = wire_get_string(call->params, "vncticket", "");
+    int port = (int)wire_get_integer(call->params, "port", 0);
+    gboolean screen = !g_str_has_prefix(shown, "PVEVNC:");
+    g_auto(GStrv) parts = g_strsplit(shown, ":", 4);
+    const char *stream = g_strv_length(parts) == 4 ? parts[screen ? 2 : 1] : "";
+    g_autofree char *right = make_ticket(call, stream, port, screen), *user = user_of(call);
+    if (!g_str_equal(shown, right))
+        return wire_fail_null(error, WIRE_ERROR_AUTH, PROXMOX_INVALID_CONSOLE);
+    if (call->console)
+        *call->console =
+            (ProxmoxConsole){.node = g_strdup(call->node),
+                             .stream = g_strdup(stream),
+                             .screen = screen,
+                             .secret = screen ? g_strndup(shown, PASSWORD_LENGTH)
+                                              : g_strconcat(user, ":", shown, NULL)};
+    return json_pack("{s:o}", "port", json_sprintf("%d", port));
+}
+
+static const ProxmoxParameter terminal_parameters[] = {
+    {"serial", PROXMOX_STRING, .choices = "serial0"}, PROXMOX_END};
+/* There is always a password, and no way but the WebSocket. The guest sets its screen's size.
+ */
+static const ProxmoxParameter screen_parameters[] = {
+    {"websocket", PROXMOX_BOOLEAN, .idle = TRUE},
+    {"generate-password", PROXMOX_BOOLEAN, .idle = TRUE},
+    {"width", PROXMOX_INTEGER, .idle = TRUE},
+    {"height", PROXMOX_INTEGER, .idle = TRUE},
+    PROXMOX_END};
+static const ProxmoxParameter socket_parameters[] = {
+    {"vncticket", PROXMOX_STRING, TRUE, .min = 1, .max = 512},
+    {"port", PROXMOX_INTEGER, TRUE, PORT_FIRST, PORT_FIRST + PORTS - 1},
+    PROXMOX_END};
+
+const ProxmoxRow proxmox_rows_console[] = {
+    {"POST", GUEST_PATH "/termproxy", terminal_parameters, .answer = open_terminal,
+     .help = "a ticket for a guest's text console", .needs = PROXMOX_RUNNING},
+    {"POST", GUEST_PATH "/vncproxy", screen_parameters, .answer = open_screen,
+     .help = "a ticket for a VM's screen", .needs = PROXMOX_RUNNING},
+    {"GET", GUEST_PATH "/vncwebsocket", socket_parameters, .answer = check_ticket,
+     .help = "over HTTPS: the WebSocket that such a ticket opens"},
+    {.verb = NULL},
+};

@@ -1,0 +1,121 @@
+/* Guests from others: clone, template. */
+#include "agent/proxmox/routes/objects.h"
+
+#include <string.h>
+
+/* Names are unique here, so a further copy has its number too. The caller frees it. */
+static char *name_copy(const ProxmoxCall *call, const json_t *guest)
+{
+    g_autofree char *name = g_strdup_printf("Copy-of-%s", wire_get_string(guest, "name", ""));
+    g_autoptr(json_t) guests = proxmox_ask_list(
+        call, "guest.list", json_pack("{s:[s]}", "fields", "name"), "guests", NULL);
+    return wire_array_find(guests, "name", name)
+               ? g_strdup_printf("%s-%d", name, (int)wire_get_integer(call->params, "newid", 0))
+               : g_steal_pointer(&name);
+}
+
+/* A clone for another node is made here and migrates, so what would strand it is refused first:
+ * a target that does not answer, and links to disks that it can't reach. */
+static gboolean check_target(const ProxmoxCall *call, const char *target, gboolean whole,
+                             GError **error)
+{
+    ProxmoxCall there = *call;
+    there.node = target;
+    g_auto(ProxmoxGuest) guest = {0};
+    g_autoptr(json_t) storages =
+        proxmox_ask_list(&there, "storage.list", NULL, "storages", error);
+    if (!storages || whole)
+        return storages != NULL;
+    if (!proxmox_guest_read(call, &guest, error))
+        return FALSE;
+    for (const GuestDiskSpec *disk = guest.spec->disks; disk; disk = disk->next) {
+        if (!disk->volume || disk->cdrom || *disk->volume == '/')
+            continue;
+        g_autofree char *name = g_strndup(disk->volume, strcspn(disk->volume, ":"));
+        if (!wire_get_boolean(wire_array_find(storages, "id", name), "shared", FALSE))
+            return wire_fail(error, WIRE_ERROR_STATE,
+                             "can't make a linked clone on node '%s': %s uses local "
+                             "storage '%s'; use --full 1, or move its disks to a storage "
+                             "that both nodes share",
+                             target, call->guest, name);
+    }
+    return TRUE;
+}
+
+/* What Proxmox does where nothing is said: a template is cloned by links, anything else whole,
+ * and the copy is named after the first one and has its tags. */
+static json_t *copy_guest(const ProxmoxCall *call, GError **error)
+{
+    const char *target = wire_get_string(call->params, "target", call->node);
+    const char *name = call->kind == GUEST_KIND_CT ? "hostname" : "name";
+    g_autoptr(json_t) guest = proxmox_ask_guest(call, "guest.show", error);
+    if (!guest)
+        return NULL;
+    g_autofree char *copy = json_object_get(call->params, name) ? NULL : name_copy(call, guest);
+    gboolean whole =
+        wire_get_boolean(call->params, "full",
+                         call->kind == GUEST_KIND_CT ||
+                             strcmp(wire_get_string(guest, "state", ""), "template") != 0);
+    if (strcmp(target, call->node) != 0 && !check_target(call, target, whole, error))
+        return NULL;
+    const char *wanted = wire_get_string(call->params, name, copy);
+    g_autofree char *own =
+        proxmox_guest_free_name(call, wanted, (int)wire_get_integer(call->params, "newid", 0));
+    json_t *params = json_pack("{s:s,s:O,s:s,s:s*}", "guest", call->guest, "number",
+                               json_object_get(call->params, "newid"), "name", own, "hostname",
+                               g_str_equal(own, wanted) ? NULL : wanted);
+    if (!whole)
+        json_object_set_new(params, "linked", json_true());
+    proxmox_pass(params, "snapshot", call, "snapname");
+    proxmox_pass(params, "format", call, "format");
+    proxmox_pass(params, "storage", call, "storage");
+    g_autofree char *made = g_strdup_printf("%s/%d", guest_kind_name(call->kind),
+                                            (int)wire_get_integer(call->params, "newid", 0));
+    g_autoptr(json_t) steps = json_array(), words = json_object();
+    proxmox_pass(words, "notes", call, "description");
+    if (json_array_size(json_object_get(guest, "tags")) > 0)
+        json_object_set(words, "tags", json_object_get(guest, "tags"));
+    proxmox_pass(words, "pool", call, "pool");
+    proxmox_steps_add(steps, NULL, "guest.clone", params);
+    if (json_object_size(words) > 0)
+        proxmox_steps_add(steps, made, "guest.set", json_incref(words));
+    if (strcmp(target, call->node) != 0)
+        proxmox_steps_add(steps, made, "guest.migrate",
+                          json_pack("{s:s,s:b}", "node", target, "with_disks", whole));
+    return proxmox_steps_start(call, steps, "guest.clone", error);
+}
+
+/* Of a VM it is a task, of a container it is done with the answer. */
+static json_t *template(const ProxmoxCall *call, GError **error)
+{
+    if (call->kind == GUEST_KIND_VM)
+        return proxmox_act(call, "guest.template", error);
+    json_decref(proxmox_finish(call, "guest.template", json_pack("{s:s}", "guest", call->guest),
+                               error));
+    return NULL;
+}
+
+/* A copy is as fast as the limit of its storage lets it be. */
+#define CLONE(name)                                                                            \
+    PROXMOX_VMID("newid", TRUE), {(name), PROXMOX_STRING, .min = 1, .max = 63},                \
+        {"full", PROXMOX_BOOLEAN}, {"pool", PROXMOX_STRING}, {"description", PROXMOX_STRING},  \
+        {"storage", PROXMOX_STRING, .min = 1, .max = 64},                                      \
+        {"bwlimit", PROXMOX_STRING, .idle = TRUE},                                             \
+        {"snapname", PROXMOX_STRING, .min = 1, .max = 40},                                     \
+        PROXMOX_ONE("target", PROXMOX_STRING, .min = 1, .max = 63)
+static const ProxmoxParameter vm_parameters[] = {
+    CLONE("name"), {"format", PROXMOX_STRING, .choices = "qcow2|raw"}, PROXMOX_END};
+static const ProxmoxParameter ct_parameters[] = {CLONE("hostname"), PROXMOX_END};
+
+static const ProxmoxParameter template_parameters[] = {
+    {"disk", PROXMOX_STRING, .refused = TRUE}, PROXMOX_END};
+
+const ProxmoxRow proxmox_rows_copy[] = {
+    {"POST", VM_PATH "/clone", vm_parameters, .answer = copy_guest,
+     .help = "makes a VM that is a copy of another"},
+    {"POST", CT_PATH "/clone", ct_parameters, .answer = copy_guest,
+     .help = "makes a container that is a copy of another"},
+    {"POST", GUEST_PATH "/template", template_parameters, .answer = template,
+     .help = "makes a guest a template, which never starts"},
+    {.verb = NULL},
+};

@@ -1,0 +1,612 @@
+/* A guest's configuration: POST /nodes/{node}/{kind}, and GET, PUT and POST of config.
+ *
+ * The keys of a call are read into a spec (backend/formats/pveconf/config.h), and that is one
+ * task of the node. */
+#include "agent/proxmox/routes/compat.h"
+#include "agent/proxmox/routes/objects.h"
+#include "backend/formats/pveconf/schema.h"
+#include "backend/guest/spec/cloud_init.h"
+#include "backend/wire/params/guest.h"
+#include "backend/wire/values/volume_name.h"
+
+#include <string.h>
+
+/* ---- reading ---- */
+
+/* Proxmox ends a container's description with a newline, and has a storage and an option in
+ * each efidisk0. A volume comes first, without "file=". Terraform's providers count on all
+ * that. libvirt keeps the UEFI variables. */
+static void add_usual_forms(const GuestSpec *spec, json_t *config)
+{
+    static const char *const states[] = {"efidisk0", "tpmstate0"};
+    for (size_t i = 0; i < G_N_ELEMENTS(states); i++) {
+        const char *text = wire_get_string(config, states[i], "");
+        g_autoptr(json_t) options =
+            strstr(text, "file=") ? proxmox_property_parse(text, "file", NULL) : NULL;
+        g_autofree char *usual = options ? proxmox_property_print(options, "file") : NULL;
+        if (usual)
+            json_object_set_new(config, states[i], wire_string(usual));
+    }
+    const char *notes = wire_get_string(config, "description", "\n"),
+               *efi = wire_get_string(config, "efidisk0", NULL);
+    if (spec->kind == GUEST_KIND_CT && !g_str_has_suffix(notes, "\n"))
+        json_object_set_new(config, "description", json_sprintf("%s\n", notes));
+    if (efi)
+        json_object_set_new(config, "efidisk0",
+                            json_sprintf("%s%s%s", *efi == '/' ? "libvirt:" : "",
+                                         *efi == '/' ? strrchr(efi, '/') + 1 : efi,
+                                         strchr(efi, ',') ? "" : ",pre-enrolled-keys=0"));
+}
+
+/* Scripts take the lines that have a size for a guest's volumes. */
+static void add_size(json_t *config, const char *key, const char *size)
+{
+    const char *text = wire_get_string(config, key, NULL);
+    g_autoptr(json_t) options = text ? proxmox_property_parse(text, "file", NULL) : NULL;
+    if (!options || json_object_get(options, "size"))
+        return;
+    json_object_set_new(options, "size", json_string(size));
+    g_autofree char *sized = proxmox_property_print(options, "file");
+    json_object_set_new(config, key, wire_string(sized));
+}
+
+/* With 40 hexadecimal digits that are others when anything else is read. */
+static json_t *config_of(const GuestSpec *spec, const json_t *unused)
+{
+    json_t *config = proxmox_config_write(spec);
+    proxmox_compat_add_keys(spec, config);
+    add_usual_forms(spec, config);
+    /* As large as the two are in an archive. */
+    add_size(config, "efidisk0", "528K");
+    add_size(config, "tpmstate0", "4M");
+    JSON_MEMBERS (key, volume, unused) {
+        g_autofree char *id = proxmox_volume_id(json_string_value(volume), TRUE);
+        json_object_set_new(config, key, wire_string(id));
+    }
+    g_autofree char *text = json_dumps(config, JSON_COMPACT | JSON_SORT_KEYS);
+    g_autofree char *digest = g_compute_checksum_for_string(G_CHECKSUM_SHA1, text, -1);
+    json_object_set_new(config, "digest", json_string(digest));
+    return config;
+}
+
+void proxmox_guest_clear(ProxmoxGuest *guest)
+{
+    guest_spec_free(guest->spec);
+    json_decref(guest->config);
+    json_decref(guest->current);
+}
+
+gboolean proxmox_guest_read(const ProxmoxCall *call, ProxmoxGuest *guest, GError **error)
+{
+    g_autoptr(json_t) found = proxmox_ask_guest(call, "guest.spec", error);
+    /* Clients learn from this refusal that a guest has migrated. */
+    if (found && !json_object_get(found, "digest"))
+        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "guest", "%s is on another node",
+                               call->guest);
+    guest->spec =
+        found ? guest_spec_from_json(call->kind, json_object_get(found, "spec"), error) : NULL;
+    if (!guest->spec)
+        return FALSE;
+    g_autoptr(json_t) unused = proxmox_ask_guest(call, "guest.unused", NULL);
+    g_autoptr(GuestSpec) running =
+        guest_spec_from_json(call->kind, json_object_get(found, "running"), NULL);
+    if (running)
+        running->remembered = guest->spec->remembered;
+    guest->digest = guest_spec_keep(guest->spec, wire_get_string(found, "digest", NULL));
+    guest->config = config_of(guest->spec, json_object_get(unused, "unused"));
+    guest->current = running ? config_of(running, json_object_get(unused, "unused"))
+                             : json_copy(guest->config);
+    const json_t *digest = json_object_get(call->params, "digest");
+    return !digest || json_equal(digest, json_object_get(guest->config, "digest")) ||
+           wire_fail(
+               error, WIRE_ERROR_FAILED,
+               "detected modified configuration - file changed by other user? Try again.");
+}
+
+static gboolean is_unprotected(const ProxmoxCall *call, const ProxmoxGuest *guest,
+                               const char *act, GError **error)
+{
+    return !wire_get_integer(guest->config, "protection", 0) ||
+           wire_fail(error, WIRE_ERROR_FAILED, "can't %s %s %d - protection mode enabled", act,
+                     call->kind == GUEST_KIND_CT ? "CT" : "VM", call->number);
+}
+
+/* A node of an earlier release has no spec, and no guest with that key. */
+gboolean proxmox_guest_permits(const ProxmoxCall *call, const char *act, GError **error)
+{
+    g_auto(ProxmoxGuest) guest = {0};
+    if (proxmox_guest_read(call, &guest, error))
+        return is_unprotected(call, &guest, act, error);
+    if (wire_error_code(*error) == WIRE_ERROR_METHOD)
+        g_clear_error(error);
+    return !*error;
+}
+
+static json_t *config_at(const ProxmoxCall *call, const char *snapshot, GError **error)
+{
+    g_autoptr(json_t) found =
+        proxmox_ask(call, "guest.spec",
+                    json_pack("{s:s,s:s}", "guest", call->guest, "snapshot", snapshot), error);
+    g_autoptr(GuestSpec) spec =
+        found ? guest_spec_from_json(call->kind, json_object_get(found, "spec"), error) : NULL;
+    return spec ? config_of(spec, NULL) : NULL;
+}
+
+static json_t *config(const ProxmoxCall *call, GError **error)
+{
+    g_auto(ProxmoxGuest) guest = {0};
+    if (*wire_get_string(call->params, "snapshot", ""))
+        return config_at(call, wire_get_string(call->params, "snapshot", ""), error);
+    if (!proxmox_guest_read(call, &guest, error))
+        return NULL;
+    return json_incref(wire_get_boolean(call->params, "current", FALSE) ? guest.current
+                                                                        : guest.config);
+}
+
+/* One entry a key: what holds now, and what will if that is something else. */
+static json_t *pending(const ProxmoxCall *call, GError **error)
+{
+    gboolean cloud_init = g_str_has_suffix(call->row->path, "cloudinit");
+    g_auto(ProxmoxGuest) guest = {0};
+    if (!proxmox_guest_read(call, &guest, error))
+        return NULL;
+    g_autoptr(json_t) all = json_copy(guest.config);
+    json_t *entries = json_array();
+    (void)json_object_update(all, guest.current);
+    (void)json_object_del(all, "digest");
+    JSON_MEMBERS (key, now, all) {
+        json_t *next = json_object_get(guest.config, key);
+        now = json_object_get(guest.current, key);
+        if (!cloud_init ||
+            g_regex_match_simple("^(ci|ipconfig|sshkeys|nameserver|searchdomain)", key, 0, 0))
+            json_array_append_new(entries,
+                                  json_pack("{s:s,s:O*,s:O*,s:o*}", "key", key, "value", now,
+                                            "pending", json_equal(now, next) ? NULL : next,
+                                            "delete", next ? NULL : json_integer(1)));
+    }
+    return entries;
+}
+
+/* The seed is written with each change, so only a snippet can have news for it. */
+static json_t *write_seed(const ProxmoxCall *call, GError **error)
+{
+    g_auto(ProxmoxGuest) guest = {0};
+    const GuestDiskSpec *seed =
+        proxmox_guest_read(call, &guest, error) ? guest_spec_seed(guest.spec) : NULL;
+    if (!seed || !seed->volume || !json_object_get(guest.config, "cicustom"))
+        return NULL;
+    g_autofree char *storage = g_strndup(seed->volume, strcspn(seed->volume, ":"));
+    const GuestConfigureParams params = {.guest = call->guest, .seed = storage};
+    json_decref(
+        proxmox_finish(call, "guest.configure", guest_configure_params_json(&params), error));
+    return NULL;
+}
+
+/* As in Proxmox it is what the keys give, also where a snippet takes its place. */
+static json_t *dump_seed(const ProxmoxCall *call, GError **error)
+{
+    const char *type = wire_get_string(call->params, "type", "");
+    g_auto(ProxmoxGuest) guest = {0};
+    if (!proxmox_guest_read(call, &guest, error))
+        return NULL;
+    const GuestSpec named = proxmox_config_named(guest.spec);
+    g_autoptr(json_t) files = cloud_init_files_with(&named, named.uuid ? named.uuid : "", NULL);
+    g_autofree char *name =
+        g_strconcat(type, strcmp(type, "network") == 0 ? "-config" : "-data", NULL);
+    return json_string(wire_get_string(files, name, ""));
+}
+
+/* ---- from a call to a spec ---- */
+
+/* The parameters of the call that are keys of the configuration: a new object. */
+static json_t *keys_of(const ProxmoxCall *call)
+{
+    json_t *keys = json_object();
+    JSON_MEMBERS (name, value, call->params) {
+        const ProxmoxParameter *parameter = proxmox_parameter_find(call->row->parameters, name);
+        if (parameter && parameter->type == PROXMOX_KEY)
+            json_object_set(keys, name, value);
+    }
+    const char *medium = wire_get_string(call->params, "cdrom", NULL);
+    if (medium)
+        json_object_set_new(
+            keys, "ide2",
+            json_sprintf("%s%s", medium, strstr(medium, "media=") ? "" : ",media=cdrom"));
+    return keys;
+}
+
+/* A refusal names a key, not a field of the spec. */
+static void name_key(const ProxmoxCall *call, GError **error)
+{
+    if (!*error || !wire_error_field(*error))
+        return;
+    g_autoptr(GError) failure = g_steal_pointer(error);
+    g_autofree char *key = proxmox_field_key(call->kind, wire_error_field(failure));
+    wire_error_set_field(error, wire_error_code(failure), key, "%s", failure->message);
+}
+
+/* A password travels beside the spec, where the node keeps it out of its records. */
+static const char *take_password(GuestSpec *spec)
+{
+    const char *password = spec->password;
+    if (!password || strcmp(password, GUEST_PASSWORD_HIDDEN) == 0)
+        return NULL;
+    GUEST_UNSET(spec, password);
+    return password;
+}
+
+/* ---- changing ---- */
+
+/* Puts what the call deletes and reverts into keys, and the volumes that go for good into
+ * volumes: those of unusedN, and with force the guest's own disks. */
+static gboolean add_removals(const ProxmoxCall *call, const ProxmoxGuest *guest, json_t *keys,
+                             json_t *volumes, GError **error)
+{
+    WireStrings deleted = wire_strings(json_object_get(
+        call->params, json_object_get(call->params, "idlist") ? "idlist" : "delete"));
+    WireStrings reverted = wire_strings(json_object_get(call->params, "revert"));
+    const char *key;
+    for (gsize i = 0; (key = wire_strings_at(reverted, i)); i++) {
+        const json_t *now = json_object_get(guest->current, key);
+        g_autoptr(json_t) list = json_is_array(now) ? json_pack("{s:O}", key, now) : NULL;
+        g_autofree char *lines = list ? proxmox_config_lines(list) : proxmox_env_lines(now);
+        json_object_set_new(keys, key,
+                            list || g_str_equal(key, "env") ? wire_string(lines)
+                            : json_is_integer(now)
+                                ? json_sprintf("%" JSON_INTEGER_FORMAT, json_integer_value(now))
+                                : json_string(wire_get_string(guest->current, key, "")));
+    }
+    for (gsize i = 0; (key = wire_strings_at(deleted, i)); i++) {
+        key = strcmp(key, "cdrom") == 0 ? "ide2" : key;
+        const GuestDiskSpec *disk = proxmox_disk_find(guest->spec, key);
+        gboolean has_data = disk && !disk->cdrom && !disk->seed;
+        const char *unused =
+            g_str_has_prefix(key, "unused") ? wire_get_string(guest->config, key, NULL) : NULL;
+        if (json_object_get(keys, key))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "delete",
+                                   "%s cannot be both set and deleted", key);
+        if ((unused || has_data) && !is_unprotected(call, guest, "remove a disk of", error))
+            return FALSE;
+        if (!unused && !disk && json_object_get(call->params, "idlist"))
+            return wire_fail(error, WIRE_ERROR_NOT_FOUND, "disk '%s' does not exist", key);
+        if (unused)
+            json_array_append_new(volumes, wire_string(unused));
+        else if (has_data && disk->volume && wire_get_boolean(call->params, "force", FALSE) &&
+                 volume_name_owner(disk->volume, NULL) == call->number)
+            json_array_append_new(volumes, wire_string(disk->volume));
+        json_object_set_new(keys, key, json_null());
+    }
+    return TRUE;
+}
+
+/* It cannot be undone, so it comes when the change has succeeded. */
+static void delete_volumes(const ProxmoxCall *call, const json_t *volumes, GError **error)
+{
+    for (size_t i = 0; i < json_array_size(volumes) && !*error; i++) {
+        g_autofree char *id =
+            proxmox_volume_find(call, json_string_value(json_array_get(volumes, i)), error);
+        if (id)
+            json_decref(proxmox_finish(call, "volume.delete",
+                                       json_pack("{s:s,s:s}", "volume", id, "confirm", id),
+                                       error));
+    }
+}
+
+static gboolean is_active(const ProxmoxCall *call)
+{
+    g_autoptr(json_t) guest = proxmox_ask_guest(call, "guest.show", NULL);
+    return proxmox_is_one_of(wire_get_string(json_object_get(guest, "detail"), "state", ""),
+                             "running|paused|starting|stopping");
+}
+
+static gboolean is_taken(const ProxmoxCall *call, const char *name)
+{
+    g_autoptr(json_t) guests = proxmox_ask_list(
+        call, "guest.list", json_pack("{s:[s,s]}", "fields", "name", "type"), "guests", NULL);
+    JSON_EACH (other, guests)
+        if (g_str_equal(wire_get_string(other, "name", ""), name) &&
+            g_str_equal(wire_get_string(other, "type", ""), guest_kind_name(call->kind)))
+            return TRUE;
+    return FALSE;
+}
+
+char *proxmox_guest_free_name(const ProxmoxCall *call, const char *name, int number)
+{
+    /* 63 letters, of which a number has up to 9. */
+    return is_taken(call, name) ? g_strdup_printf("%.53s-%d", name, number) : g_strdup(name);
+}
+
+/* A guest that runs, or is to get another guest's name, keeps the name `now` until
+ * proxmox_guest_take_name(). A name that no guest can have is refused here. */
+static gboolean postpone_name(const ProxmoxCall *call, GuestSpec *spec, const char *now,
+                              GError **error)
+{
+    const char *key = call->kind == GUEST_KIND_CT ? "hostname" : "name", *next = spec->name;
+    if (g_strcmp0(now, next) == 0 || !(is_active(call) || is_taken(call, next)))
+        return TRUE;
+    if (!g_regex_match_simple("^(?=.*[A-Z])[A-Z0-9]([A-Z0-9.-]{0,61}[A-Z0-9])?$", next,
+                              G_REGEX_CASELESS | G_REGEX_DOLLAR_ENDONLY, 0))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, key,
+                               "'%s' can't be a guest's name: give up to 63 letters, digits, "
+                               "'-' and '.', with a letter among them",
+                               next);
+    spec->name = now;
+    proxmox_config_set_next_name(spec, next);
+    return TRUE;
+}
+
+/* Nobody else creates or renames a guest. */
+static gboolean is_by_admin(const ProxmoxCall *call)
+{
+    return g_str_equal(wire_get_string(call->greeting, "role", ""), "admin");
+}
+
+void proxmox_guest_take_name(const ProxmoxCall *call)
+{
+    if (!is_by_admin(call))
+        return;
+    g_auto(ProxmoxGuest) guest = {0};
+    g_autofree char *next =
+        proxmox_guest_read(call, &guest, NULL) ? proxmox_config_next_name(guest.spec) : NULL;
+    if (!next || is_taken(call, next))
+        return;
+    proxmox_config_set_next_name(guest.spec, NULL);
+    guest.spec->name = next;
+    g_autoptr(json_t) spec = guest_spec_to_json(guest.spec);
+    const GuestChangeParams params = {
+        .guest = call->guest, .spec = spec, .digest = guest.digest};
+    json_decref(proxmox_finish(call, "guest.change", guest_change_params_json(&params), NULL));
+}
+
+/* With PUT the answer comes when all is done; with POST it is the task. */
+static json_t *change(const ProxmoxCall *call, GError **error)
+{
+    gboolean waits = strcmp(call->row->verb, "PUT") == 0;
+    g_auto(ProxmoxGuest) guest = {0};
+    g_autoptr(json_t) keys = keys_of(call), volumes = json_array();
+    const char *key;
+    json_t *value;
+    void *next;
+    if (!proxmox_guest_read(call, &guest, error) ||
+        !add_removals(call, &guest, keys, volumes, error))
+        return NULL;
+    /* Clients send back what they have read, and unusedN is not in the spec. */
+    json_object_foreach_safe(keys, next, key, value)
+    {
+        if (json_equal(value, json_object_get(guest.config, key)))
+            (void)json_object_del(keys, key);
+    }
+    const char *name = guest.spec->name;
+    if (!proxmox_config_read(guest.spec, keys, NULL, error) ||
+        !postpone_name(call, guest.spec, name, error))
+        return NULL;
+    const char *password = take_password(guest.spec);
+    g_autoptr(json_t) spec = guest_spec_to_json(guest.spec);
+    const GuestChangeParams params = {
+        .guest = call->guest, .spec = spec, .digest = guest.digest, .password = password};
+    g_autoptr(json_t) started =
+        proxmox_ask(call, "guest.change", guest_change_params_json(&params), error);
+    name_key(call, error);
+    if (started && (waits || json_array_size(volumes) > 0))
+        json_decref(proxmox_await(call, started, error));
+    delete_volumes(call, volumes, error);
+    return waits || *error ? NULL
+                           : proxmox_task_name(call, "guest.change", call->guest, started);
+}
+
+/* ---- creating ---- */
+
+static json_t *create(const ProxmoxCall *call, json_t *keys, GError **error)
+{
+    gboolean container = call->kind == GUEST_KIND_CT;
+    g_autoptr(GuestSpec) spec = guest_spec_new(call->kind);
+    proxmox_compat_add_defaults(call->kind, keys);
+    (void)json_object_update_missing_new(
+        keys, container
+                  ? json_pack("{s:o,s:s,s:s}", "hostname", json_sprintf("CT%d", call->number),
+                              "rootfs", "4", "unprivileged", "1")
+                  : json_object());
+    if (!proxmox_config_read(spec, keys, NULL, error))
+        return NULL;
+    if (!spec->name)
+        spec->name = guest_spec_take(spec, g_strdup_printf("VM%d", call->number));
+    const char *wanted = spec->name;
+    spec->name = guest_spec_take(spec, proxmox_guest_free_name(call, wanted, call->number));
+    if (!g_str_equal(spec->name, wanted))
+        proxmox_config_set_next_name(spec, wanted);
+    if (!container && !spec->uuid) /* the salt of its password */
+        spec->uuid = guest_spec_take(spec, g_uuid_string_random());
+    spec->pool = wire_get_string(call->params, "pool", NULL);
+    GuestDiskSpec *root = container ? proxmox_disk_find(spec, "rootfs") : NULL;
+    if (root && root->volume)
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "rootfs",
+                                    "a template is unpacked into a new volume: give a storage "
+                                    "and a size in GiB, as local:8");
+    if (root) {
+        const ProxmoxKey lines = {.syntax = PROXMOX_SYNTAX_LINES,
+                                  .field.type = WIRE_MEMBER_STRINGS};
+        root->image = guest_spec_take(
+            spec, proxmox_medium_id(wire_get_string(call->params, "ostemplate", "")));
+        spec->sshkeys = wire_strings(guest_spec_take_json(
+            spec,
+            proxmox_key_parse(&lines, wire_get_string(call->params, "ssh-public-keys", ""))));
+        spec->password = wire_get_string(call->params, "password", NULL);
+    }
+    const char *password = take_password(spec);
+    g_autoptr(json_t) json = guest_spec_to_json(spec);
+    const GuestCreateParams params = {.type = guest_kind_name(call->kind),
+                                      .name = spec->name,
+                                      .number = call->number,
+                                      .start = wire_get_boolean(call->params, "start", FALSE),
+                                      .storage = wire_get_string(call->params, "storage", NULL),
+                                      .password = password,
+                                      .spec = json};
+    g_autoptr(json_t) steps = json_array();
+    proxmox_steps_add(steps, NULL, "guest.create", guest_create_params_json(&params));
+    json_t *task = proxmox_steps_start(call, steps, "guest.create", error);
+    name_key(call, error);
+    return task;
+}
+
+/* A new VM's disks may have been resized since. */
+gboolean proxmox_guest_runs_as_created(const ProxmoxCall *call)
+{
+    g_autoptr(json_t) tasks =
+        call->kind == GUEST_KIND_VM && is_by_admin(call) && is_active(call)
+            ? proxmox_ask_list(call, "task.list", NULL, "tasks", NULL)
+            : NULL;
+    JSON_EACH (task, tasks) {
+        const char *method = wire_get_string(task, "method", "");
+        if (g_str_equal(wire_get_string(task, "object", ""), call->guest) &&
+            !proxmox_is_one_of(method, "guest.disk_resize|task.sequence"))
+            return g_str_equal(method, "guest.create");
+    }
+    return FALSE;
+}
+
+/* STORAGE:backup/NAME of a file in a storage's dump/, or NULL. The caller frees it. */
+static char *archive_at(const ProxmoxCall *call, const char *path)
+{
+    g_autoptr(json_t) storages = proxmox_ask_list(call, "storage.list", NULL, "storages", NULL);
+    g_autofree char *name = g_path_get_basename(path),
+                    *wanted = g_canonicalize_filename(path, "/");
+    JSON_EACH (storage, storages) {
+        g_autofree char *file =
+            g_build_filename(wire_get_string(storage, "path", ""), "dump", name, NULL);
+        if (g_str_equal(file, wanted))
+            return g_strconcat(wire_get_string(storage, "id", ""), ":backup/", name, NULL);
+    }
+    return NULL;
+}
+
+/* A backup brings its own configuration. With force it takes the place of the guest that has
+ * the number. */
+static json_t *restore(const ProxmoxCall *call, json_t *keys, const char *archive,
+                       GError **error)
+{
+    const char *name = call->kind == GUEST_KIND_CT ? "hostname" : "name";
+    g_autofree char *volume = *archive == '/' ? archive_at(call, archive) : NULL;
+    g_auto(GStrv) halves = g_strsplit(volume ? volume : archive, ":backup/", 2);
+    g_autoptr(GuestSpec) given = guest_spec_new(call->kind);
+    JSON_MEMBERS (key, value, keys)
+        if (strcmp(key, name) != 0 &&
+            !proxmox_is_one_of(key, "tags|description|template|unprivileged"))
+            return wire_fail_field_null(error, WIRE_ERROR_PARAMS, key,
+                                        "a guest is restored as it was: change it afterwards");
+    if (g_strv_length(halves) != 2)
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "archive",
+                                    "a backup is STORAGE:backup/..., as the storage's content "
+                                    "lists it, or the path of an archive in a storage's dump/");
+    gboolean force = wire_get_boolean(call->params, "force", FALSE);
+    g_autoptr(json_t) there = force ? proxmox_ask_guest(call, "guest.show", NULL) : NULL;
+    if (!proxmox_config_read(given, keys, NULL, error) ||
+        (there && !proxmox_guest_permits(call, "restore", error)))
+        return NULL;
+    /* A container has the host name all the same. */
+    if (given->hostname && !there)
+        given->name =
+            guest_spec_take(given, proxmox_guest_free_name(call, given->name, call->number));
+    json_t *params =
+        json_pack("{s:s,s:s,s:b,s:s*}", "storage", halves[0], "backup", halves[1], "same_macs",
+                  !wire_get_boolean(call->params, "unique", FALSE), "name", given->name);
+    json_object_set_new(params, there ? "over" : "number",
+                        there ? json_string(call->guest) : json_integer(call->number));
+    proxmox_pass(params, "to", call, "storage");
+    wire_set_text(params, "hostname", given->hostname);
+    if (*wire_get_string(keys, "unprivileged", ""))
+        json_object_set_new(params, "unprivileged", json_boolean(given->unprivileged));
+    g_autoptr(json_t) steps = json_array();
+    g_autoptr(json_t) marks = guest_set_params_json(
+        &(GuestSetParams){.tags = given->tags,
+                          .notes = given->notes,
+                          .pool = wire_get_string(call->params, "pool", NULL)});
+    proxmox_steps_add(steps, NULL, "backup.restore", params);
+    proxmox_steps_add(steps, call->guest, "guest.set",
+                      json_object_size(marks) > 0 ? json_incref(marks) : NULL);
+    proxmox_steps_add(steps, call->guest, "guest.template",
+                      given->is_template ? json_object() : NULL);
+    proxmox_steps_add(steps, call->guest, "guest.start",
+                      wire_get_boolean(call->params, "start", FALSE) ? json_object() : NULL);
+    return proxmox_steps_start(call, steps, "backup.restore", error);
+}
+
+static json_t *create_or_restore(const ProxmoxCall *call, GError **error)
+{
+    const char *archive = wire_get_string(
+        call->params,
+        wire_get_boolean(call->params, "restore", FALSE) ? "ostemplate" : "archive", NULL);
+    g_autoptr(json_t) keys = keys_of(call);
+    return archive ? restore(call, keys, archive, error) : create(call, keys, error);
+}
+
+/* ---- rows ---- */
+
+/* Each key of the schema is a parameter. */
+#define KEY(name, ...)   {name, PROXMOX_KEY},
+#define GROUP(name, ...) {name, PROXMOX_KEY},
+#define OPTION(...)
+#define TEXT(name)          {name, PROXMOX_STRING},
+#define SWITCH(name)        {name, PROXMOX_BOOLEAN},
+#define IDLE(name, type)    {name, PROXMOX_##type, .idle = TRUE},
+#define REFUSED(name, type) {name, PROXMOX_##type, .refused = TRUE},
+#define CREATION                                                                               \
+    PROXMOX_VMID("vmid", TRUE),                                                                \
+        TEXT("storage") TEXT("pool") SWITCH("start") SWITCH("force") SWITCH("unique")          \
+            REFUSED("ha-managed", BOOLEAN) IDLE("bwlimit", INTEGER)
+#define CHANGE                                                                                 \
+    {"delete", PROXMOX_LIST}, {"revert", PROXMOX_LIST},                                        \
+        TEXT("digest") IDLE("background_delay", STRING) IDLE("skiplock", BOOLEAN)              \
+            SWITCH("force")
+
+/* clang-format off */
+static const ProxmoxParameter vm_parameters[] = {
+    CREATION TEXT("archive") TEXT("cdrom")
+    IDLE("import-working-storage", STRING) REFUSED("live-restore", BOOLEAN)
+#include "backend/formats/pveconf/schema_vm.inc"
+    PROXMOX_END};
+static const ProxmoxParameter ct_parameters[] = {
+    CREATION {"ostemplate", PROXMOX_STRING, TRUE, .min = 1},
+    SWITCH("restore") TEXT("password") TEXT("ssh-public-keys")
+    IDLE("ignore-unpack-errors", BOOLEAN)
+#include "backend/formats/pveconf/schema_ct.inc"
+    PROXMOX_END};
+static const ProxmoxParameter vm_change_parameters[] = {
+    CHANGE TEXT("cdrom") IDLE("import-working-storage", STRING)
+#include "backend/formats/pveconf/schema_vm.inc"
+    PROXMOX_END};
+static const ProxmoxParameter ct_change_parameters[] = {
+    CHANGE
+#include "backend/formats/pveconf/schema_ct.inc"
+    PROXMOX_END};
+static const ProxmoxParameter config_parameters[] = {
+    SWITCH("current") TEXT("snapshot") PROXMOX_END};
+static const ProxmoxParameter dump_parameters[] = {
+    {"type", PROXMOX_STRING, TRUE, .choices = "user|network|meta"}, PROXMOX_END};
+static const ProxmoxParameter unlink_parameters[] = {
+    {"idlist", PROXMOX_LIST, TRUE}, SWITCH("force") PROXMOX_END};
+/* clang-format on */
+
+const ProxmoxRow proxmox_rows_create[] = {
+    {"POST", "/nodes/{node}/{qemu}", vm_parameters, .answer = create_or_restore,
+     .help = "makes a VM"},
+    {"POST", "/nodes/{node}/{lxc}", ct_parameters, .answer = create_or_restore,
+     .help = "makes a container from a template"},
+    {"GET", GUEST_PATH "/config", config_parameters, .answer = config,
+     .help = "the definition of a guest"},
+    {"GET", GUEST_PATH "/pending", .answer = pending,
+     .help = "the definition, and what of it waits for the next start"},
+    {"PUT", VM_PATH "/config", vm_change_parameters, .answer = change,
+     .help = "changes what a VM is set to"},
+    {"POST", VM_PATH "/config", vm_change_parameters, .answer = change,
+     .help = "changes what a VM is set to, and answers with the task"},
+    {"PUT", CT_PATH "/config", ct_change_parameters, .answer = change,
+     .help = "changes what a container is set to"},
+    {"PUT", VM_PATH "/unlink", unlink_parameters, .answer = change,
+     .help = "takes disks from a VM, and with force=1 deletes them"},
+    {"GET", VM_PATH "/cloudinit", .answer = pending, .help = "what cloud-init is told"},
+    {"PUT", VM_PATH "/cloudinit", .answer = write_seed,
+     .help = "sees to it that cloud-init's seed says that"},
+    {"GET", VM_PATH "/cloudinit/dump", dump_parameters, .answer = dump_seed,
+     .help = "a file of cloud-init's seed"},
+    {.verb = NULL},
+};

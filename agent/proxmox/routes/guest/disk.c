@@ -1,0 +1,179 @@
+/* Disks of guests: resize, move_disk, move_volume. */
+#include "agent/proxmox/routes/objects.h"
+#include "backend/wire/compat.h"
+#include "backend/wire/params/guest.h"
+#include "backend/wire/values/volume_name.h"
+
+#include <string.h>
+
+/* The disk whose key is in that parameter, borrowed from guest. */
+static const GuestDiskSpec *find_disk(const ProxmoxCall *call, const char *parameter,
+                                      ProxmoxGuest *guest, GError **error)
+{
+    const char *key = wire_get_string(call->params, parameter, "");
+    if (!proxmox_guest_read(call, guest, error))
+        return NULL;
+    const GuestDiskSpec *disk = proxmox_disk_find(guest->spec, key);
+    return disk ? disk
+                : wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "disk '%s' does not exist", key);
+}
+
+/* The options of one of the guest's keys; a new object, which is empty without the key. */
+static json_t *options_of(const ProxmoxGuest *guest, const char *key)
+{
+    return proxmox_property_parse(wire_get_string(guest->config, key, ""), "file", NULL);
+}
+
+/* For what only reads back: gives the key these options, in a task of the type `as`. */
+static json_t *remember(const ProxmoxCall *call, ProxmoxGuest *guest, const char *key,
+                        const json_t *options, const char *as, GError **error)
+{
+    g_autofree char *text = proxmox_property_print(options, "file");
+    g_autoptr(json_t) keys = json_pack("{s:s}", key, text);
+    if (!proxmox_config_read(guest->spec, keys, NULL, error))
+        return NULL;
+    g_autoptr(json_t) spec = guest_spec_to_json(guest->spec);
+    const GuestChangeParams params = {
+        .guest = call->guest, .spec = spec, .digest = guest->digest};
+    g_autoptr(json_t) started =
+        proxmox_ask(call, "guest.change", guest_change_params_json(&params), error);
+    return proxmox_task_name(call, as, call->guest, started);
+}
+
+/* "20G", or "+10G" beyond what it has. A container's volume in a directory has no limit, only
+ * the size that it was said to have. */
+static json_t *resize(const ProxmoxCall *call, GError **error)
+{
+    const char *text = wire_get_string(call->params, "size", ""),
+               *key = wire_get_string(call->params, "disk", "");
+    g_auto(ProxmoxGuest) guest = {0};
+    const GuestDiskSpec *disk = find_disk(call, "disk", &guest, error);
+    if (!disk)
+        return NULL;
+    g_autoptr(json_t) options = options_of(&guest, key), no_steps = json_array();
+    gint64 size, now = disk->size;
+    if (!now && disk->path)
+        (void)proxmox_size_parse(wire_get_string(options, "size", ""), &now);
+    if (*text == '+' && !now)
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "size",
+                                    "the disk has no size to add to: give its new total size");
+    if (!proxmox_size_parse(text, &size))
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "size",
+                                    "'%s' is no size like +10G", text);
+    size += *text == '+' ? now : 0;
+    if (now && size == now)
+        return proxmox_steps_start(call, no_steps, "guest.disk_resize", error);
+    if (now && !disk->size && size < now)
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "size",
+                                    "%s has %s already, and can't be made smaller", key,
+                                    wire_get_string(options, "size", ""));
+    if (now && !disk->size) {
+        json_object_set_new(options, "size", json_sprintf("%" G_GINT64_FORMAT, size));
+        return remember(call, &guest, key, options, "guest.disk_resize", error);
+    }
+    const GuestDiskResizeParams params = {
+        .guest = call->guest, .disk = disk->name, .size = size};
+    return proxmox_start(call, "guest.disk_resize", guest_disk_resize_params_json(&params),
+                         call->guest, error);
+}
+
+/* libvirt keeps UEFI variables and a TPM's state, wherever their keys say that they are. */
+static json_t *move_state(const ProxmoxCall *call, const char *key, GError **error)
+{
+    const char *storage = wire_get_string(call->params, "storage", "");
+    g_auto(ProxmoxGuest) guest = {0};
+    if (!proxmox_guest_read(call, &guest, error))
+        return NULL;
+    g_autoptr(json_t) options = options_of(&guest, key);
+    const char *name = strchr(wire_get_string(options, "file", ""), ':');
+    if (!name)
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "disk '%s' does not exist", key);
+    json_object_set_new(options, "file", json_sprintf("%s%s", storage, name));
+    proxmox_pass(options, "format", call, "format");
+    return remember(call, &guest, key, options, "guest.disk_move", error);
+}
+
+/* Proxmox keeps the old volume unless it is told to delete it. */
+static json_t *move(const ProxmoxCall *call, GError **error)
+{
+    const char *key = wire_get_string(call->params, "disk", "");
+    if (proxmox_is_one_of(key, "efidisk0|tpmstate0"))
+        return move_state(call, key, error);
+    g_auto(ProxmoxGuest) guest = {0};
+    const GuestDiskSpec *disk =
+        find_disk(call, call->kind == GUEST_KIND_CT ? "volume" : "disk", &guest, error);
+    if (!disk)
+        return NULL;
+    const GuestDiskMoveParams params = {
+        .guest = call->guest,
+        .disk = disk->name,
+        .storage = wire_get_string(call->params, "storage", NULL),
+        .format = wire_get_string(call->params, "format", NULL),
+        .keep = !wire_get_boolean(call->params, "delete", FALSE)};
+    return proxmox_start(call, "guest.disk_move", guest_disk_move_params_json(&params),
+                         call->guest, error);
+}
+
+/* A size without a unit is KiB here. The answer is the volume. */
+static json_t *allocate(const ProxmoxCall *call, GError **error)
+{
+    const char *text = wire_get_string(call->params, "size", "");
+    g_autofree char *with_unit = g_strconcat(text, strpbrk(text, "KMGT") ? "" : "K", NULL);
+    g_auto(GStrv) name = g_strsplit(wire_get_string(call->params, "filename", "-"), ".", 2);
+    gint64 size = 0, vmid = wire_get_integer(call->params, "vmid", 0);
+    int named = volume_name_owner(name[0], NULL);
+    (void)proxmox_size_parse(with_unit, &size); /* the method refuses 0 */
+    g_autoptr(json_t) params =
+        json_pack("{s:s,s:I,s:s*}", "name", name[0], "size", (json_int_t)size, "format",
+                  wire_get_string(call->params, "format", name[1]));
+    proxmox_pass(params, "storage", call, "storage");
+    /* A name with another guest's number says whose it is. */
+    if ((!named || named == vmid) && !compat_keeps(COMPAT_DISK_PATHS))
+        proxmox_pass(params, "folder", call, "vmid");
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(json_t) made = proxmox_finish(call, "volume.create", json_copy(params), &failure);
+    /* A node of version 0.1.0 has no folders. */
+    if (!made && g_strcmp0(wire_error_field(failure), "folder") == 0 &&
+        json_object_del(params, "folder") == 0)
+        made = proxmox_finish(call, "volume.create", json_copy(params), error);
+    else if (!made)
+        return wire_pass_null(error, &failure);
+    g_autofree char *volume = proxmox_volume_id(wire_get_string(made, "volume", ""), TRUE);
+    return *volume ? wire_string(volume) : NULL;
+}
+
+static const ProxmoxParameter allocate_parameters[] = {
+    {"filename", PROXMOX_STRING, TRUE, .min = 1, .max = 128},
+    PROXMOX_VMID("vmid", TRUE),
+    {"size", PROXMOX_STRING, TRUE, .min = 1, .max = 32},
+    {"format", PROXMOX_STRING, .choices = "qcow2|raw"},
+    PROXMOX_END};
+static const ProxmoxParameter resize_parameters[] = {
+    {"disk", PROXMOX_STRING, TRUE, .min = 1, .max = 32},
+    {"size", PROXMOX_STRING, TRUE, .min = 1, .max = 32},
+    {"digest", PROXMOX_STRING},
+    {"skiplock", PROXMOX_BOOLEAN, .idle = TRUE},
+    PROXMOX_END};
+#define MOVE(key)                                                                              \
+    {(key), PROXMOX_STRING, TRUE, .min = 1, .max = 32},                                        \
+        {"storage", PROXMOX_STRING, TRUE, .min = 1, .max = 64}, {"digest", PROXMOX_STRING},    \
+        {"bwlimit", PROXMOX_INTEGER, .idle = TRUE},                                            \
+        {"target-vmid", PROXMOX_STRING, .refused = TRUE},                                      \
+        {"target-" key, PROXMOX_STRING, .refused = TRUE},                                      \
+        {"target-digest", PROXMOX_STRING, .refused = TRUE},                                    \
+        PROXMOX_ONE("delete", PROXMOX_BOOLEAN)
+static const ProxmoxParameter move_disk_parameters[] = {
+    MOVE("disk"), {"format", PROXMOX_STRING, .choices = "qcow2|raw"}, PROXMOX_END};
+static const ProxmoxParameter move_volume_parameters[] = {MOVE("volume"), PROXMOX_END};
+
+const ProxmoxRow proxmox_rows_disk[] = {
+    {"PUT", GUEST_PATH "/resize", resize_parameters, .answer = resize,
+     .help = "makes a disk larger"},
+    {"POST", VM_PATH "/move_disk", move_disk_parameters, .answer = move,
+     .help = "moves a disk to another storage"},
+    {"POST", CT_PATH "/move_volume", move_volume_parameters, .answer = move,
+     .help = "moves a container's volume to another storage"},
+    {"POST", "/nodes/{node}/storage/{storage}/content", allocate_parameters, .answer = allocate,
+     .help = "makes an empty volume"},
+    {.verb = NULL},
+};

@@ -1,0 +1,226 @@
+#include "agent/proxmox/routes/guest/edit.h"
+
+#include "backend/base/error.h"
+#include "backend/formats/pveconf/config.h"
+#include "backend/formats/pveconf/schema.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+enum { LINES_MAX = 4096 };
+
+/* What needs no percent-encoding in a comment. */
+#define PLAIN " !\"#$&'()*+,/;<=>?@[\\]^`{|}"
+/* The parameter that has all lxc.* lines of a container. */
+#define RAW "lxc"
+
+/* ---- writing ---- */
+
+static void append_description(GString *text, const char *description)
+{
+    g_auto(GStrv) lines = g_strsplit(description, "\n", -1);
+    for (char **line = lines; *line && (**line || line[1]); line++) {
+        g_autofree char *escaped = g_uri_escape_string(*line, PLAIN, TRUE);
+        g_string_append_printf(text, "#%s\n", escaped);
+    }
+}
+
+static void append_key(GString *text, const json_t *config, const char *name)
+{
+    g_autoptr(json_t) one = json_pack("{s:O*}", name, json_object_get(config, name));
+    g_autofree char *lines = proxmox_config_lines(one);
+    g_string_append(text, lines);
+}
+
+char *proxmox_edit_text(const json_t *config)
+{
+    GString *text = g_string_new(NULL);
+    g_auto(GStrv) names = proxmox_sorted_keys(config);
+    append_description(text, wire_get_string(config, "description", ""));
+    for (char **name = names; *name; name++)
+        if (!proxmox_is_one_of(*name, "description|env|" RAW))
+            append_key(text, config, *name);
+    append_key(text, config, "env");
+    append_key(text, config, RAW);
+    (void)g_string_replace(text, ": \n", ":\n", 0); /* scripts look for "^lxc.cap.drop:$" */
+    return g_string_free(text, FALSE);
+}
+
+/* ---- reading ---- */
+
+static const ProxmoxKey *find_key(GuestKind kind, const char *name)
+{
+    for (const ProxmoxKey *key = proxmox_schema(kind); key->name; key++)
+        if (!(key->role & PROXMOX_KEY_OPTION) && proxmox_name_fits(key->name, name))
+            return key;
+    return NULL;
+}
+
+static void add_line(json_t *keys, const char *name, const char *line)
+{
+    const char *before = wire_get_string(keys, name, NULL);
+    g_autofree char *joined = before ? g_strconcat(before, "\n", line, NULL) : g_strdup(line);
+    json_object_set_new(keys, name, wire_string(joined));
+}
+
+static void add_description(json_t *keys, const char *encoded)
+{
+    g_autofree char *plain = g_uri_unescape_string(encoded, NULL);
+    add_line(keys, "description", plain && g_utf8_validate(plain, -1, NULL) ? plain : encoded);
+}
+
+/* Only the schema's keys pass: PUT config has parameters such as `delete` too. */
+static gboolean read_line(GuestKind kind, json_t *keys, const char *line, GError **error)
+{
+    if (*line == '#')
+        add_description(keys, line + 1);
+    if (!*line || *line == '#')
+        return TRUE;
+    if (*line == '[')
+        return wire_fail(error, WIRE_ERROR_PARAMS,
+                         "%.60s: sections are not supported; qm and pct make snapshots", line);
+    gboolean is_raw = kind == GUEST_KIND_CT && g_str_has_prefix(line, RAW ".");
+    g_auto(GStrv) halves = g_strsplit_set(line, is_raw ? ":=" : ":", 2);
+    if (!halves[1] || (!*g_strstrip(halves[1]) && !is_raw))
+        return wire_fail(error, WIRE_ERROR_PARAMS, "'%.60s' is not 'key: value'", line);
+    const char *name = g_strstrip(halves[0]), *value = halves[1];
+    if (is_raw && g_str_equal(name, GUEST_ENV_KEY)) {
+        add_line(keys, "env", value);
+    } else if (is_raw) {
+        g_autofree char *setting = g_strconcat(name, ": ", value, NULL);
+        add_line(keys, RAW, g_strchomp(setting));
+    } else if (!find_key(kind, name) || g_str_equal(name, RAW)) {
+        return wire_fail(error, WIRE_ERROR_PARAMS, "%.60s: Gantry has no such key", name);
+    } else if (g_str_equal(name, "description")) {
+        add_description(keys, value);
+    } else if (g_str_equal(name, "env")) {
+        add_line(keys, name, value);
+    } else {
+        json_object_set_new(keys, name, wire_string(value));
+    }
+    return TRUE;
+}
+
+/* A new object of strings. */
+static json_t *read_file(GuestKind kind, const char *text, GError **error)
+{
+    if (!g_utf8_validate(text, -1, NULL))
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "the text is not UTF-8");
+    g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
+    g_autoptr(json_t) keys = json_object();
+    if (g_strv_length(lines) > LINES_MAX)
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "the file has more than %d lines",
+                              LINES_MAX);
+    for (char **line = lines; *line; line++)
+        if (!read_line(kind, keys, g_strstrip(*line), error))
+            return NULL;
+    return g_steal_pointer(&keys);
+}
+
+/* ---- volumes ---- */
+
+static gboolean is_unused(const char *name)
+{
+    return proxmox_name_fits("unused[n]", name);
+}
+
+/* The volume with the guest's data that a key names, to be freed. NULL for other keys, and for
+ * a CD, cloud-init's seed or a directory of the node. */
+static char *volume_of(GuestKind kind, const char *name, const char *text)
+{
+    const ProxmoxKey *key = find_key(kind, name);
+    if (!(key && key->role & PROXMOX_KEY_DISK) && !is_unused(name) &&
+        !proxmox_is_one_of(name, "efidisk0|tpmstate0"))
+        return NULL;
+    g_autoptr(json_t) options = proxmox_property_parse(text, "file", NULL);
+    const char *file = wire_get_string(options, "file", wire_get_string(options, "volume", ""));
+    if (g_str_equal(wire_get_string(options, "media", ""), "cdrom") ||
+        (*file == '/' && proxmox_name_fits("mp[n]", name)))
+        return NULL;
+    return proxmox_volume_id(file, FALSE);
+}
+
+static gboolean has_volume(GuestKind kind, const json_t *keys, const char *volume)
+{
+    JSON_MEMBERS (name, text, keys) {
+        g_autofree char *its = volume_of(kind, name, json_string_value(text));
+        if (g_strcmp0(its, volume) == 0)
+            return TRUE;
+    }
+    return FALSE;
+}
+
+/* A volume may get another key. */
+static gboolean keeps_volumes(GuestKind kind, const json_t *old, const json_t *new,
+                              GError **error)
+{
+    const char *program = kind == GUEST_KIND_CT ? "pct" : "qm";
+    JSON_MEMBERS (name, text, old) {
+        g_autofree char *volume = json_equal(text, json_object_get(new, name))
+                                      ? NULL
+                                      : volume_of(kind, name, json_string_value(text));
+        if (volume && !has_volume(kind, new, volume))
+            return wire_fail(error, WIRE_ERROR_PARAMS,
+                             "the volume of %s is missing from the new text; if that is "
+                             "meant, use '%s set --delete %s'%s",
+                             name, program, name, is_unused(name) ? ", which erases it" : "");
+    }
+    return TRUE;
+}
+
+/* ---- the difference ---- */
+
+/* A writer that has died leaves the start of what it has read. */
+static gboolean is_cut_off(const char *before, const char *after)
+{
+    size_t length = strlen(after);
+    return length > 0 && g_str_has_prefix(before, after) && after[length - 1] != '\n' &&
+           before[length] != '\n' && before[length] != '\0';
+}
+
+json_t *proxmox_edit_request(GuestKind kind, const char *before, const char *after,
+                             GError **error)
+{
+    if (is_cut_off(before, after))
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "the new text ends within a line");
+    g_autoptr(json_t) old = read_file(kind, before, error);
+    g_autoptr(json_t) new = old ? read_file(kind, after, error) : NULL;
+    if (new &&json_object_size(new) == (json_object_get(new, "description") ? 1 : 0))
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "the new text has no keys");
+    if (!new || !keeps_volumes(kind, old, new, error))
+        return NULL;
+    json_t *request = json_object();
+    g_autoptr(GString) deleted = g_string_new(NULL);
+    JSON_MEMBERS (name, text, new)
+        if (!json_equal(text, json_object_get(old, name)))
+            json_object_set(request, name, text);
+    /* To delete unusedN would erase the volume, which has another key now. */
+    JSON_MEMBERS (name, text, old)
+        if (!json_object_get(new, name) && !is_unused(name))
+            g_string_append_printf(deleted, "%s%s", deleted->len ? "," : "", name);
+    wire_set_text(request, "delete", deleted->str);
+    return request;
+}
+
+static gboolean differ(const json_t *one, const json_t *other, const char *name)
+{
+    return g_strcmp0(wire_get_string(one, name, NULL), wire_get_string(other, name, NULL)) != 0;
+}
+
+gboolean proxmox_edit_merges(GuestKind kind, const char *before, const char *after,
+                             const char *now, GError **error)
+{
+    g_autoptr(json_t) old = read_file(kind, before, error);
+    g_autoptr(json_t) ours = old ? read_file(kind, after, error) : NULL;
+    g_autoptr(json_t) theirs = ours ? read_file(kind, now, error) : NULL;
+    if (!theirs)
+        return FALSE;
+    g_autoptr(json_t) all = json_copy(old);
+    (void)json_object_update(all, ours);
+    JSON_MEMBERS (name, unused, all)
+        if (differ(old, ours, name) && differ(old, theirs, name) && differ(ours, theirs, name))
+            return wire_fail(error, WIRE_ERROR_STATE,
+                             "somebody else has changed %s meanwhile: edit the file again",
+                             g_str_equal(name, RAW) ? "the lxc.* lines" : name);
+    return TRUE;
+}

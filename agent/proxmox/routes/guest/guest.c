@@ -1,0 +1,615 @@
+/* VMs and containers: /nodes/{node}/qemu and /nodes/{node}/lxc. */
+#include "agent/proxmox/routes/objects.h"
+#include "backend/wire/compat.h"
+#include "backend/wire/object.h"
+
+#include <string.h>
+
+static const ProxmoxField fields[] = {{"name", "name", PROXMOX_COPY},
+                                      {"maxmem", "mem_max", PROXMOX_WHOLE},
+                                      {"pool", "pool", PROXMOX_COPY},
+                                      {"tags", "tags", PROXMOX_WORDS},
+                                      PROXMOX_FIELDS_END};
+
+/* Since the start of a guest that runs. A later row replaces an earlier one: without a balloon
+ * a VM does not say what it uses. */
+static const ProxmoxField live_fields[] = {{"uptime", "started", PROXMOX_SINCE},
+                                           {"mem", "mem_rss", PROXMOX_WHOLE},
+                                           {"mem", "mem_used", PROXMOX_WHOLE},
+                                           {"netin", "net_in_total", PROXMOX_WHOLE},
+                                           {"netout", "net_out_total", PROXMOX_WHOLE},
+                                           {"diskread", "disk_read_total", PROXMOX_WHOLE},
+                                           {"diskwrite", "disk_write_total", PROXMOX_WHOLE},
+                                           PROXMOX_FIELDS_END};
+
+/* One that is paused runs, for Proxmox; its qmpstatus says more. */
+static const struct {
+    const char *status, *qmpstatus;
+} states[GUEST_STATE_COUNT] = {
+    [GUEST_STATE_UNKNOWN] = {"unknown", "unknown"},
+    [GUEST_STATE_STOPPED] = {"stopped", "stopped"},
+    [GUEST_STATE_RUNNING] = {"running", "running"},
+    [GUEST_STATE_PAUSED] = {"running", "paused"},
+    [GUEST_STATE_STARTING] = {"running", "prelaunch"},
+    [GUEST_STATE_STOPPING] = {"running", "running"},
+    [GUEST_STATE_SAVED] = {"stopped", "stopped"},
+    [GUEST_STATE_CRASHED] = {"stopped", "stopped"},
+    [GUEST_STATE_TEMPLATE] = {"stopped", "stopped"},
+};
+
+static GuestState state_of(const json_t *guest)
+{
+    GuestState state = GUEST_STATE_UNKNOWN;
+    (void)guest_state_from_name(wire_get_string(guest, "state", ""), &state);
+    return state;
+}
+
+static gboolean is_running(const json_t *guest)
+{
+    return strcmp(states[state_of(guest)].status, "running") == 0;
+}
+
+/* The detail is read now; the inventory lags behind an operation that has just ended. A task or
+ * high availability may be about to change the state. */
+gboolean proxmox_state_is_wrong(const ProxmoxCall *call)
+{
+    if (call->row->needs == PROXMOX_ANY_STATE)
+        return FALSE;
+    g_autoptr(json_t) guest = proxmox_ask_guest(call, "guest.show", NULL);
+    const json_t *now = json_object_get(guest, "detail");
+    return state_of(now) != GUEST_STATE_UNKNOWN && !wire_get_string(guest, "task", NULL) &&
+           !wire_get_string(guest, "ha", NULL) &&
+           is_running(now) != (call->row->needs == PROXMOX_RUNNING);
+}
+
+/* Percent of one processor, as a fraction of those that it has. */
+static double cpu_part(const json_t *guest)
+{
+    double processors = wire_get_number(guest, "vcpus", 1);
+    return wire_get_number(guest, "cpu", 0) / 100 / MAX(processors, 1);
+}
+
+json_t *proxmox_guest_make(const json_t *guest, const json_t *node, const char *cpus)
+{
+    GuestKind kind;
+    int number;
+    if (!guest_id_parse(wire_get_string(guest, "id", NULL), &kind, &number))
+        return NULL;
+    json_t *made = json_pack("{s:i,s:s,s:f,s:I}", "vmid", number, "status",
+                             states[state_of(guest)].status, "cpu", cpu_part(guest), cpus,
+                             (json_int_t)wire_get_integer(guest, "vcpus", 1));
+    /* A container without a limit may use all that the node has. */
+    (void)json_object_set(made, "maxmem", json_object_get(node, "mem_total"));
+    proxmox_fields_add(made, guest, fields);
+    if (state_of(guest) == GUEST_STATE_TEMPLATE)
+        json_object_set_new(made, "template", json_integer(1));
+    /* Pollers read these without a check, also before the first measurement. */
+    for (const ProxmoxField *field = live_fields; field->theirs; field++)
+        json_object_set_new(made, field->theirs, json_integer(0));
+    json_object_update_missing_new(
+        made, json_pack("{s:i,s:i,s:i}", "maxmem", 0, "disk", 0, "maxdisk", 0));
+    if (is_running(guest))
+        proxmox_fields_add(made, guest, live_fields);
+    return made;
+}
+
+json_t *proxmox_guest_fields(void)
+{
+    json_t *names = json_pack("[s,s,s,s,s,s,s,s]", "id", "type", "node", "state", "vcpus",
+                              "cpu", "task", "ha");
+    for (const ProxmoxField *field = fields; field->theirs; field++)
+        json_array_append_new(names, json_string(field->ours));
+    for (const ProxmoxField *field = live_fields; field->theirs; field++)
+        json_array_append_new(names, json_string(field->ours));
+    return names;
+}
+
+static void add_status(const ProxmoxCall *call, const json_t *guest, json_t *made)
+{
+    proxmox_lock_add(call, guest, made);
+    if (call->kind == GUEST_KIND_CT)
+        json_object_set_new(made, "type", json_string("lxc"));
+    else
+        json_object_set_new(made, "qmpstatus", json_string(states[state_of(guest)].qmpstatus));
+}
+
+void proxmox_sizes_add(const json_t *sizes, const json_t *guest, json_t *made)
+{
+    static const ProxmoxField always[] = {
+        {"maxdisk", "size", PROXMOX_COPY}, {"name", "name", PROXMOX_COPY}, PROXMOX_FIELDS_END};
+    static const ProxmoxField live[] = {
+        {"disk", "used", PROXMOX_COPY}, {"pid", "pid", PROXMOX_COPY}, PROXMOX_FIELDS_END};
+    const json_t *own = json_object_get(sizes, wire_get_string(guest, "id", ""));
+    /* As in Proxmox, `disk` stays 0 for VMs and stopped containers. What a VM's image occupies
+     * would pass for a full disk. */
+    proxmox_fields_add(made, own, always);
+    if (is_running(guest))
+        proxmox_fields_add(made, own, live);
+}
+
+/* A VM's boot disk, a container's swap and the process as they are now. guest: as guest.show
+ * answers. */
+static void add_details(const json_t *guest, json_t *made)
+{
+    static const ProxmoxField now[] = {{"pid", "pid"},
+                                       {"pid", "init_pid"},
+                                       {"swap", "swap_used"},
+                                       {"maxswap", "swap_max"},
+                                       PROXMOX_FIELDS_END};
+    const json_t *detail = json_object_get(guest, "detail");
+    const json_t *disk = object_boot_disk(json_object_get(detail, "disks"), "device");
+    if (g_str_equal(wire_get_string(detail, "kind", ""), "ct"))
+        json_object_set_new(made, "maxswap", json_integer(0));
+    proxmox_fields_add(made, detail, now);
+    (void)json_object_set(made, "maxdisk", json_object_get(disk, "capacity"));
+}
+
+static json_t *list(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) guests =
+        proxmox_ask_list(call, "guest.list",
+                         json_pack("{s:o}", "fields", proxmox_guest_fields()), "guests", error);
+    if (g_error_matches(*error, WIRE_ERROR,
+                        WIRE_ERROR_PARAMS)) { /* an earlier release's node */
+        g_clear_error(error);
+        guests = proxmox_ask_list(call, "guest.list", NULL, "guests", error);
+    }
+    g_autoptr(json_t) nodes =
+        guests ? proxmox_ask_list(call, "node.list", NULL, "nodes", NULL) : NULL;
+    g_autoptr(json_t) sizes =
+        guests ? proxmox_ask_list(call, "guest.sizes", NULL, "sizes", NULL) : NULL;
+    json_t *made = guests ? json_array() : NULL;
+    JSON_EACH (guest, guests) {
+        if (strcmp(wire_get_string(guest, "type", ""), guest_kind_name(call->kind)) != 0)
+            continue;
+        json_t *one = proxmox_guest_make(guest, json_array_get(nodes, 0), "cpus");
+        add_status(call, guest, one);
+        proxmox_sizes_add(sizes, guest, one);
+        json_array_append_new(made, one);
+        if (!wire_get_boolean(call->params, "full", FALSE))
+            continue;
+        json_t *params = json_pack("{s:O}", "guest", json_object_get(guest, "id"));
+        g_autoptr(json_t) shown = proxmox_ask(call, "guest.show", params, NULL);
+        add_details(shown, one);
+    }
+    return made;
+}
+
+static json_t *current(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) guest = proxmox_ask_guest(call, "guest.show", error);
+    if (!guest)
+        return NULL;
+    /* Only a container without a limit needs its node's memory. */
+    g_autoptr(json_t) nodes = json_is_number(json_object_get(guest, "mem_max"))
+                                  ? NULL
+                                  : proxmox_ask_list(call, "node.list", NULL, "nodes", NULL);
+    json_t *made = proxmox_guest_make(guest, json_array_get(nodes, 0), "cpus");
+    add_status(call, guest, made);
+    g_autoptr(json_t) measured = proxmox_ask_guest(call, "guest.sizes", NULL);
+    proxmox_sizes_add(json_object_get(measured, "sizes"), guest, made);
+    add_details(guest, made);
+    json_object_set_new(made, "ha", proxmox_ha_of(call));
+    if (json_is_true(json_object_get(guest, "agent")))
+        json_object_set_new(made, "agent", json_integer(1));
+    return made;
+}
+
+/* ---- acts ---- */
+
+static json_t *suspend(const ProxmoxCall *call, GError **error)
+{
+    gboolean to_disk = wire_get_boolean(call->params, "todisk", FALSE);
+    return proxmox_act(call, to_disk ? "guest.save" : "guest.pause", error);
+}
+
+/* Another stop may end between the look at the guest and this one's turn. A node of version
+ * 0.1.0 can't be told so. */
+static json_t *start_power_off(const ProxmoxCall *call, const char *method, json_t *params,
+                               GError **error)
+{
+    json_object_set_new(params, "guest", json_string(call->guest));
+    json_t *lenient = json_copy(params);
+    json_object_set_new(lenient, "if_running", json_true());
+    json_t *upid = proxmox_start(call, method, lenient, call->guest, error);
+    if (!g_error_matches(*error, WIRE_ERROR, WIRE_ERROR_PARAMS))
+        return upid;
+    g_clear_error(error);
+    return proxmox_start(call, method, json_incref(params), call->guest, error);
+}
+
+static gboolean is_off(const ProxmoxCall *call)
+{
+    g_autoptr(json_t) guest = proxmox_ask_guest(call, "guest.show", NULL);
+    return g_str_equal(states[state_of(json_object_get(guest, "detail"))].status, "stopped");
+}
+
+/* Stopping a guest that is stopped is no error. Clients follow a task, so there is an empty
+ * one. */
+static json_t *power_off(const ProxmoxCall *call, const char *method, json_t *params,
+                         GError **error)
+{
+    if (!proxmox_state_is_wrong(call)) {
+        json_t *upid = start_power_off(call, method, params, error);
+        if (!g_error_matches(*error, WIRE_ERROR, WIRE_ERROR_STATE) || !is_off(call))
+            return upid;
+        g_clear_error(error);
+    }
+    g_autoptr(json_t) no_steps = json_array();
+    return proxmox_steps_start(call, no_steps, method, error);
+}
+
+/* Under high availability Proxmox only notes that the guest is to run, so it is no error that
+ * the manager was quicker. Telmate's provider asks both for that state and for a start. */
+static json_t *start_managed(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(json_t) no_steps = json_array();
+    g_autoptr(json_t) started = proxmox_ask_guest(call, "guest.start", &failure);
+    if (started)
+        json_decref(proxmox_await(call, started, &failure));
+    g_autoptr(json_t) guest =
+        failure && (started || wire_error_code(failure) == WIRE_ERROR_STATE)
+            ? proxmox_ask_guest(call, "guest.show", NULL)
+            : NULL;
+    if (guest && is_running(json_object_get(guest, "detail")))
+        return proxmox_steps_start(call, no_steps, "guest.start", error);
+    if (!started)
+        g_propagate_error(error, g_steal_pointer(&failure));
+    return proxmox_task_name(call, "guest.start", call->guest, started);
+}
+
+static json_t *start(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) no_steps = json_array();
+    if (proxmox_ha_has(call))
+        return start_managed(call, error);
+    if (proxmox_guest_runs_as_created(call))
+        return proxmox_steps_start(call, no_steps, "guest.start", error);
+    if (proxmox_state_is_wrong(call))
+        return wire_fail_null(error, WIRE_ERROR_STATE, "%s was already running", call->guest);
+    proxmox_guest_take_name(call);
+    return proxmox_act(call, "guest.start", error);
+}
+
+static json_t *stop(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) params = json_object();
+    return power_off(call, "guest.stop", params, error);
+}
+
+/* In Proxmox a reboot applies the changes that wait for the next start. */
+static json_t *reboot(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) guest = proxmox_ask_guest(call, "guest.show", NULL), steps = json_array();
+    if (wire_get_integer(call->params, "timeout", 1) == 0)
+        json_object_set_new(call->params, "timeout", json_integer(1));
+    /* The list does not tell of a change just made, nor of a container's addresses. */
+    g_auto(ProxmoxGuest) keys = {0};
+    if (!wire_get_boolean(guest, "pending", FALSE) &&
+        (!proxmox_guest_read(call, &keys, NULL) || json_equal(keys.config, keys.current)))
+        return proxmox_act(call, "guest.reboot", error);
+    json_t *shutdown = json_object();
+    proxmox_pass(shutdown, "timeout", call, "timeout");
+    proxmox_steps_add(steps, call->guest, "guest.shutdown", shutdown);
+    proxmox_steps_add(steps, call->guest, "guest.start", json_object());
+    return proxmox_steps_start(call, steps, "guest.reboot", error);
+}
+
+/* Proxmox waits a minute where nothing is said, and clients count on it. */
+static json_t *shut_down(const ProxmoxCall *call, GError **error)
+{
+    gint64 seconds = MAX(wire_get_integer(call->params, "timeout", 60), 1);
+    g_autoptr(json_t) params =
+        json_pack("{s:I,s:s*}", "timeout", (json_int_t)seconds, "then",
+                  wire_get_boolean(call->params, "forceStop", FALSE) ? "stop" : NULL);
+    return power_off(call, "guest.shutdown", params, error);
+}
+
+/* Whether efidisk0 or tpmstate0 names that volume. Scripts allocate such ones, and name them
+ * with or without a folder and an ending; libvirt does not use them. */
+static gboolean is_for_firmware(const json_t *config, const char *volume)
+{
+    static const char *const keys[] = {"efidisk0", "tpmstate0"};
+    g_autoptr(GRegex) extras = g_regex_new("(?<=:).*/|\\.(raw|qcow2|vmdk)$", 0, 0, NULL);
+    g_autofree char *bare = g_regex_replace_literal(extras, volume, -1, 0, "", 0, NULL);
+    gboolean found = FALSE;
+    for (size_t i = 0; !found && i < G_N_ELEMENTS(keys); i++) {
+        g_autoptr(json_t) parts =
+            proxmox_property_parse(wire_get_string(config, keys[i], ""), "file", NULL);
+        g_autofree char *named = g_regex_replace_literal(
+            extras, wire_get_string(parts, "file", ""), -1, 0, "", 0, NULL);
+        found = named && g_strcmp0(named, bare) == 0;
+    }
+    return found;
+}
+
+/* As in Proxmox only what the guest's number owns goes: its disks, its unusedN, and the rest if
+ * that is asked for. A node of version 0.1.0 says nothing of owners, and knows only all_disks.
+ */
+static void choose_disks(const ProxmoxCall *call, const json_t *disks, json_t *params)
+{
+    gboolean unreferenced = wire_get_boolean(call->params, "destroy-unreferenced-disks", FALSE);
+    json_t *named = json_array();
+    g_auto(ProxmoxGuest) guest = {0};
+    (void)proxmox_guest_read(call, &guest, NULL);
+    JSON_EACH (disk, disks) {
+        if (json_is_false(json_object_get(disk, "owned")))
+            json_object_set(params, "owned_only", json_true());
+        if (strcmp(wire_get_string(disk, "kind", ""), "unused") != 0)
+            continue;
+        if (unreferenced)
+            json_object_set(params, "unused", json_true());
+        else if (wire_get_string(disk, "disk", NULL) ||
+                 is_for_firmware(guest.config, wire_get_string(disk, "volume", "")))
+            json_array_append(named, json_object_get(disk, "volume"));
+    }
+    json_object_set_new(params, "disks", named);
+}
+
+/* The name is asked for so that it is this one. */
+static json_t *destroy(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) guest = proxmox_ask_guest(call, "guest.show", error);
+    g_autoptr(json_t) disks = guest ? proxmox_ask_guest(call, "guest.disks", error) : NULL;
+    if (!disks || !proxmox_guest_permits(call, "remove", error))
+        return NULL;
+    gboolean forced = wire_get_boolean(call->params, "force", FALSE);
+    if (!forced && is_running(json_object_get(guest, "detail")))
+        return wire_fail_null(error, WIRE_ERROR_STATE, "%s %d is running",
+                              call->kind == GUEST_KIND_CT ? "CT" : "VM", call->number);
+    if (wire_get_boolean(call->params, "purge", FALSE) && !proxmox_ha_purge(call, error))
+        return NULL;
+    json_t *params = json_pack("{s:s,s:b}", "confirm", wire_get_string(guest, "name", ""),
+                               "all_disks", TRUE);
+    choose_disks(call, json_object_get(disks, "disks"), params);
+    g_autoptr(json_t) steps = json_array();
+    if (forced && is_running(guest))
+        proxmox_steps_add(steps, call->guest, "guest.stop", json_object());
+    proxmox_steps_add(steps, call->guest, "guest.delete", params);
+    return proxmox_steps_start(call, steps, "guest.delete", error);
+}
+
+static gboolean is_shared(const json_t *storages, const char *volume)
+{
+    g_autofree char *name = g_strndup(volume, strcspn(volume, ":"));
+    return wire_get_boolean(wire_array_find(storages, "id", name), "shared", *volume != '/');
+}
+
+/* The disks that no other node has, as far as their storages tell: a new array. */
+static json_t *local_disks(const ProxmoxCall *call)
+{
+    g_auto(ProxmoxGuest) guest = {0};
+    g_autoptr(json_t) storages = proxmox_ask_list(call, "storage.list", NULL, "storages", NULL);
+    json_t *disks = json_array();
+    if (!proxmox_guest_read(call, &guest, NULL))
+        return disks;
+    for (const GuestDiskSpec *disk = guest.spec->disks; disk; disk = disk->next) {
+        if (!disk->volume || disk->cdrom || is_shared(storages, disk->volume))
+            continue;
+        g_autofree char *volume = proxmox_volume_id(disk->volume, TRUE);
+        g_autofree char *key = proxmox_disk_key(guest.spec, disk);
+        json_array_append_new(disks,
+                              json_pack("{s:s,s:s*}", "volid", volume, "drivename", key));
+    }
+    return disks;
+}
+
+static json_t *migrate(const ProxmoxCall *call, GError **error)
+{
+    /* Containers write it with a hyphen. */
+    json_t *storage = json_object_get(call->params, "target-storage");
+    if (storage)
+        json_object_set(call->params, "targetstorage", storage);
+    /* 1 stands for the storages of the same names. */
+    if (g_str_equal(wire_get_string(call->params, "targetstorage", ""), "1"))
+        (void)json_object_del(call->params, "targetstorage");
+    g_autoptr(json_t) limit = json_object();
+    if (!proxmox_pass_bandwidth(limit, call, error))
+        return NULL;
+    (void)json_object_del(call->params, "bwlimit");
+    (void)json_object_set(call->params, "bwlimit", json_object_get(limit, "bandwidth"));
+    /* Proxmox copies local disks unasked, unless a VM moves while it runs. */
+    g_autoptr(json_t) local = local_disks(call);
+    if (json_array_size(local) > 0 &&
+        (!wire_get_boolean(call->params, "online", FALSE) || is_off(call)) &&
+        !json_object_get(call->params, "with-local-disks"))
+        json_object_set(call->params, "with-local-disks", json_true());
+    return proxmox_act(call, "guest.migrate", error);
+}
+
+/* Why the guest can't go to that node, with its local disks: a new array of sentences. */
+static json_t *find_obstacles(const ProxmoxCall *call, const char *target, gboolean copies,
+                              GError **error)
+{
+    g_autoptr(GError) refusal = NULL;
+    g_autoptr(json_t) plan = proxmox_finish(
+        call, "guest.plan",
+        json_pack("{s:s,s:s,s:b}", "guest", call->guest, "node", target, "with_disks", copies),
+        &refusal);
+    if (g_error_matches(refusal, WIRE_ERROR, WIRE_ERROR_STATE)) /* as by a rule */
+        return json_pack("[o]", wire_string(refusal->message));
+    if (!plan)
+        return wire_pass_null(error, &refusal);
+    if (!json_object_get(plan, "obstacles"))
+        return wire_fail_null(error, WIRE_ERROR_TIMEOUT,
+                              "%s has not said in time whether it can take %s", target,
+                              call->guest);
+    json_t *reasons = json_array();
+    JSON_EACH (obstacle, json_object_get(plan, "obstacles"))
+        (void)json_array_append(reasons, json_object_get(obstacle, "text"));
+    return reasons;
+}
+
+/* Where it could go by name. Only a target that is named is asked what stands in the way. */
+static json_t *migration(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) guest = proxmox_ask_guest(call, "guest.show", error);
+    const json_t *peers = json_object_get(call->greeting, "peers");
+    if (!guest)
+        return NULL;
+    gboolean runs = is_running(guest);
+    gboolean container = call->kind == GUEST_KIND_CT;
+    const char *target = wire_get_string(call->params, "target", NULL);
+    g_autoptr(json_t) disks = local_disks(call);
+    g_autoptr(json_t) reasons =
+        target ? find_obstacles(call, target, json_array_size(disks) > 0, error) : json_array();
+    if (!reasons)
+        return NULL;
+    json_t *allowed = json_array(), *barred = json_object();
+    if (json_array_size(reasons) > 0)
+        json_object_set_new(barred, target, json_pack("{s:O}", "reasons", reasons));
+    JSON_EACH (peer, peers)
+        if (wire_get_boolean(peer, "member", FALSE) &&
+            strcmp(wire_get_string(peer, "name", ""), call->node) != 0 &&
+            !json_object_get(barred, wire_get_string(peer, "name", "")))
+            json_array_append(allowed, json_object_get(peer, "name"));
+    return json_pack("{s:b,s:o,s:o,s:O,s:[],s:[],s:{},s:b}", "running", runs,
+                     container ? "allowed-nodes" : "allowed_nodes", allowed,
+                     container ? "not-allowed-nodes" : "not_allowed_nodes", barred,
+                     "local_disks", disks, "local_resources", "mapped-resources",
+                     "mapped-resource-info", "has-dbus-vmstate", FALSE);
+}
+
+/* ---- what the guest says ---- */
+
+/* "10.0.0.5/24" in its parts. */
+static json_t *agent_addresses(const json_t *addresses)
+{
+    const gboolean old = compat_keeps(COMPAT_API_WORDS);
+    const char *const families[] = {old ? "ipv4" : "inet", old ? "ipv6" : "inet6"};
+    json_t *made = json_array();
+    for (size_t i = 0; i < json_array_size(addresses); i++) {
+        const char *text = json_string_value(json_array_get(addresses, i));
+        const char *slash = text ? strchr(text, '/') : NULL;
+        if (slash)
+            json_array_append_new(made, json_pack("{s:o,s:s,s:i}", "ip-address",
+                                                  json_stringn(text, (size_t)(slash - text)),
+                                                  "ip-address-type",
+                                                  families[strchr(text, ':') != NULL], "prefix",
+                                                  (int)g_ascii_strtoll(slash + 1, NULL, 10)));
+    }
+    return made;
+}
+
+static json_t *container_interfaces(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) guest = proxmox_ask_guest(call, "guest.show", error);
+    const json_t *found = json_object_get(json_object_get(guest, "detail"), "networks");
+    json_t *made = guest ? json_array() : NULL;
+    JSON_EACH (nic, found) {
+        const json_t *addresses = json_object_get(nic, "addresses");
+        json_t *one =
+            json_pack("{s:O?,s:O?,s:O?,s:o}", "name", json_object_get(nic, "name"), "hwaddr",
+                      json_object_get(nic, "mac"), "hardware-address",
+                      json_object_get(nic, "mac"), "ip-addresses", agent_addresses(addresses));
+        for (size_t a = json_array_size(addresses); a-- > 0;) {
+            json_t *address = json_array_get(addresses, a);
+            json_object_set(one, strchr(json_string_value(address), ':') ? "inet6" : "inet",
+                            address);
+        }
+        json_array_append_new(made, one);
+    }
+    return made;
+}
+
+static const ProxmoxParameter list_parameters[] = {{"full", PROXMOX_BOOLEAN}, PROXMOX_END};
+
+#define SKIPLOCK PROXMOX_IDLE("skiplock", BOOLEAN)
+#define TIMEOUT_IDLE                                                                           \
+    PROXMOX_ONE("timeout", PROXMOX_INTEGER, .min = 0, .max = 86400, .idle = TRUE)
+
+static const ProxmoxParameter start_parameters[] = {
+    SKIPLOCK,
+    PROXMOX_REFUSED("force-cpu", STRING),
+    PROXMOX_REFUSED("machine", STRING),
+    PROXMOX_REFUSED("migratedfrom", STRING),
+    PROXMOX_REFUSED("migration_network", STRING),
+    PROXMOX_REFUSED("migration_type", STRING),
+    PROXMOX_REFUSED("nets-host-mtu", STRING),
+    PROXMOX_REFUSED("stateuri", STRING),
+    PROXMOX_REFUSED("targetstorage", STRING),
+    PROXMOX_REFUSED("with-conntrack-state", BOOLEAN),
+    {"debug", PROXMOX_BOOLEAN, .idle = TRUE},
+    TIMEOUT_IDLE,
+    PROXMOX_END};
+static const ProxmoxParameter stop_parameters[] = {
+    SKIPLOCK,
+    TIMEOUT_IDLE,
+    PROXMOX_IDLE("keepActive", BOOLEAN),
+    PROXMOX_REFUSED("migratedfrom", STRING),
+    {"overrule-shutdown", PROXMOX_BOOLEAN, .idle = TRUE},
+    PROXMOX_END};
+static const ProxmoxParameter shutdown_parameters[] = {
+    SKIPLOCK,
+    {"timeout", PROXMOX_INTEGER, .min = 0, .max = 86400},
+    {"forceStop", PROXMOX_BOOLEAN},
+    PROXMOX_IDLE("keepActive", BOOLEAN),
+    PROXMOX_END};
+static const ProxmoxParameter reboot_parameters[] = {
+    {"timeout", PROXMOX_INTEGER, .min = 0, .max = 86400, .gives = "timeout"}, PROXMOX_END};
+static const ProxmoxParameter skip_parameters[] = {SKIPLOCK, PROXMOX_END};
+static const ProxmoxParameter suspend_parameters[] = {SKIPLOCK,
+                                                      {"todisk", PROXMOX_BOOLEAN},
+                                                      PROXMOX_REFUSED("statestorage", STRING),
+                                                      PROXMOX_END};
+static const ProxmoxParameter resume_parameters[] = {SKIPLOCK, PROXMOX_IDLE("nocheck", BOOLEAN),
+                                                     PROXMOX_END};
+
+static const ProxmoxParameter destroy_parameters[] = {
+    SKIPLOCK,
+    {"purge", PROXMOX_BOOLEAN},
+    {"destroy-unreferenced-disks", PROXMOX_BOOLEAN},
+    {"force", PROXMOX_BOOLEAN},
+    PROXMOX_END};
+static const ProxmoxParameter migrate_parameters[] = {
+    {"target", PROXMOX_STRING, TRUE, .min = 1, .max = 63, .gives = "node"},
+    {"online", PROXMOX_BOOLEAN, .idle = TRUE},
+    {"force", PROXMOX_BOOLEAN, .idle = TRUE},
+    {"with-local-disks", PROXMOX_BOOLEAN, .gives = "with_disks"},
+    {"targetstorage", PROXMOX_STRING, .min = 1, .max = 64, .gives = "storage"},
+    {"target-storage", PROXMOX_STRING, .min = 1, .max = 64},
+    {"bwlimit", PROXMOX_INTEGER, .max = 1 << 30, .gives = "bandwidth"},
+    {"migration_type", PROXMOX_STRING, .choices = "secure|insecure",
+     .idle = TRUE}, /* always encrypted */
+    {"with-conntrack-state", PROXMOX_BOOLEAN, .refused = TRUE},
+    PROXMOX_REFUSED("migration_network", STRING),
+    {"restart", PROXMOX_BOOLEAN, .gives = "mode", .word = "restart"},
+    {"timeout", PROXMOX_INTEGER, .min = 0, .max = 86400, .idle = TRUE},
+    PROXMOX_END};
+
+static const ProxmoxParameter migration_parameters[] = {
+    {"target", PROXMOX_STRING, .min = 1, .max = 63, .gives = "node"}, PROXMOX_END};
+
+const ProxmoxRow proxmox_rows_guest[] = {
+    {"GET", "/nodes/{node}/{kind}", list_parameters, .answer = list,
+     .help = "the VMs or containers of a node"},
+    {"GET", GUEST_PATH, .answer = proxmox_children, .help = "what there is of a guest"},
+    {"GET", GUEST_PATH "/status", .answer = proxmox_children,
+     .help = "what can be done with a guest"},
+    {"GET", GUEST_PATH "/status/current", .answer = current, .help = "how a guest is"},
+    {"POST", GUEST_PATH "/status/start", start_parameters, .answer = start,
+     .help = "starts a guest", .needs = PROXMOX_STOPPED},
+    {"POST", GUEST_PATH "/status/stop", stop_parameters, .answer = stop,
+     .help = "stops a guest at once, as a power cut", .needs = PROXMOX_RUNNING},
+    {"POST", GUEST_PATH "/status/shutdown", shutdown_parameters, .answer = shut_down,
+     .help = "asks a guest to shut down", .needs = PROXMOX_RUNNING},
+    {"POST", GUEST_PATH "/status/reboot", reboot_parameters, .answer = reboot,
+     .help = "asks a guest to reboot", .needs = PROXMOX_RUNNING},
+    {"DELETE", GUEST_PATH, destroy_parameters, .answer = destroy,
+     .help = "deletes a guest and its disks"},
+    {"POST", GUEST_PATH "/migrate", migrate_parameters, .answer = migrate,
+     .help = "moves a guest to another node"},
+    {"GET", GUEST_PATH "/migrate", migration_parameters, .answer = migration,
+     .help = "the nodes that a guest could go to"},
+    {"GET", CT_PATH "/interfaces", .answer = container_interfaces,
+     .help = "the network interfaces in a container"},
+    {"POST", VM_PATH "/status/reset", skip_parameters, "guest.reset",
+     .help = "presses a VM's reset button", .needs = PROXMOX_RUNNING},
+    {"POST", GUEST_PATH "/status/suspend", suspend_parameters, .answer = suspend,
+     .help = "pauses a guest, or writes a VM's memory to disk and stops it",
+     .needs = PROXMOX_RUNNING},
+    {"POST", GUEST_PATH "/status/resume", resume_parameters, "guest.resume",
+     .help = "lets a paused guest go on", .needs = PROXMOX_RUNNING},
+    {.verb = NULL},
+};

@@ -1,0 +1,63 @@
+/* Guests that a task is at work on: what Proxmox calls their locks.
+ *
+ * Proxmox has two kinds. Long operations write a `lock` into the configuration, and whatever
+ * meets it is refused at once. For all others a caller waits. */
+#include "agent/proxmox/routes/objects.h"
+
+enum { PAUSE_US = 500000 };
+
+/* at_once: it takes minutes, so that nobody waits for it. */
+static const struct {
+    const char *method, *lock;
+    gboolean at_once;
+} locks[] = {{"backup.run", "backup", TRUE},     {"guest.migrate", "migrate", TRUE},
+             {"backup.restore", "create", TRUE}, {"guest.create", "create"},
+             {"guest.clone", "clone"},           {"guest.rollback", "rollback"},
+             {"guest.snapshot", "snapshot"},     {"guest.snapshot_delete", "snapshot-delete"},
+             {"guest.save", "suspending"}};
+
+/* G_N_ELEMENTS(locks): none of them. */
+static size_t find_lock(const ProxmoxCall *call, const json_t *guest)
+{
+    const char *id = wire_get_string(guest, "task", NULL);
+    ProxmoxCall there = *call;
+    there.node = wire_get_string(guest, "node", call->node);
+    g_autoptr(json_t) task =
+        id ? proxmox_ask(&there, "task.show", json_pack("{s:s}", "task", id), NULL) : NULL;
+    size_t i = 0;
+    while (i < G_N_ELEMENTS(locks) &&
+           !g_str_equal(locks[i].method, wire_get_string(task, "method", "")))
+        i++;
+    return i;
+}
+
+void proxmox_lock_add(const ProxmoxCall *call, const json_t *guest, json_t *made)
+{
+    size_t i = find_lock(call, guest);
+    if (i < G_N_ELEMENTS(locks))
+        wire_set_text(made, "lock", locks[i].lock);
+    else if (g_str_equal(wire_get_string(guest, "state", ""),
+                         guest_state_name(GUEST_STATE_SAVED)))
+        wire_set_text(made, "lock", "suspended");
+}
+
+/* Each try is in the audit log, so the task is waited for where it is known. */
+gboolean proxmox_lock_await(const ProxmoxCall *call, gint64 deadline, GError **refusal)
+{
+    gint64 left = (deadline - g_get_monotonic_time()) / G_USEC_PER_SEC;
+    if (left < 1)
+        return FALSE;
+    g_autoptr(json_t) guest = proxmox_ask_guest(call, "guest.show", NULL);
+    size_t i = find_lock(call, guest);
+    if (i < G_N_ELEMENTS(locks) && locks[i].at_once) {
+        g_prefix_error(refusal,
+                       "%s is locked (%s): ", call->kind == GUEST_KIND_CT ? "CT" : "VM",
+                       locks[i].lock);
+        return FALSE;
+    }
+    g_auto(TaskWatch) watch =
+        proxmox_task_watch(call->agents, call->node, wire_get_string(guest, "task", NULL));
+    if (!watch.id || !task_await(&watch, (guint)left, NULL, NULL))
+        g_usleep(PAUSE_US);
+    return TRUE;
+}

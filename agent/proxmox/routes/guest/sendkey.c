@@ -1,0 +1,71 @@
+/* Keys that are pressed on a VM's keyboard: QEMU's names as those of Linux. */
+#include "agent/proxmox/routes/row.h"
+
+#include <string.h>
+
+/* Where they are more than KEY_ and the same name; letters, digits and F keys are that. */
+static const char *const names[][2] = {{"ret", "ENTER"},
+                                       {"spc", "SPACE"},
+                                       {"ctrl", "LEFTCTRL"},
+                                       {"alt", "LEFTALT"},
+                                       {"shift", "LEFTSHIFT"},
+                                       {"meta_l", "LEFTMETA"},
+                                       {"ctrl_r", "RIGHTCTRL"},
+                                       {"alt_r", "RIGHTALT"},
+                                       {"shift_r", "RIGHTSHIFT"},
+                                       {"meta_r", "RIGHTMETA"},
+                                       {"pgup", "PAGEUP"},
+                                       {"pgdn", "PAGEDOWN"},
+                                       {"bracket_left", "LEFTBRACE"},
+                                       {"bracket_right", "RIGHTBRACE"},
+                                       {"caps_lock", "CAPSLOCK"},
+                                       {"grave_accent", "GRAVE"},
+                                       {"print", "SYSRQ"},
+                                       {"less", "102ND"},
+                                       {"kp_enter", "KPENTER"},
+                                       {"menu", "COMPOSE"},
+                                       {"asterisk", "KPASTERISK"},
+                                       {"kp_multiply", "KPASTERISK"},
+                                       {"kp_add", "KPPLUS"},
+                                       {"kp_subtract", "KPMINUS"},
+                                       {"kp_divide", "KPSLASH"},
+                                       {"kp_decimal", "KPDOT"},
+                                       {"kp_equals", "KPEQUAL"},
+                                       {"num_lock", "NUMLOCK"},
+                                       {"scroll_lock", "SCROLLLOCK"}};
+
+static json_t *name_of(const char *key)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
+        if (strcmp(names[i][0], key) == 0)
+            return json_sprintf("KEY_%s", names[i][1]);
+    if (g_str_has_prefix(key, "kp_") && g_ascii_isdigit(key[3]) && !key[4])
+        return json_sprintf("KEY_KP%c", key[3]);
+    g_autofree char *upper = g_ascii_strup(key, -1);
+    g_autofree char *made = g_strconcat("KEY_", upper, NULL);
+    return wire_string(made);
+}
+
+/* "ctrl-alt-delete"; clients send the next one when this one is done. */
+static json_t *sendkey(const ProxmoxCall *call, GError **error)
+{
+    g_auto(GStrv) keys = g_strsplit(wire_get_string(call->params, "key", ""), "-", -1);
+    json_t *pressed = json_array();
+    for (char **key = keys; *key; key++)
+        json_array_append_new(pressed, name_of(*key));
+    json_decref(proxmox_finish(call, "guest.sendkey",
+                               json_pack("{s:s,s:o}", "guest", call->guest, "keys", pressed),
+                               error));
+    return NULL;
+}
+
+static const ProxmoxParameter parameters[] = {
+    {"key", PROXMOX_STRING, TRUE, .min = 1, .max = 128},
+    {"skiplock", PROXMOX_BOOLEAN, .idle = TRUE},
+    PROXMOX_END};
+
+const ProxmoxRow proxmox_rows_sendkey[] = {
+    {"PUT", VM_PATH "/sendkey", parameters, .answer = sendkey,
+     .help = "presses keys on a VM's keyboard, as ctrl-alt-delete", .needs = PROXMOX_RUNNING},
+    {.verb = NULL},
+};

@@ -1,0 +1,86 @@
+/* Snapshots of guests: /nodes/{node}/{kind}/{vmid}/snapshot. */
+#include "agent/proxmox/routes/row.h"
+
+#include <string.h>
+
+static const ProxmoxField fields[] = {
+    {"name", "name", PROXMOX_COPY},         {"description", "description", PROXMOX_COPY},
+    {"snaptime", "created", PROXMOX_WHOLE}, {"parent", "parent", PROXMOX_COPY},
+    {"vmstate", "memory", PROXMOX_BIT},     PROXMOX_FIELDS_END};
+
+static json_t *find_all(const ProxmoxCall *call, GError **error)
+{
+    return proxmox_ask_list(call, "guest.snapshots", json_pack("{s:s}", "guest", call->guest),
+                            "snapshots", error);
+}
+
+/* The last entry is the guest as it is now, and stands on the snapshot that it runs on. */
+static json_t *list(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) all = find_all(call, error);
+    json_t *current = json_pack("{s:s,s:s}", "name", "current", "description", "You are here!");
+    json_t *made = json_array();
+    JSON_EACH (snapshot, all) {
+        json_t *one = json_pack("{s:s}", "description", "");
+        proxmox_fields_add(one, snapshot, fields);
+        json_array_append_new(made, one);
+        if (json_is_true(json_object_get(snapshot, "current")))
+            json_object_set(current, "parent", json_object_get(snapshot, "name"));
+    }
+    json_array_append_new(made, current);
+    return made;
+}
+
+static json_t *show(const ProxmoxCall *call, GError **error)
+{
+    const char *wanted = wire_get_string(call->params, "snapname", "");
+    g_autoptr(json_t) all = find_all(call, error);
+    if (all && !wire_array_find(all, "name", wanted))
+        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "snapname",
+                             "snapshot '%s' does not exist", wanted);
+    return proxmox_object(wire_array_find(all, "name", wanted), fields);
+}
+
+static json_t *describe(const ProxmoxCall *call, GError **error)
+{
+    if (!json_object_get(call->params, "description"))
+        return NULL;
+    json_t *params = json_pack("{s:s}", "guest", call->guest);
+    proxmox_pass(params, "snapshot", call, "snapname");
+    proxmox_pass(params, "description", call, "description");
+    json_decref(proxmox_finish(call, "guest.snapshot_set", params, error));
+    return NULL;
+}
+
+static const ProxmoxParameter describe_parameters[] = {
+    {"description", PROXMOX_STRING, .max = 1024}, PROXMOX_END};
+static const ProxmoxParameter take_parameters[] = {
+    {"snapname", PROXMOX_STRING, TRUE, .min = 1, .max = 40, .gives = "name"},
+    {"description", PROXMOX_STRING, .max = 1024, .gives = "description"},
+    {"vmstate", PROXMOX_BOOLEAN, .gives = "memory"},
+    PROXMOX_END};
+static const ProxmoxParameter delete_parameters[] = {
+    {"snapname", PROXMOX_STRING, TRUE, .gives = "snapshot"},
+    {"force", PROXMOX_BOOLEAN, .idle = TRUE},
+    PROXMOX_END};
+static const ProxmoxParameter rollback_parameters[] = {
+    {"snapname", PROXMOX_STRING, TRUE, .gives = "snapshot"},
+    {"start", PROXMOX_BOOLEAN, .gives = "start"},
+    PROXMOX_END};
+
+#define SNAPSHOTS GUEST_PATH "/snapshot"
+
+const ProxmoxRow proxmox_rows_snapshot[] = {
+    {"GET", SNAPSHOTS, .answer = list, .help = "the snapshots of a guest"},
+    {"POST", SNAPSHOTS, take_parameters, "guest.snapshot", .help = "takes a snapshot"},
+    {"GET", SNAPSHOTS "/{snapname}/config", .answer = show, .help = "what a snapshot is"},
+    {"PUT", SNAPSHOTS "/{snapname}/config", describe_parameters, .answer = describe,
+     .help = "changes a snapshot's description"},
+    {"GET", SNAPSHOTS "/{snapname}", .answer = proxmox_children,
+     .help = "what there is of a snapshot"},
+    {"DELETE", SNAPSHOTS "/{snapname}", delete_parameters, "guest.snapshot_delete",
+     .help = "deletes a snapshot"},
+    {"POST", SNAPSHOTS "/{snapname}/rollback", rollback_parameters, "guest.rollback",
+     .help = "puts a guest back to a snapshot"},
+    {.verb = NULL},
+};

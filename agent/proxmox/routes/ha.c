@@ -1,0 +1,307 @@
+/* High availability: /cluster/ha. */
+#include "agent/proxmox/routes/objects.h"
+#include "backend/formats/pveconf/property.h"
+
+#include <string.h>
+
+/* vm/100 is vm:100. */
+static json_t *sid_of(const json_t *guest)
+{
+    g_autofree char *id = g_strdup(wire_get_string(guest, "id", ""));
+    g_strdelimit(id, "/", ':');
+    return wire_string(id);
+}
+
+/* rules: for its group; may be NULL. */
+static json_t *make(const json_t *guest, const json_t *rules)
+{
+    static const ProxmoxField fields[] = {{"max_restart", "restarts", PROXMOX_COPY},
+                                          {"max_relocate", "moves", PROXMOX_COPY},
+                                          {"comment", "comment", PROXMOX_COPY},
+                                          PROXMOX_FIELDS_END};
+    const char *id = wire_get_string(guest, "id", "");
+    json_t *made = json_pack("{s:o,s:s,s:s,s:s*}", "sid", sid_of(guest), "type",
+                             g_str_has_prefix(id, "ct/") ? "ct" : "vm", "state",
+                             wire_get_boolean(guest, "wanted", TRUE) ? "started" : "stopped",
+                             "group", proxmox_ha_group_of(rules, id));
+    proxmox_fields_add(made, guest, fields);
+    return made;
+}
+
+/* These have the default 1. Terraform's provider fails when one resource has a value that it
+ * has not sent, or lacks one that it has. Version 0.1.0 always answered the first two, and
+ * refused `type` and `delete`: so they are left out only for who has used one of these. */
+static const char *const optional[] = {"max_restart", "max_relocate", "failback"};
+
+static gboolean is_stated(const json_t *guest, const char *name)
+{
+    json_t *stated = json_object_get(guest, "stated");
+    return stated ? wire_strings_contain(wire_strings(stated), name)
+                  : !g_str_equal(name, "failback");
+}
+
+static json_t *make_as_stated(const json_t *guest, const json_t *rules)
+{
+    json_t *made = make(guest, rules);
+    json_object_set_new(made, "failback", json_integer(1));
+    for (size_t i = 0; i < G_N_ELEMENTS(optional); i++)
+        if (wire_get_integer(made, optional[i], 1) == 1 && !is_stated(guest, optional[i]))
+            (void)json_object_del(made, optional[i]);
+    return made;
+}
+
+const char *proxmox_ha_state(const json_t *guest)
+{
+    const char *health = wire_get_string(guest, "state", "");
+    return g_str_equal(health, "failed")             ? "error"
+           : g_str_equal(health, "recovering")       ? "recovery"
+           : wire_get_boolean(guest, "wanted", TRUE) ? "started"
+                                                     : "stopped";
+}
+
+static json_t *list(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) guests = proxmox_ask_list(call, "ha.list", NULL, "guests", error);
+    g_autoptr(json_t) rules = guests ? proxmox_ha_rules(call, NULL) : NULL;
+    json_t *made = guests ? json_array() : NULL;
+    JSON_EACH (guest, guests)
+        if (g_str_has_prefix(wire_get_string(guest, "id", ""),
+                             wire_get_string(call->params, "type", "")))
+            json_array_append_new(made, make(guest, rules));
+    return made;
+}
+
+static json_t *find(const ProxmoxCall *call, GError **error)
+{
+    const char *sid = wire_get_string(call->params, "sid", "");
+    g_autoptr(json_t) guests = proxmox_ask_list(call, "ha.list", NULL, "guests", error);
+    for (size_t i = 0; i < json_array_size(guests); i++)
+        if (proxmox_guest_is(wire_get_string(json_array_get(guests, i), "id", NULL), sid))
+            return json_incref(json_array_get(guests, i));
+    return guests ? wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "sid",
+                                         "no such resource '%s'", sid)
+                  : NULL;
+}
+
+json_t *proxmox_ha_of(const ProxmoxCall *call)
+{
+    g_autoptr(json_t) guests = proxmox_ask_list(call, "ha.list", NULL, "guests", NULL);
+    const json_t *guest = wire_array_find(guests, "id", call->guest);
+    g_autoptr(json_t) rules = guest ? proxmox_ha_rules(call, NULL) : NULL;
+    return json_pack("{s:i,s:s*,s:s*}", "managed", guest != NULL, "state",
+                     guest ? proxmox_ha_state(guest) : NULL, "group",
+                     proxmox_ha_group_of(rules, call->guest));
+}
+
+static json_t *show(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) guest = find(call, error),
+                      rules = guest ? proxmox_ha_rules(call, NULL) : NULL;
+    return guest ? make_as_stated(guest, rules) : NULL;
+}
+
+/* Calls a method about that guest of a list, at its node if `there`. Steals params. */
+static json_t *act_on(const ProxmoxCall *call, const char *method, const json_t *guest,
+                      gboolean there, json_t *params, GError **error)
+{
+    const char *id = wire_get_string(guest, "id", "");
+    ProxmoxCall at = *call;
+    at.node = there ? wire_get_string(guest, "node", NULL) : NULL;
+    json_object_set_new(params, "guest", json_string(id));
+    return proxmox_start(&at, method, params, id, error);
+}
+
+/* Only what changes is sent, since a node of an earlier release knows neither. */
+static void add_words(json_t *params, const ProxmoxCall *call, const json_t *guest)
+{
+    const char *had = wire_get_string(guest, "comment", "");
+    const char *comment =
+        wire_get_string(call->params, "comment", proxmox_deletes(call, "comment") ? "" : had);
+    g_autoptr(json_t) stated = json_array();
+    gboolean differs = FALSE;
+    for (size_t i = 0; i < G_N_ELEMENTS(optional); i++) {
+        gboolean was = is_stated(guest, optional[i]);
+        gboolean is = json_object_get(call->params, optional[i]) ||
+                      (was && !json_object_get(call->params, "type") &&
+                       !proxmox_deletes(call, optional[i]));
+        if (is)
+            json_array_append_new(stated, json_string(optional[i]));
+        differs |= is != was;
+    }
+    if (differs)
+        json_object_set(params, "stated", stated);
+    if (!g_str_equal(comment, had))
+        json_object_set_new(params, "comment", json_string(comment));
+}
+
+/* guest: of ha.list; NULL for a new resource. */
+static json_t *settings(const ProxmoxCall *call, const json_t *guest)
+{
+    static const char *const names[][2] = {{"restarts", "max_restart"},
+                                           {"moves", "max_relocate"}};
+    json_t *params = json_object();
+    for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
+        if (proxmox_deletes(call, names[i][1]))
+            json_object_set_new(params, names[i][0], json_integer(1));
+        proxmox_pass(params, names[i][0], call, names[i][1]);
+    }
+    add_words(params, call, guest);
+    return params;
+}
+
+/* NULL: the call names none. */
+static const char *state_of(const ProxmoxCall *call)
+{
+    const char *state = wire_get_string(call->params, "state",
+                                        proxmox_deletes(call, "state") ? "started" : NULL);
+    return !state ? NULL : proxmox_is_one_of(state, "stopped|disabled") ? "stopped" : "started";
+}
+
+/* What only has a place in rules here is taken with its default. */
+static gboolean check_settings(const ProxmoxCall *call, GError **error)
+{
+    if (!wire_get_boolean(call->params, "failback", TRUE))
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "failback",
+            "here that is a setting of the rule: give its group nofailback=1");
+    return TRUE;
+}
+
+static gboolean put_group(const ProxmoxCall *call, const json_t *guest, GError **error)
+{
+    const char *group =
+        wire_get_string(call->params, "group", proxmox_deletes(call, "group") ? "" : NULL);
+    return !group || proxmox_ha_group_put(call, wire_get_string(guest, "id", ""), group, error);
+}
+
+/* The node that has the guest is asked: the others do not know it. */
+static json_t *add(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) guest =
+        check_settings(call, error)
+            ? proxmox_guest_find(call, wire_get_string(call->params, "sid", ""), error)
+            : NULL;
+    if (guest)
+        json_decref(act_on(call, "ha.add", guest, TRUE, settings(call, NULL), error));
+    if (*error)
+        return NULL;
+    if (!put_group(call, guest, error))
+        json_decref(act_on(call, "ha.remove", guest, TRUE, json_object(), NULL));
+    else if (state_of(call))
+        json_decref(act_on(call, "ha.set", guest, TRUE,
+                           json_pack("{s:s}", "state", state_of(call)), error));
+    return NULL;
+}
+
+static json_t *change(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) guest = check_settings(call, error) ? find(call, error) : NULL;
+    if (!guest || !put_group(call, guest, error))
+        return NULL;
+    json_t *params = settings(call, guest);
+    wire_set_text(params, "state", state_of(call));
+    return act_on(call, "ha.set", guest, FALSE, params, error);
+}
+
+static json_t *take_out(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) guest = find(call, error);
+    return guest && proxmox_ha_group_put(call, wire_get_string(guest, "id", ""), "", error)
+               ? act_on(call, "ha.remove", guest, FALSE, json_object(), error)
+               : NULL;
+}
+
+gboolean proxmox_ha_has(const ProxmoxCall *call)
+{
+    g_autoptr(json_t) guests = proxmox_ask_list(call, "ha.list", NULL, "guests", NULL);
+    return wire_array_find(guests, "id", call->guest) != NULL;
+}
+
+/* The guest's own node is asked, so that it knows when the deletion comes. */
+gboolean proxmox_ha_purge(const ProxmoxCall *call, GError **error)
+{
+    if (proxmox_ha_has(call) && proxmox_ha_group_put(call, call->guest, "", error))
+        json_decref(proxmox_ask_guest(call, "ha.remove", error));
+    return !*error;
+}
+
+/* To relocate is to stop it here and start it there. Proxmox too answers before it has moved.
+ */
+static json_t *move(const ProxmoxCall *call, GError **error)
+{
+    ProxmoxCall here = *call;
+    here.node = NULL; /* the parameter of that name is the target */
+    g_autoptr(json_t) guest = find(&here, error);
+    gboolean restarts = g_str_has_suffix(call->row->path, "relocate") &&
+                        wire_get_boolean(guest, "wanted", TRUE);
+    g_autoptr(json_t) upid = guest ? act_on(call, "guest.migrate", guest, TRUE,
+                                            json_pack("{s:s,s:s*}", "node", call->node, "mode",
+                                                      restarts ? "restart" : NULL),
+                                            error)
+                                   : NULL;
+    return upid ? json_pack("{s:o,s:s}", "sid", sid_of(guest), "requested-node", call->node)
+                : NULL;
+}
+
+static json_t *status(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) cluster = proxmox_ask(call, "cluster.status", NULL, error);
+    g_autoptr(json_t) found = cluster ? proxmox_ask(call, "ha.list", NULL, error) : NULL;
+    const json_t *guests = json_object_get(found, "guests");
+    gboolean quorate = json_array_size(json_object_get(cluster, "nodes")) == 0 ||
+                       json_is_true(json_object_get(cluster, "quorate"));
+    json_t *made = found ? json_array() : NULL;
+    if (found)
+        json_array_append_new(made, json_pack("{s:s,s:s,s:s,s:i,s:s}", "id", "quorum", "type",
+                                              "quorum", "node", call->own, "quorate", quorate,
+                                              "status", quorate ? "OK" : "No quorum!"));
+    for (size_t i = 0; i < json_array_size(guests); i++) {
+        json_t *one = make(json_array_get(guests, i), NULL);
+        json_object_set_new(one, "id",
+                            json_sprintf("service:%s", wire_get_string(one, "sid", "")));
+        json_object_set_new(one, "type", json_string("service"));
+        json_object_set(one, "node", json_object_get(json_array_get(guests, i), "node"));
+        wire_set_text(one, "state", proxmox_ha_state(json_array_get(guests, i)));
+        json_object_set(one, "status", json_object_get(one, "state"));
+        json_array_append_new(made, one);
+    }
+    return made;
+}
+
+#define SETTINGS                                                                               \
+    {"state", PROXMOX_STRING, .choices = "started|enabled|stopped|disabled"},                  \
+        {"max_restart", PROXMOX_INTEGER, .min = 0, .max = 100},                                \
+        {"max_relocate", PROXMOX_INTEGER, .min = 0, .max = 100},                               \
+        {"group", PROXMOX_STRING, .max = 64}, {"failback", PROXMOX_BOOLEAN},                   \
+        PROXMOX_ONE("comment", PROXMOX_STRING)
+#define TYPE PROXMOX_ONE("type", PROXMOX_STRING, .choices = "vm|ct")
+
+static const ProxmoxParameter list_parameters[] = {TYPE, PROXMOX_END};
+static const ProxmoxParameter add_parameters[] = {
+    {"sid", PROXMOX_STRING, TRUE, .min = 3, .max = 64}, TYPE, SETTINGS, PROXMOX_END};
+static const ProxmoxParameter set_parameters[] = {
+    SETTINGS, {"delete", PROXMOX_LIST}, {"digest", PROXMOX_STRING, .idle = TRUE}, PROXMOX_END};
+static const ProxmoxParameter move_parameters[] = {
+    {"node", PROXMOX_STRING, TRUE, .min = 1, .max = 63}, PROXMOX_END};
+static const ProxmoxParameter remove_parameters[] = {PROXMOX_IDLE("purge", BOOLEAN),
+                                                     PROXMOX_END};
+
+const ProxmoxRow proxmox_rows_ha[] = {
+    {"GET", "/cluster/ha/resources", list_parameters, .answer = list,
+     .help = "the guests under high availability"},
+    {"POST", "/cluster/ha/resources", add_parameters, .answer = add,
+     .help = "puts a guest under high availability"},
+    {"GET", "/cluster/ha/resources/{sid}", .answer = show,
+     .help = "a guest under high availability"},
+    {"PUT", "/cluster/ha/resources/{sid}", set_parameters, .answer = change,
+     .help = "changes how a guest is started again"},
+    {"DELETE", "/cluster/ha/resources/{sid}", remove_parameters, .answer = take_out,
+     .help = "takes a guest out of high availability"},
+    {"POST", "/cluster/ha/resources/{sid}/migrate", move_parameters, .answer = move,
+     .help = "migrates such a guest to another node"},
+    {"POST", "/cluster/ha/resources/{sid}/relocate", move_parameters, .answer = move,
+     .help = "stops such a guest, and starts it on another node"},
+    {"GET", "/cluster/ha/status/current", .answer = status,
+     .help = "the quorum, and the guests under high availability"},
+    {.verb = NULL},
+};

@@ -1,0 +1,281 @@
+/* Where guests run: /cluster/ha/rules, and the older /cluster/ha/groups.
+ *
+ * As in Proxmox VE 9, a group is a rule of node affinity whose name begins with GROUP. Its
+ * guests are the resources that name it, and it may have none. */
+#include "agent/proxmox/routes/objects.h"
+
+#include <string.h>
+
+#define GROUP "ha-group-"
+
+static const struct {
+    const char *kind, *type, *affinity;
+    gboolean strict;
+} kinds[] = {{"prefer", "node-affinity", NULL, FALSE},
+             {"require", "node-affinity", NULL, TRUE},
+             {"together", "resource-affinity", "positive"},
+             {"apart", "resource-affinity", "negative"}};
+
+static size_t kind_of(const json_t *rule)
+{
+    size_t i = G_N_ELEMENTS(kinds) - 1;
+    while (i > 0 && !g_str_equal(kinds[i].kind, wire_get_string(rule, "kind", "")))
+        i--;
+    return i;
+}
+
+static gboolean is_about_groups(const ProxmoxCall *call)
+{
+    return strstr(call->row->path, "/groups") != NULL;
+}
+
+/* The name of the call's rule. Caller frees. */
+static char *name_of(const ProxmoxCall *call)
+{
+    return is_about_groups(call)
+               ? g_strconcat(GROUP, wire_get_string(call->params, "group", ""), NULL)
+               : g_strdup(wire_get_string(call->params, "rule", ""));
+}
+
+/* NULL: the rule is none. */
+static const char *group_name(const json_t *rule)
+{
+    const char *name = wire_get_string(rule, "name", "");
+    return g_str_has_prefix(name, GROUP) && !kinds[kind_of(rule)].affinity
+               ? name + strlen(GROUP)
+               : NULL;
+}
+
+/* With commas between, and vm/100 as vm:100. */
+static json_t *join(const json_t *array)
+{
+    g_auto(GStrv) items = wire_strings_dup(wire_strings(array));
+    g_autofree char *text = g_strjoinv(",", items);
+    return wire_string(g_strdelimit(text, "/", ':'));
+}
+
+static json_t *make(const ProxmoxCall *call, const json_t *rule)
+{
+    size_t kind = kind_of(rule);
+    json_t *made =
+        is_about_groups(call)
+            ? json_pack("{s:s,s:s,s:i,s:i}", "group", group_name(rule), "type", "group",
+                        "restricted", kinds[kind].strict, "nofailback",
+                        !wire_get_boolean(rule, "failback", TRUE))
+            : json_pack("{s:O,s:s,s:o,s:s*,s:o*}", "rule", json_object_get(rule, "name"),
+                        "type", kinds[kind].type, "resources",
+                        join(json_object_get(rule, "guests")), "affinity", kinds[kind].affinity,
+                        "strict",
+                        kinds[kind].affinity ? NULL : json_integer(kinds[kind].strict));
+    if (!kinds[kind].affinity)
+        json_object_set_new(made, "nodes", join(json_object_get(rule, "nodes")));
+    wire_set_text(made, "comment", wire_get_string(rule, "comment", NULL));
+    return made;
+}
+
+json_t *proxmox_ha_rules(const ProxmoxCall *call, GError **error)
+{
+    return proxmox_ask_list(call, "rule.list", NULL, "rules", error);
+}
+
+static gboolean has_resource(const json_t *rule, const char *sid)
+{
+    JSON_EACH (guest, json_object_get(rule, "guests"))
+        if (proxmox_guest_is(json_string_value(guest), sid))
+            return TRUE;
+    return FALSE;
+}
+
+static json_t *list(const ProxmoxCall *call, GError **error)
+{
+    const char *type = wire_get_string(call->params, "type", NULL);
+    const char *resource = wire_get_string(call->params, "resource", NULL);
+    g_autoptr(json_t) rules = proxmox_ha_rules(call, error);
+    json_t *made = rules ? json_array() : NULL;
+    JSON_EACH (rule, rules)
+        if ((!is_about_groups(call) || group_name(rule)) &&
+            (!resource || has_resource(rule, resource)) &&
+            (!type || g_str_equal(type, kinds[kind_of(rule)].type)))
+            json_array_append_new(made, make(call, rule));
+    return made;
+}
+
+static json_t *find(const ProxmoxCall *call, GError **error)
+{
+    const char *what = is_about_groups(call) ? "group" : "rule";
+    g_autofree char *name = name_of(call);
+    g_autoptr(json_t) rules = proxmox_ha_rules(call, error);
+    json_t *rule = wire_array_find(rules, "name", name);
+    if (rule && (!is_about_groups(call) || group_name(rule)))
+        return json_incref(rule);
+    if (rules)
+        wire_error_set(error, WIRE_ERROR_NOT_FOUND, "no such ha %s '%s'", what,
+                       wire_get_string(call->params, what, ""));
+    return NULL;
+}
+
+static json_t *show(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) rule = find(call, error);
+    return rule ? make(call, rule) : NULL;
+}
+
+/* ---- changes ---- */
+
+/* before: the rule that is changed, or NULL. */
+static const char *choose_kind(const ProxmoxCall *call, const json_t *before, GError **error)
+{
+    size_t old = before ? kind_of(before) : 0;
+    const char *flag = is_about_groups(call) ? "restricted" : "strict";
+    const char *type = is_about_groups(call)
+                           ? kinds[0].type
+                           : wire_get_string(call->params, "type", kinds[old].type);
+    const char *affinity = wire_get_string(call->params, "affinity", kinds[old].affinity);
+    gboolean strict =
+        wire_get_boolean(call->params, flag, kinds[old].strict && !proxmox_deletes(call, flag));
+    /* Newer clients say of nodes too that they are wanted. */
+    if (g_str_equal(type, kinds[0].type) && g_strcmp0(affinity, "positive") == 0)
+        affinity = NULL;
+    for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++)
+        if (g_str_equal(type, kinds[i].type) && g_strcmp0(affinity, kinds[i].affinity) == 0 &&
+            strict == kinds[i].strict)
+            return kinds[i].kind;
+    return wire_fail_field_null(
+        error, WIRE_ERROR_PARAMS, "affinity",
+        "resource-affinity needs an affinity and is never strict; node-affinity is positive");
+}
+
+static json_t *put(const ProxmoxCall *call, const json_t *before, GError **error)
+{
+    g_autofree char *name = name_of(call);
+    const char *kind = choose_kind(call, before, error);
+    if (!kind)
+        return NULL;
+    json_t *params = json_pack("{s:s,s:s}", "name", name, "kind", kind), *guests = json_array();
+    JSON_EACH (sid, json_object_get(call->params, "resources")) {
+        g_autofree char *guest = g_strdup(json_string_value(sid));
+        json_array_append_new(guests, json_string(g_strdelimit(guest, ":", '/')));
+    }
+    if (!before || json_object_get(call->params, "resources"))
+        json_object_set(params, "guests", guests);
+    json_decref(guests);
+    proxmox_pass(params, "nodes", call, "nodes");
+    if (proxmox_deletes(call, "comment"))
+        json_object_set_new(params, "comment", json_string(""));
+    proxmox_pass(params, "comment", call, "comment");
+    if (json_object_get(call->params, "nofailback") || proxmox_deletes(call, "nofailback"))
+        json_object_set_new(params, "failback",
+                            json_boolean(!wire_get_boolean(call->params, "nofailback", FALSE)));
+    json_decref(proxmox_ask(call, before ? "rule.set" : "rule.add", params, error));
+    return NULL;
+}
+
+static json_t *add(const ProxmoxCall *call, GError **error)
+{
+    return put(call, NULL, error);
+}
+
+static json_t *change(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) rule = find(call, error);
+    return rule ? put(call, rule, error) : NULL;
+}
+
+static json_t *take_out(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) rule = find(call, error);
+    if (rule && is_about_groups(call) && json_array_size(json_object_get(rule, "guests")) > 0)
+        wire_error_set(error, WIRE_ERROR_STATE, "ha group is used by service '%s'",
+                       json_string_value(json_array_get(json_object_get(rule, "guests"), 0)));
+    else if (rule)
+        json_decref(proxmox_ask(call, "rule.remove",
+                                json_pack("{s:O}", "name", json_object_get(rule, "name")),
+                                error));
+    return NULL;
+}
+
+/* ---- a resource's group ---- */
+
+const char *proxmox_ha_group_of(const json_t *rules, const char *guest)
+{
+    JSON_EACH (rule, rules)
+        if (group_name(rule) && wire_array_has(json_object_get(rule, "guests"), guest))
+            return group_name(rule);
+    return NULL;
+}
+
+static gboolean change_group(const ProxmoxCall *call, const char *group, const char *how,
+                             const char *guest, GError **error)
+{
+    g_autoptr(json_t) done = proxmox_ask(
+        call, "rule.set",
+        json_pack("{s:o,s:[s]}", "name", json_sprintf(GROUP "%s", group), how, guest), error);
+    return done != NULL;
+}
+
+/* It leaves first, since two groups may contradict each other. */
+gboolean proxmox_ha_group_put(const ProxmoxCall *call, const char *guest, const char *group,
+                              GError **error)
+{
+    g_autoptr(json_t) rules = proxmox_ha_rules(call, error);
+    g_autofree char *name = g_strconcat(GROUP, group, NULL);
+    const char *old = proxmox_ha_group_of(rules, guest);
+    if (!rules || g_strcmp0(old, group) == 0)
+        return rules != NULL;
+    if (*group && !wire_array_find(rules, "name", name))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "group", "no such ha group '%s'",
+                               group);
+    if (old && !change_group(call, old, "leave", guest, error))
+        return FALSE;
+    if (!*group || change_group(call, group, "join", guest, error))
+        return TRUE;
+    if (old)
+        (void)change_group(call, old, "join", guest, NULL);
+    return FALSE;
+}
+
+#define TYPE(needed)                                                                           \
+    PROXMOX_ONE("type", PROXMOX_STRING, needed, .choices = "node-affinity|resource-affinity")
+#define NAME(name) PROXMOX_ONE(name, PROXMOX_STRING, TRUE, .min = 1, .max = 64, .gives = "name")
+#define COMMENT    PROXMOX_ONE("comment", PROXMOX_STRING, .max = 1024)
+#define CHANGING   {"delete", PROXMOX_LIST}, PROXMOX_ONE("digest", PROXMOX_STRING, .idle = TRUE)
+#define RULE(needed)                                                                           \
+    TYPE(needed), {"resources", PROXMOX_LIST, needed, .gives = "guests"},                      \
+        {"nodes", PROXMOX_LIST}, {"strict", PROXMOX_BOOLEAN},                                  \
+        {"affinity", PROXMOX_STRING, .choices = "positive|negative"},                          \
+        {"disable", PROXMOX_BOOLEAN, .refused = TRUE}, COMMENT
+#define NODES(needed)                                                                          \
+    {"type", PROXMOX_STRING, .choices = "group"}, {"nodes", PROXMOX_LIST, needed},             \
+        {"restricted", PROXMOX_BOOLEAN}, {"nofailback", PROXMOX_BOOLEAN}, COMMENT
+
+static const ProxmoxParameter list_parameters[] = {{"type", PROXMOX_STRING},
+                                                   {"resource", PROXMOX_STRING, .max = 64},
+                                                   PROXMOX_ONCE_TAKEN("guest"),
+                                                   PROXMOX_ONCE_TAKEN("poolid"),
+                                                   PROXMOX_END};
+static const ProxmoxParameter rule_new[] = {NAME("rule"), RULE(TRUE), PROXMOX_END};
+static const ProxmoxParameter rule_changed[] = {NAME("rule"), RULE(FALSE), CHANGING,
+                                                PROXMOX_END};
+static const ProxmoxParameter group_new[] = {NAME("group"), NODES(TRUE), PROXMOX_END};
+static const ProxmoxParameter group_changed[] = {NAME("group"), NODES(FALSE), CHANGING,
+                                                 PROXMOX_END};
+
+#define RULES  "/cluster/ha/rules"
+#define GROUPS "/cluster/ha/groups"
+
+const ProxmoxRow proxmox_rows_ha_rules[] = {
+    {"GET", RULES, list_parameters, .answer = list, .help = "the rules for where guests run"},
+    {"POST", RULES, rule_new, .answer = add, .help = "adds such a rule"},
+    {"GET", RULES "/{rule}", .answer = show, .help = "such a rule"},
+    {"PUT", RULES "/{rule}", rule_changed, .answer = change, .help = "changes such a rule"},
+    {"DELETE", RULES "/{rule}", .answer = take_out, .help = "removes such a rule"},
+    {"GET", GROUPS, list_parameters, .answer = list,
+     .help = "the groups of nodes that resources can name"},
+    {"POST", GROUPS, group_new, .answer = add, .help = "adds a group of nodes"},
+    {"GET", GROUPS "/{group}", .answer = show, .help = "a group of nodes"},
+    {"PUT", GROUPS "/{group}", group_changed, .answer = change,
+     .help = "changes a group of nodes"},
+    {"DELETE", GROUPS "/{group}", .answer = take_out,
+     .help = "removes a group that no resource names"},
+    {.verb = NULL},
+};

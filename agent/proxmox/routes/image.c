@@ -1,0 +1,217 @@
+/* Images, CDs and templates that come into a storage: upload, download-url, aplinfo. */
+#include "agent/proxmox/routes/objects.h"
+#include "backend/wire/compat.h"
+#include "backend/wire/values/image_name.h"
+
+#include <string.h>
+
+static const char *content_of(const char *name)
+{
+    static const char *const contents[] = {[IMAGE_UNKNOWN] = NULL,
+                                           [IMAGE_DISK] = "import",
+                                           [IMAGE_CD] = "iso",
+                                           [IMAGE_TEMPLATE] = "vztmpl"};
+    return g_str_has_suffix(name, ".img") ? "iso" : contents[image_name_kind(name, NULL)];
+}
+
+/* Besides content_of(): what version 0.1.0 took for import. */
+static gboolean passes_as_import(const char *name)
+{
+    return !g_str_has_suffix(name, ".iso") && !strstr(name, ".tar.");
+}
+
+/* What a node of an earlier release would refuse is sent only when it matters. */
+static void add_switch(json_t *params, const char *name, gboolean on)
+{
+    if (on)
+        json_object_set_new(params, name, json_true());
+}
+
+/* Clients compute the volume's name as Proxmox does. Gantry sorts files by their endings, and
+ * the client will look for this one by its content. */
+static json_t *read_image(const ProxmoxCall *call, GError **error)
+{
+    g_autofree char *name = g_path_get_basename(wire_get_string(call->params, "filename", ""));
+    (void)g_strcanon(name, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "_.-", '_');
+    const char *content = wire_get_string(call->params, "content", ""),
+               *ours = content_of(name);
+    if (ours && !g_str_equal(ours, content) &&
+        !(passes_as_import(name) && g_str_equal(content, "import")))
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "content",
+                                    "a file named %s has the content %s here", name, ours);
+    if (!ours && !g_str_equal(content, "import"))
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "filename",
+                                    "wrong file extension: it is " IMAGE_NAME_ENDINGS);
+    if (json_object_get(call->params, "checksum-algorithm") &&
+        !json_object_get(call->params, "checksum"))
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "checksum",
+                                    "missing property required by 'checksum-algorithm'");
+    size_t stem;
+    (void)image_name_kind(name, &stem);
+    json_t *params = json_pack("{s:s}", "image", name);
+    proxmox_pass(params, "storage", call, "storage");
+    proxmox_pass(params, "checksum", call, "checksum");
+    add_switch(params, "keep_case", strpbrk(name + stem, G_CSET_A_2_Z) != NULL);
+    return params;
+}
+
+/* Proxmox overwrites on an upload and keeps a download that has the sum, and builders send the
+ * same file at each run. */
+static gboolean takes_present(const ProxmoxCall *call, const json_t *params)
+{
+    if (compat_keeps(COMPAT_UPLOAD_EXISTS))
+        return FALSE;
+    g_autofree char *ending = g_strconcat("/", wire_get_string(params, "image", ""), NULL);
+    g_autoptr(json_t) volumes = proxmox_ask_list(
+        call, "storage.show", json_pack("{s:O}", "storage", json_object_get(params, "storage")),
+        "volumes", NULL);
+    JSON_EACH (volume, volumes)
+        if (g_str_has_suffix(wire_get_string(volume, "name", ""), ending))
+            return TRUE;
+    return FALSE;
+}
+
+static void add_trust(json_t *params, const ProxmoxCall *call)
+{
+    add_switch(params, "insecure",
+               !wire_get_boolean(call->params, "verify-certificates", TRUE));
+}
+
+/* The file goes straight into its storage. The task is the wait for its sum and its disk, and
+ * tells why the node has not taken it. */
+static json_t *upload(const ProxmoxCall *call, GError **error)
+{
+    if (!call->file)
+        return wire_fail_field_null(
+            error, WIRE_ERROR_PARAMS, "filename",
+            "the file comes over HTTPS, as multipart/form-data; over SSH use "
+            "'gantry image put'");
+    json_t *params = read_image(call, error);
+    if (!params)
+        return NULL;
+    json_object_set_new(params, "size", json_integer((json_int_t)call->file->size));
+    add_switch(params, "replace", takes_present(call, params));
+    g_autoptr(json_t) stream = proxmox_ask(call, "image.put", params, error);
+    g_autoptr(json_t) steps = json_array();
+    if (!stream ||
+        !call->file->send(call->file, call->node, wire_get_string(stream, "stream", ""), error))
+        return NULL;
+    proxmox_steps_add(steps, NULL, "stream.wait", json_incref(stream));
+    return proxmox_steps_start(call, steps, "image.put", error);
+}
+
+static json_t *download(const ProxmoxCall *call, GError **error)
+{
+    json_t *params = read_image(call, error);
+    if (!params)
+        return NULL;
+    proxmox_pass(params, "url", call, "url");
+    add_switch(params, "unchecked", TRUE); /* Proxmox demands no sum, and takes weak ones */
+    add_switch(params, "unpack", json_object_get(call->params, "compression") != NULL);
+    add_switch(params, "reuse", takes_present(call, params));
+    add_trust(params, call);
+    return proxmox_start(call, "image.get", params,
+                         wire_get_string(call->params, "filename", ""), error);
+}
+
+static json_t *probe(const ProxmoxCall *call, GError **error)
+{
+    static const ProxmoxField fields[] = {{"filename", "name", PROXMOX_COPY},
+                                          {"size", "size", PROXMOX_COPY},
+                                          {"mimetype", "type", PROXMOX_COPY},
+                                          PROXMOX_FIELDS_END};
+    json_t *params = json_pack("{s:O}", "url", json_object_get(call->params, "url"));
+    add_trust(params, call);
+    g_autoptr(json_t) found = proxmox_finish(call, "image.probe", params, error);
+    return proxmox_object(found, fields);
+}
+
+/* go-proxmox names a VM's cloud-init CD after its number, and deletes it before the VM, or
+ * without waiting for the drive to be empty. Any other CD that is in use stays. */
+gboolean proxmox_image_eject(const ProxmoxCall *call, const char *id, GError **error)
+{
+    g_auto(GStrv) parts = g_regex_split_simple(":iso/user-data-([0-9]{3,9})\\.iso$", id, 0, 0);
+    if (g_strv_length(parts) < 2)
+        return TRUE;
+    g_autofree char *path = g_strdup_printf("/nodes/%s/qemu/%s/config", call->node, parts[1]);
+    g_autofree char *medium = g_strconcat(id, ",", NULL);
+    g_autoptr(json_t) now = json_pack("{s:i}", "current", 1), emptied = json_object();
+    g_auto(ProxmoxAnswer) config = {0}, changed = {0};
+    proxmox_api_answer(&(ProxmoxRequest){"GET", path, now}, call->agents, &config);
+    JSON_MEMBERS (key, value, config.data) {
+        const char *text = json_string_value(value);
+        if (text && g_str_has_prefix(text, medium) && strstr(text, "media=cdrom") &&
+            g_regex_match_simple("^(ide|sata|scsi)[0-9]+$", key, 0, 0))
+            json_object_set_new(emptied, key, json_string("none,media=cdrom"));
+    }
+    if (json_object_size(emptied) == 0)
+        return TRUE;
+    proxmox_api_answer(&(ProxmoxRequest){"PUT", path, emptied}, call->agents, &changed);
+    return changed.status == 200 ||
+           wire_fail(error, WIRE_ERROR_FAILED, "%s can't be taken out of VM %s: %s", id,
+                     parts[1], changed.message);
+}
+
+/* A template is known by the name of its file in a storage. */
+static json_t *templates(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) found = proxmox_ask(call, "image.list", NULL, error);
+    json_t *made = found ? json_array() : NULL;
+    JSON_EACH (image, json_object_get(found, "images")) {
+        const char *name = wire_get_string(image, "name", ""),
+                   *url = wire_get_string(image, "url", "");
+        const char *ending = g_strrstr(url, ".tar.");
+        if (ending)
+            json_array_append_new(
+                made,
+                json_pack("{s:o,s:s,s:s,s:s,s:s,s:s,s:s,s:s}", "template",
+                          json_sprintf("%s%s", name, ending), "package", name, "os", name,
+                          "version", "latest", "type", "lxc", "section", "system", "headline",
+                          wire_get_string(image, "about", ""), "location", url));
+    }
+    return made;
+}
+
+static json_t *get_template(const ProxmoxCall *call, GError **error)
+{
+    g_auto(GStrv) name = g_strsplit(wire_get_string(call->params, "template", "-"), ".tar.", 2);
+    json_t *params = json_pack("{s:s}", "image", name[0]);
+    proxmox_pass(params, "storage", call, "storage");
+    return proxmox_start(call, "image.get", params, name[0], error);
+}
+
+#define IMAGE(sums)                                                                            \
+    {"filename", PROXMOX_STRING, TRUE, .min = 1, .max = 128},                                  \
+        {"content", PROXMOX_STRING, TRUE, .choices = "iso|vztmpl|import"},                     \
+        {"checksum-algorithm", PROXMOX_STRING, .choices = (sums)},                             \
+        PROXMOX_ONE("checksum", PROXMOX_STRING)
+static const ProxmoxParameter upload_parameters[] = {
+    IMAGE("sha256|sha512"), {"tmpfilename", PROXMOX_STRING, .refused = TRUE}, PROXMOX_END};
+static const ProxmoxParameter download_parameters[] = {
+    IMAGE("md5|sha1|sha256|sha384|sha512"),
+    {"compression", PROXMOX_STRING, .choices = "gz|lzo|zst|bz2"},
+    {"url", PROXMOX_STRING, TRUE},
+    {"verify-certificates", PROXMOX_BOOLEAN},
+    PROXMOX_END};
+static const ProxmoxParameter probe_parameters[] = {
+    {"url", PROXMOX_STRING, TRUE}, {"verify-certificates", PROXMOX_BOOLEAN}, PROXMOX_END};
+static const ProxmoxParameter section_parameters[] = {
+    {"section", PROXMOX_STRING, .choices = "system", .idle = TRUE}, PROXMOX_END};
+static const ProxmoxParameter template_parameters[] = {
+    {"template", PROXMOX_STRING, TRUE, .min = 1},
+    {"storage", PROXMOX_STRING, TRUE},
+    PROXMOX_END};
+
+const ProxmoxRow proxmox_rows_image[] = {
+    {"POST", "/nodes/{node}/storage/{storage}/upload", upload_parameters, .answer = upload,
+     .help = "takes an image"},
+    {"POST", "/nodes/{node}/storage/{storage}/download-url", download_parameters,
+     .answer = download, .help = "downloads an image"},
+    {"GET", "/nodes/{node}/query-url-metadata", probe_parameters, .answer = probe,
+     .help = "the name and size of a download"},
+    {"GET", "/nodes/{node}/aplinfo", section_parameters, .answer = templates,
+     .help = "the templates that can be downloaded"},
+    {"POST", "/nodes/{node}/aplinfo", template_parameters, .answer = get_template,
+     .help = "downloads one of them"},
+    {.verb = NULL},
+};

@@ -1,0 +1,257 @@
+/* Nodes: /nodes, and /version. */
+#include "agent/proxmox/routes/objects.h"
+
+#include <string.h>
+
+/* Hexadecimal digits, which clients want to see: "gantry". */
+#define REPOSITORY "67616e747279"
+
+static const ProxmoxField fields[] = {{"node", "id", PROXMOX_COPY},
+                                      {"maxcpu", "cpus", PROXMOX_COPY},
+                                      {"cpu", "cpu", PROXMOX_PART},
+                                      {"mem", "mem_used", PROXMOX_COPY},
+                                      {"maxmem", "mem_total", PROXMOX_COPY},
+                                      {"disk", "root_used", PROXMOX_COPY},
+                                      {"maxdisk", "root_total", PROXMOX_COPY},
+                                      {"uptime", "boot", PROXMOX_SINCE},
+                                      PROXMOX_FIELDS_END};
+
+json_t *proxmox_node_make(const json_t *node)
+{
+    json_t *made =
+        json_pack("{s:s,s:s,s:i}", "status", "online", "level", "", "cgroup-mode", 2);
+    proxmox_fields_add(made, node, fields);
+    return made;
+}
+
+json_t *proxmox_node_make_silent(const char *name, gboolean seen)
+{
+    return json_pack("{s:o,s:s,s:s}", "node", wire_string(name), "status",
+                     seen ? "unknown" : "offline", "level", "");
+}
+
+static json_t *list(const ProxmoxCall *call, GError **error)
+{
+    static const char *const methods[] = {"node.list", "api.status", NULL};
+    g_auto(ProxmoxMembers) all = {0};
+    proxmox_members_ask(call, methods, &all);
+    json_t *made = json_array();
+    for (guint i = 0; i < all.members->len; i++) {
+        const ProxmoxMember *member = &g_array_index(all.members, ProxmoxMember, i);
+        const json_t *node = json_array_get(proxmox_members_list(&all, member, 0, "nodes"), 0);
+        json_t *one = node ? proxmox_node_make(node)
+                           : proxmox_node_make_silent(member->name, member->seen);
+        g_autofree char *id = g_strdup_printf("node/%s", member->name);
+        json_object_set_new(one, "type", json_string("node"));
+        json_object_set_new(one, "id", wire_string(id));
+        /* Terraform's provider fails without one, so it is empty where no server tells it. */
+        const char *print =
+            json_string_value(proxmox_members_list(&all, member, 1, "fingerprint"));
+        json_object_set_new(one, "ssl_fingerprint", json_string(print ? print : ""));
+        json_array_append_new(made, one);
+    }
+    return made;
+}
+
+static json_t *total_used(gint64 total, gint64 used)
+{
+    return json_pack("{s:I,s:I,s:I}", "total", (json_int_t)total, "used", (json_int_t)used,
+                     "free", (json_int_t)(total - used));
+}
+
+static json_t *processors(const json_t *node)
+{
+    static const ProxmoxField known[] = {{"cpus", "cpus", PROXMOX_COPY},
+                                         {"cores", "physical_cores", PROXMOX_COPY},
+                                         {"sockets", "sockets", PROXMOX_COPY},
+                                         {"model", "cpu_model", PROXMOX_COPY},
+                                         PROXMOX_FIELDS_END};
+    json_t *made = json_pack("{s:i,s:s}", "user_hz", 100, "hvm",
+                             json_is_true(json_object_get(node, "kvm")) ? "1" : "0");
+    proxmox_fields_add(made, node, known);
+    return made;
+}
+
+/* Three strings. */
+static json_t *loads(const json_t *node)
+{
+    json_t *made = json_array();
+    for (size_t i = 0; i < 3; i++)
+        json_array_append_new(
+            made, json_sprintf("%.2f", json_number_value(
+                                           json_array_get(json_object_get(node, "load"), i))));
+    return made;
+}
+
+static json_t *status(const ProxmoxCall *call, GError **error)
+{
+    static const ProxmoxField known[] = {{"cpu", "cpu", PROXMOX_PART},
+                                         {"wait", "iowait", PROXMOX_PART},
+                                         {"uptime", "boot", PROXMOX_SINCE},
+                                         {"kversion", "kernel", PROXMOX_COPY},
+                                         PROXMOX_FIELDS_END};
+    g_autoptr(json_t) node = proxmox_ask(call, "node.show", NULL, error);
+    if (!node)
+        return NULL;
+    gint64 root = wire_get_integer(node, "root_total", 0);
+    gint64 root_used = wire_get_integer(node, "root_used", 0);
+    json_t *root_file_system = total_used(root, root_used);
+    json_object_set_new(root_file_system, "avail", json_integer(root - root_used));
+    json_t *made =
+        json_pack("{s:i,s:s,s:o,s:o,s:o,s:o,s:o}", "idle", 0, "pveversion",
+                  "pve-manager/" PROXMOX_VERSION "/" REPOSITORY, "loadavg", loads(node),
+                  "cpuinfo", processors(node), "rootfs", root_file_system, "memory",
+                  total_used(wire_get_integer(node, "mem_total", 0),
+                             wire_get_integer(node, "mem_used", 0)),
+                  "swap",
+                  total_used(wire_get_integer(node, "swap_total", 0),
+                             wire_get_integer(node, "swap_used", 0)));
+    proxmox_fields_add(made, node, known);
+    json_object_set_new(made, "ksm", json_pack("{s:i}", "shared", 0)); /* not measured */
+    const char *kernel = wire_get_string(node, "kernel", "");
+    json_object_set_new(made, "current-kernel",
+                        json_pack("{s:s,s:s}", "sysname", "Linux", "release", kernel));
+    json_t *memory = json_object_get(made, "memory"); /* what is not available counts as used */
+    json_object_set(memory, "available", json_object_get(memory, "free"));
+    return made;
+}
+
+static json_t *clock_of(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) setup = proxmox_ask(call, "node.setup", NULL, error);
+    if (!setup)
+        return NULL;
+    const char *name = wire_get_string(setup, "zone", "UTC");
+    g_autoptr(GTimeZone) zone = g_time_zone_new_identifier(name);
+    if (!zone)
+        return wire_fail_null(error, WIRE_ERROR_FAILED, "the time zone %s is not known here",
+                              name);
+    g_autoptr(GDateTime) now = g_date_time_new_now(zone);
+    json_int_t seconds = g_date_time_to_unix(now);
+    return json_pack("{s:s,s:I,s:I}", "timezone", name, "time", seconds, "localtime",
+                     seconds +
+                         (json_int_t)(g_date_time_get_utc_offset(now) / G_TIME_SPAN_SECOND));
+}
+
+static json_t *version(const ProxmoxCall *call, GError **error)
+{
+    return json_pack("{s:s,s:s,s:s}", "version", PROXMOX_VERSION, "release", PROXMOX_RELEASE,
+                     "repoid", REPOSITORY);
+}
+
+/* ---- network ---- */
+
+/* The first address of a family, as address, netmask length and both. */
+static void add_addresses(json_t *made, const json_t *addresses)
+{
+    static const struct {
+        const char *address, *netmask, *cidr;
+    } keys[] = {{"address", "netmask", "cidr"}, {"address6", "netmask6", "cidr6"}};
+    for (size_t i = json_array_size(addresses); i-- > 0;) {
+        const char *text = json_string_value(json_array_get(addresses, i));
+        const char *slash = text ? strchr(text, '/') : NULL;
+        size_t family = text && strchr(text, ':') != NULL;
+        if (!slash || g_str_has_prefix(text, "fe80:"))
+            continue;
+        json_object_set_new(made, keys[family].cidr, json_string(text));
+        json_object_set_new(made, keys[family].address,
+                            json_stringn(text, (size_t)(slash - text)));
+        json_object_set_new(made, keys[family].netmask, json_string(slash + 1));
+    }
+}
+
+/* stanza: of /etc/network/interfaces; six: it is one for IPv6. */
+static void add_options(json_t *made, const json_t *stanza, gboolean six)
+{
+    static const struct {
+        const char *option, *theirs, *six;
+    } names[] = {{"gateway=", "gateway", "gateway6"}, {"bridge-ports=", "bridge_ports"},
+                 {"bridge_ports=", "bridge_ports"},   {"bond-slaves=", "slaves"},
+                 {"bond-mode=", "bond_mode"},         {"vlan-raw-device=", "vlan-raw-device"}};
+    JSON_EACH (option, json_object_get(stanza, "options")) {
+        const char *text = json_string_value(option);
+        for (size_t i = 0; text && i < G_N_ELEMENTS(names); i++)
+            if (g_str_has_prefix(text, names[i].option))
+                json_object_set_new(made, six && names[i].six ? names[i].six : names[i].theirs,
+                                    json_string(text + strlen(names[i].option)));
+        if (g_strcmp0(text, "bridge-vlan-aware=yes") == 0)
+            json_object_set_new(made, "bridge_vlan_aware", json_integer(1));
+    }
+}
+
+/* Terraform's provider logs in at the address that has a gateway, else at the first by
+ * priority. That is the place in the file, so that lxcbr0 or docker0 come last. */
+static void add_settings(json_t *made, const json_t *stanzas, const char *name)
+{
+    for (size_t i = json_array_size(stanzas); i-- > 0;) {
+        const json_t *stanza = json_array_get(stanzas, i);
+        if (!g_str_equal(wire_get_string(stanza, "name", ""), name))
+            continue;
+        gboolean six = g_str_equal(wire_get_string(stanza, "family", ""), "inet6");
+        json_object_set_new(made, "priority", json_integer((json_int_t)i + 1));
+        if (six) /* "method" tells whether there is an address, as it did in version 0.1.0 */
+            json_object_set_new(made, "method6",
+                                json_string(wire_get_string(stanza, "method", "manual")));
+        if (wire_get_boolean(stanza, "automatic", FALSE))
+            json_object_set_new(made, "autostart", json_integer(1));
+        add_options(made, stanza, six);
+    }
+}
+
+static json_t *network(const ProxmoxCall *call, GError **error)
+{
+    static const char *const types[][2] = {{"physical", "eth"},
+                                           {"veth", "eth"},
+                                           {"bridge", "bridge"},
+                                           {"bond", "bond"},
+                                           {"vlan", "vlan"}};
+    const char *wanted = wire_get_string(call->params, "type", NULL);
+    g_autoptr(json_t) links = proxmox_ask_list(call, "link.list", NULL, "links", error);
+    g_autoptr(json_t) stanzas =
+        links ? proxmox_ask_list(call, "network.list", NULL, "networks", NULL) : NULL;
+    json_t *made = links ? json_array() : NULL;
+    for (size_t i = 0; i < json_array_size(links); i++) {
+        const json_t *link = json_array_get(links, i);
+        const char *type = NULL;
+        for (size_t t = 0; t < G_N_ELEMENTS(types); t++)
+            if (strcmp(types[t][0], wire_get_string(link, "type", "")) == 0)
+                type = types[t][1];
+        if (!type ||
+            (wanted && strcmp(wanted, type) != 0 && strcmp(wanted, "include_sdn") != 0 &&
+             (!proxmox_is_one_of(wanted, "any_bridge|any_local_bridge") ||
+              strcmp(type, "bridge") != 0)))
+            continue;
+        const json_t *addresses = json_object_get(link, "addresses");
+        json_t *one =
+            json_pack("{s:O,s:s,s:i,s:i}", "iface", json_object_get(link, "id"), "type", type,
+                      "active", strcmp(wire_get_string(link, "state", ""), "up") == 0,
+                      "priority", (int)(json_array_size(stanzas) + i + 1));
+        add_addresses(one, addresses);
+        json_object_set_new(one, "method",
+                            json_string(json_object_get(one, "address") ? "static" : "manual"));
+        add_settings(one, stanzas, wire_get_string(link, "id", ""));
+        json_array_append_new(made, one);
+    }
+    return made;
+}
+
+static const ProxmoxParameter network_parameters[] = {{"type", PROXMOX_STRING, .max = 32},
+                                                      PROXMOX_END};
+
+static const ProxmoxParameter time_parameters[] = {
+    {"timezone", PROXMOX_STRING, TRUE, .min = 1, .max = 64, .gives = "zone"}, PROXMOX_END};
+
+const ProxmoxRow proxmox_rows_node[] = {
+    {"GET", "/version", .answer = version, .help = "which API this is"},
+    {"GET", "/nodes", .answer = list, .help = "the nodes of the cluster"},
+    {"GET", "/nodes/{node}", .answer = proxmox_children, .help = "what there is of a node"},
+    {"GET", "/nodes/{node}/status", .answer = status, .help = "how a node is"},
+    {"GET", "/nodes/{node}/network", network_parameters, .answer = network,
+     .help = "the network interfaces of a node"},
+    {"GET", "/nodes/{node}/time", .answer = clock_of,
+     .help = "a node's time zone, and the time there"},
+    {"PUT", "/nodes/{node}/time", time_parameters, "node.time",
+     .help = "sets a node's time zone"},
+    {"GET", "/nodes/{node}/version", .answer = version, .help = "which API this is"},
+    {.verb = NULL},
+};

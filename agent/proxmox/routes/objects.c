@@ -1,0 +1,86 @@
+/* Asking all nodes of the cluster at once. */
+#include "agent/proxmox/routes/objects.h"
+
+#include <string.h>
+
+gboolean proxmox_peer_is_lost(const json_t *peers, const char *node, GError **error)
+{
+    JSON_EACH (peer, peers) {
+        if (strcmp(wire_get_string(peer, "name", ""), node) != 0 ||
+            wire_get_boolean(peer, "member", FALSE))
+            continue;
+        wire_error_set(error, WIRE_ERROR_UNREACHABLE,
+                       "the cluster does not see %s: it is off, or cut off", node);
+        return TRUE;
+    }
+    return FALSE;
+}
+
+static guint find_members(const json_t *greeting, guint methods, GArray *members)
+{
+    const char *own = wire_get_string(greeting, "node", "");
+    guint questions = 0;
+    JSON_EACH (peer, json_object_get(greeting, "peers")) {
+        const char *name = wire_get_string(peer, "name", "");
+        /* The one that answers is there, also while it is finding the others. */
+        const ProxmoxMember member = {.name = name,
+                                      .seen = wire_get_boolean(peer, "member", FALSE) ||
+                                              strcmp(name, own) == 0,
+                                      .first = questions};
+        questions += member.seen ? methods : 0;
+        g_array_append_val(members, member);
+    }
+    if (members->len > 0)
+        return questions;
+    const ProxmoxMember alone = {.name = wire_get_string(greeting, "node", ""), .seen = TRUE};
+    g_array_append_val(members, alone);
+    return methods;
+}
+
+void proxmox_members_ask(const ProxmoxCall *call, const char *const *methods,
+                         ProxmoxMembers *members)
+{
+    guint each = g_strv_length((char **)(gintptr)methods);
+    members->members = g_array_new(FALSE, FALSE, sizeof(ProxmoxMember));
+    members->count = find_members(call->greeting, each, members->members);
+    members->questions = g_new0(ProxmoxQuestion, members->count);
+    for (guint i = 0; i < members->members->len; i++) {
+        const ProxmoxMember *member = &g_array_index(members->members, ProxmoxMember, i);
+        for (guint m = 0; member->seen && m < each; m++)
+            members->questions[member->first + m] = (ProxmoxQuestion){
+                .node = member->name,
+                .method = methods[m],
+                .params = strcmp(methods[m], "guest.list") == 0
+                              ? json_pack("{s:o}", "fields", proxmox_guest_fields())
+                              : NULL};
+    }
+    call->agents->ask(members->questions, members->count, call->agents->user);
+    /* A node of an earlier release refuses fields that it does not have. */
+    for (guint i = 0; i < members->count; i++) {
+        ProxmoxQuestion *question = &members->questions[i];
+        if (!question->params ||
+            !g_error_matches(question->error, WIRE_ERROR, WIRE_ERROR_PARAMS))
+            continue;
+        g_clear_error(&question->error);
+        json_object_clear(question->params);
+        call->agents->ask(question, 1, call->agents->user);
+    }
+}
+
+const json_t *proxmox_members_list(const ProxmoxMembers *members, const ProxmoxMember *member,
+                                   guint method, const char *list)
+{
+    return member->seen
+               ? json_object_get(members->questions[member->first + method].result, list)
+               : NULL;
+}
+
+void proxmox_members_clear(ProxmoxMembers *members)
+{
+    for (guint i = 0; i < members->count; i++)
+        proxmox_question_clear(&members->questions[i]);
+    g_free(members->questions);
+    if (members->members)
+        g_array_unref(members->members);
+    *members = (ProxmoxMembers){0};
+}

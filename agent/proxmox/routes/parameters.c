@@ -1,0 +1,265 @@
+/* Whether the parameters of a request fit its row, and their types. */
+#include "agent/proxmox/routes/row.h"
+#include "backend/formats/pveconf/property.h"
+
+#include <string.h>
+
+enum { STRING_MAX = 65536, LIST_MAX = 1024 };
+
+/* What stands between braces in paths. */
+static const ProxmoxParameter of_paths[] = {{"id", PROXMOX_STRING, .min = 1, .max = 64},
+                                            {"kind", PROXMOX_STRING, .choices = "qemu|lxc"},
+                                            {"node", PROXMOX_STRING, .min = 1, .max = 63},
+                                            {"poolid", PROXMOX_STRING, .min = 1, .max = 64},
+                                            {"sid", PROXMOX_STRING, .min = 3, .max = 64},
+                                            {"snapname", PROXMOX_STRING, .min = 1, .max = 128},
+                                            {"storage", PROXMOX_STRING, .min = 1, .max = 256},
+                                            {"upid", PROXMOX_STRING, .min = 1, .max = 512},
+                                            {"userid", PROXMOX_STRING, .min = 1, .max = 64},
+                                            PROXMOX_VMID("vmid", FALSE),
+                                            {"volume", PROXMOX_STRING, .min = 1, .max = 1024},
+                                            PROXMOX_END};
+
+const ProxmoxParameter *proxmox_parameter_find(const ProxmoxParameter *parameters,
+                                               const char *name)
+{
+    for (const ProxmoxParameter *p = parameters; p && p->name; p++)
+        if (proxmox_name_fits(p->name, name))
+            return p;
+    return NULL;
+}
+
+/* The whole name of the only parameter that begins so; else the name as it is. */
+static const char *complete(const ProxmoxParameter *parameters, const char *name)
+{
+    const char *found = NULL;
+    if (proxmox_parameter_find(parameters, name))
+        return name;
+    for (const ProxmoxParameter *p = parameters; p && p->name; p++) {
+        if (g_ascii_strncasecmp(p->name, name, strlen(name)) != 0)
+            continue;
+        if (found || strchr(p->name, '['))
+            return name;
+        found = p->name;
+    }
+    return found ? found : name;
+}
+
+void proxmox_params_add(json_t *params, const char *name, const char *value)
+{
+    json_t *before = json_object_get(params, name);
+    if (json_is_array(before))
+        json_array_append_new(before, wire_string(value));
+    else
+        json_object_set_new(params, name,
+                            before ? json_pack("[O,o]", before, wire_string(value))
+                                   : wire_string(value));
+}
+
+static json_t *read_boolean(const json_t *value)
+{
+    g_autofree char *number = json_is_string(value) ? NULL : json_dumps(value, JSON_ENCODE_ANY);
+    gboolean on;
+    return proxmox_boolean_parse(number ? number : json_string_value(value), &on)
+               ? json_boolean(on)
+               : NULL;
+}
+
+static json_t *read_integer(const json_t *value, const ProxmoxParameter *parameter)
+{
+    gint64 min = parameter->min || parameter->max ? parameter->min : G_MININT64;
+    gint64 max = parameter->min || parameter->max ? parameter->max : G_MAXINT64;
+    gint64 number;
+    if (json_is_integer(value))
+        number = json_integer_value(value);
+    else if (!json_is_string(value) ||
+             !g_ascii_string_to_signed(json_string_value(value), 10, G_MININT64, G_MAXINT64,
+                                       &number, NULL))
+        return NULL;
+    return number >= min && number <= max ? json_integer(number) : NULL;
+}
+
+static json_t *read_list(const json_t *value)
+{
+    g_autoptr(json_t) list = json_array();
+    size_t count = json_is_array(value) ? json_array_size(value) : 1;
+    for (size_t i = 0; i < count; i++) {
+        const json_t *item = json_is_array(value) ? json_array_get(value, i) : value;
+        g_autofree char *number =
+            json_is_integer(item) ? json_dumps(item, JSON_ENCODE_ANY) : NULL;
+        const char *text = number ? number : json_string_value(item);
+        if (!text)
+            return NULL;
+        g_auto(GStrv) words = g_strsplit_set(text, ",; \t\r\n", -1);
+        for (char **word = words; *word; word++)
+            if (**word)
+                json_array_append_new(list, json_string(*word));
+    }
+    return json_array_size(list) <= LIST_MAX ? json_incref(list) : NULL;
+}
+
+static json_t *read_array(const json_t *value)
+{
+    g_auto(GStrv) words = NULL;
+    g_autoptr(json_t) list = json_array();
+    if (json_is_string(value) &&
+        g_shell_parse_argv(json_string_value(value), NULL, &words, NULL))
+        for (char **word = words; *word; word++)
+            json_array_append_new(list, json_string(*word));
+    for (size_t i = 0; i < json_array_size(value); i++)
+        if (!json_is_string(json_array_get(value, i)) ||
+            json_array_append(list, json_array_get(value, i)) != 0)
+            return NULL;
+    return json_array_size(list) > 0 && json_array_size(list) <= LIST_MAX ? json_incref(list)
+                                                                          : NULL;
+}
+
+static json_t *read_string(const json_t *value, const ProxmoxParameter *parameter)
+{
+    gint64 max = parameter->max ? parameter->max : STRING_MAX;
+    g_autofree char *made = json_is_number(value) ? json_dumps(value, JSON_ENCODE_ANY) : NULL;
+    const char *text = made ? made : json_string_value(value);
+    gint64 length = text ? (gint64)strlen(text) : -1;
+    if (length < parameter->min || length > max ||
+        (parameter->choices && !proxmox_is_one_of(text, parameter->choices)))
+        return NULL;
+    return json_string(text);
+}
+
+/* A list is one of tags. */
+static json_t *read_key(const json_t *value, const ProxmoxParameter *parameter)
+{
+    if (json_is_boolean(value))
+        return json_string(json_is_true(value) ? "1" : "0");
+    if (strcmp(parameter->name, "tags") != 0)
+        return read_string(value, parameter);
+    g_autoptr(json_t) list = read_list(value);
+    g_auto(GStrv) tags = wire_strings_dup(wire_strings(list));
+    g_autofree char *text = g_strjoinv(";", tags);
+    return list ? json_string(text) : NULL;
+}
+
+static json_t *read_value(const json_t *value, const ProxmoxParameter *parameter)
+{
+    /* A form has an array only where a key is repeated. */
+    if (json_is_array(value) && json_array_size(value) == 1 &&
+        parameter->type != PROXMOX_LIST && parameter->type != PROXMOX_ARRAY &&
+        parameter->type != PROXMOX_TEXTS)
+        value = json_array_get(value, 0);
+    switch (parameter->type) {
+    case PROXMOX_BOOLEAN:
+        return read_boolean(value);
+    case PROXMOX_INTEGER:
+        return read_integer(value, parameter);
+    case PROXMOX_LIST:
+        return read_list(value);
+    case PROXMOX_ARRAY:
+        return read_array(value);
+    case PROXMOX_TEXTS:
+        return json_is_string(value) ? json_pack("[s]", json_string_value(value))
+                                     : read_array(value);
+    case PROXMOX_KEY:
+        return read_key(value, parameter);
+    case PROXMOX_STRING:
+    default:
+        return read_string(value, parameter);
+    }
+}
+
+static char *expectation(const ProxmoxParameter *parameter)
+{
+    switch (parameter->type) {
+    case PROXMOX_BOOLEAN:
+        return g_strdup("type check ('boolean') failed: it must be 1 or 0");
+    case PROXMOX_INTEGER:
+        if (parameter->min || parameter->max)
+            return g_strdup_printf("type check ('integer') failed: it must be a whole number "
+                                   "from %" G_GINT64_FORMAT " to %" G_GINT64_FORMAT,
+                                   parameter->min, parameter->max);
+        return g_strdup("type check ('integer') failed: it must be a whole number");
+    case PROXMOX_LIST:
+    case PROXMOX_ARRAY:
+    case PROXMOX_TEXTS:
+        return g_strdup("it must be a list of words");
+    case PROXMOX_STRING:
+    case PROXMOX_KEY:
+    default: {
+        if (!parameter->choices)
+            return g_strdup_printf(
+                "it must be a text of %" G_GINT64_FORMAT " to %" G_GINT64_FORMAT " bytes",
+                parameter->min, parameter->max ? parameter->max : STRING_MAX);
+        g_auto(GStrv) words = g_strsplit(parameter->choices, "|", -1);
+        g_autofree char *joined = g_strjoinv(", ", words);
+        return g_strdup_printf("it must be one of %s", joined);
+    }
+    }
+}
+
+static void refuse(json_t *errors, const char *name, char *why)
+{
+    json_object_set_new(errors, name, wire_string(why));
+    g_free(why);
+}
+
+/* Nothing that somebody asks for is dropped in silence. */
+static gboolean has_effect(const ProxmoxRow *row, const ProxmoxParameter *parameter)
+{
+    return !parameter->refused && (!row->method || parameter->gives || parameter->idle);
+}
+
+/* Clients send these for what their users have not set. */
+static gboolean asks_nothing(const json_t *value)
+{
+    return json_is_false(value) || g_strcmp0(json_string_value(value), "") == 0;
+}
+
+static void check_one(const ProxmoxRow *row, const char *name, const json_t *value,
+                      json_t *params, json_t *errors)
+{
+    const ProxmoxParameter *parameter = proxmox_parameter_find(row->parameters, name);
+    const json_t *of_path = json_object_get(params, name);
+    if (!parameter && of_path)
+        parameter = proxmox_parameter_find(of_paths, name);
+    if (!parameter) {
+        refuse(errors, name,
+               g_strdup("the call has no such parameter here: 'pvesh usage PATH' lists them"));
+        return;
+    }
+    json_t *typed = read_value(value, parameter);
+    if (!typed)
+        refuse(errors, name, expectation(parameter));
+    else if (of_path && !json_equal(of_path, typed))
+        refuse(errors, name, g_strdup("the path says something else"));
+    else if (!of_path && !has_effect(row, parameter) && !asks_nothing(typed))
+        refuse(errors, name, g_strdup("Gantry has nothing like it"));
+    if (typed && !of_path)
+        json_object_set_new(params, name, typed);
+    else
+        json_decref(typed);
+}
+
+gboolean proxmox_parameters_check(const ProxmoxRow *row, const ProxmoxRequest *request,
+                                  json_t *params, json_t *errors)
+{
+    const char *name;
+    json_t *value;
+    void *next;
+    json_object_foreach_safe(params, next, name, value)
+    {
+        const ProxmoxParameter *parameter = proxmox_parameter_find(of_paths, name);
+        json_t *typed = parameter ? read_value(value, parameter) : json_incref(value);
+        if (typed)
+            json_object_set_new(params, name, typed);
+        else
+            refuse(errors, name, expectation(parameter));
+    }
+    /* jansson's iteration takes a non-const object but does not change it. */
+    json_object_foreach((json_t *)(gintptr)request->params, name, value)
+        check_one(row, request->abbreviated ? complete(row->parameters, name) : name, value,
+                  params, errors);
+    for (const ProxmoxParameter *p = row->parameters; p && p->name; p++)
+        if (p->required && !json_object_get(params, p->name) &&
+            !json_object_get(errors, p->name))
+            refuse(errors, p->name, g_strdup("property is missing and it is not optional"));
+    return json_object_size(errors) == 0;
+}

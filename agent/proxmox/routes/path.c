@@ -1,0 +1,197 @@
+/* Which row a path means, and what is below one. */
+#include "agent/proxmox/routes/row.h"
+#include "backend/formats/pveconf/property.h"
+
+#include <string.h>
+
+enum { PATH_WORDS_MAX = 16 };
+
+static const ProxmoxRow *const tables[] = {proxmox_rows_absent,
+                                           proxmox_rows_access,
+                                           proxmox_rows_agent,
+                                           proxmox_rows_backup,
+                                           proxmox_rows_cluster,
+                                           proxmox_rows_console,
+                                           proxmox_rows_copy,
+                                           proxmox_rows_create,
+                                           proxmox_rows_disk,
+                                           proxmox_rows_firewall,
+                                           proxmox_rows_firewall_names,
+                                           proxmox_rows_guest,
+                                           proxmox_rows_ha,
+                                           proxmox_rows_ha_rules,
+                                           proxmox_rows_history,
+                                           proxmox_rows_image,
+                                           proxmox_rows_node,
+                                           proxmox_rows_node_disks,
+                                           proxmox_rows_pool,
+                                           proxmox_rows_replication,
+                                           proxmox_rows_sdn,
+                                           proxmox_rows_sendkey,
+                                           proxmox_rows_service,
+                                           proxmox_rows_snapshot,
+                                           proxmox_rows_storage,
+                                           proxmox_rows_storage_config,
+                                           proxmox_rows_task,
+                                           proxmox_rows_updates,
+                                           proxmox_rows_bulk};
+
+const ProxmoxRow *proxmox_row_after(const ProxmoxRow *row, size_t *table)
+{
+    row = row ? row + 1 : tables[*table];
+    while (!row->verb && ++*table < G_N_ELEMENTS(tables))
+        row = tables[*table];
+    return row->verb ? row : NULL;
+}
+
+/* The words of a path, decoded after they were cut; empty ones are passed over. NULL: too many,
+ * or no UTF-8. */
+static GStrv path_words(const char *path)
+{
+    g_auto(GStrv) parts = g_strsplit(path, "/", -1);
+    g_autoptr(GPtrArray) words = g_ptr_array_new_with_free_func(g_free);
+    for (char **part = parts; *part; part++) {
+        if (!**part)
+            continue;
+        char *word = g_uri_unescape_string(*part, NULL);
+        if (!word || !g_utf8_validate(word, -1, NULL) || words->len == PATH_WORDS_MAX) {
+            g_free(word);
+            return NULL;
+        }
+        g_ptr_array_add(words, word);
+    }
+    g_ptr_array_add(words, NULL);
+    return (GStrv)g_ptr_array_free(g_steal_pointer(&words), FALSE);
+}
+
+/* {kind} is either kind of guests, {qemu} and {lxc} are one. */
+static gboolean is_kind(const char *name, const char *word)
+{
+    return (g_str_equal(word, "qemu") && !g_str_equal(name, "lxc")) ||
+           (g_str_equal(word, "lxc") && !g_str_equal(name, "qemu"));
+}
+
+static gboolean names_kind(const char *name)
+{
+    return g_str_equal(name, "kind") || g_str_equal(name, "qemu") || g_str_equal(name, "lxc");
+}
+
+/* "{node}" and "{volume*}": the name without its braces. NULL: a plain word. */
+static char *variable_name(const char *pattern, gboolean *rest)
+{
+    size_t length = strlen(pattern);
+    if (*pattern != '{')
+        return NULL;
+    *rest = pattern[length - 2] == '*';
+    return g_strndup(pattern + 1, length - (*rest ? 3 : 2));
+}
+
+static gboolean fits(const char *pattern, const char *word)
+{
+    gboolean rest;
+    g_autofree char *name = variable_name(pattern, &rest);
+    if (!name)
+        return g_str_equal(pattern, word);
+    return !names_kind(name) || is_kind(name, word);
+}
+
+static gboolean matches(const char *pattern, char *const *words, json_t *params)
+{
+    g_auto(GStrv) parts = g_strsplit(pattern + 1, "/", -1);
+    for (char **part = parts; *part && **part; part++, words++) {
+        gboolean rest = FALSE;
+        g_autofree char *name = variable_name(*part, &rest);
+        if (!*words || !fits(*part, *words))
+            return FALSE;
+        if (rest) {
+            g_autofree char *joined = g_strjoinv("/", (char **)words);
+            json_object_set_new(params, name, json_string(joined));
+            return TRUE;
+        }
+        if (name)
+            json_object_set_new(params, names_kind(name) ? "kind" : name, json_string(*words));
+    }
+    return !*words;
+}
+
+const ProxmoxRow *proxmox_row_find(const char *verb, const char *path, json_t *params)
+{
+    g_auto(GStrv) words = path_words(path);
+    size_t table = 0;
+    for (const ProxmoxRow *row = NULL; words && (row = proxmox_row_after(row, &table));) {
+        json_object_clear(params);
+        if (g_str_equal(row->verb, verb) && matches(row->path, words, params))
+            return row;
+    }
+    return NULL;
+}
+
+/* ---- for people ---- */
+
+/* The word of a row's path behind those that are given; NULL: it is not below them. */
+static char *next_word(const ProxmoxRow *row, char *const *words)
+{
+    g_auto(GStrv) parts = g_strsplit(row->path + 1, "/", -1);
+    guint i = 0;
+    for (; words[i]; i++)
+        if (!parts[i] || !*parts[i] || !fits(parts[i], words[i]))
+            return NULL;
+    return parts[i] && *parts[i] ? g_strdup(parts[i]) : NULL;
+}
+
+GStrv proxmox_api_children(const char *path)
+{
+    static const char *const kinds[] = {"qemu", "lxc"};
+    g_auto(GStrv) words = path_words(path);
+    g_autoptr(json_t) seen = json_object(), variables = json_object();
+    gboolean known = FALSE;
+    size_t table = 0;
+    for (const ProxmoxRow *row = NULL; words && (row = proxmox_row_after(row, &table));) {
+        g_autofree char *word = next_word(row, words);
+        known = known || word || matches(row->path, words, variables);
+        gboolean kind = word && *word == '{' && !fits(word, "another");
+        for (size_t i = 0; word && i < G_N_ELEMENTS(kinds); i++)
+            if (!kind || fits(word, kinds[i]))
+                json_object_set_new(seen, kind ? kinds[i] : word, json_null());
+    }
+    return known ? proxmox_sorted_keys(seen) : NULL;
+}
+
+json_t *proxmox_children(const ProxmoxCall *call, GError **error)
+{
+    g_auto(GStrv) words = proxmox_api_children(call->path);
+    json_t *made = json_array();
+    /* Proxmox's directories do not agree on the name of the member. */
+    for (char **word = words; word && *word; word++)
+        json_array_append_new(made, call->guest ? json_pack("{s:s}", "subdir", *word)
+                                                : json_pack("{s:s,s:s,s:s}", "name", *word,
+                                                            "id", *word, "subdir", *word));
+    return made;
+}
+
+static void add_usage(GString *text, const ProxmoxRow *row)
+{
+    static const char *const types[] = {
+        [PROXMOX_STRING] = "<string>",   [PROXMOX_INTEGER] = "<integer>",
+        [PROXMOX_BOOLEAN] = "<boolean>", [PROXMOX_LIST] = "<list>",
+        [PROXMOX_ARRAY] = "<list>",      [PROXMOX_TEXTS] = "<list>",
+        [PROXMOX_KEY] = "<string>",
+    };
+    g_string_append_printf(text, "%s %s", row->verb, row->path);
+    for (const ProxmoxParameter *p = row->parameters; p && p->name; p++)
+        g_string_append_printf(text, p->required ? " --%s %s" : " [--%s %s]", p->name,
+                               p->choices ? p->choices : types[p->type]);
+    g_string_append_printf(text, "\n    %s\n", row->help);
+}
+
+char *proxmox_api_usage(const char *path, const char *verb)
+{
+    g_auto(GStrv) words = path_words(path);
+    g_autoptr(GString) text = g_string_new(NULL);
+    g_autoptr(json_t) variables = json_object();
+    size_t table = 0;
+    for (const ProxmoxRow *row = NULL; words && (row = proxmox_row_after(row, &table));)
+        if (matches(row->path, words, variables) && (!verb || g_str_equal(verb, row->verb)))
+            add_usage(text, row);
+    return text->len > 0 ? g_string_free(g_steal_pointer(&text), FALSE) : NULL;
+}

@@ -1,0 +1,328 @@
+/* Replication: /cluster/replication, and /nodes/{node}/replication.
+ *
+ * Their job, 100-0, is our replica of guest 100 that has the number 0. A replica that was added
+ * without a number gets the lowest free one here. Replicas are made at intervals, so of their
+ * schedules only those are taken that are one. */
+#include "agent/proxmox/routes/row.h"
+
+#include <string.h>
+
+enum {
+    MINUTE = 60,
+    HOUR = 3600,
+    DEFAULT_EVERY = 15 * MINUTE,
+    NOTED_SECONDS = 20,
+    LOOK_US = 100000
+};
+
+/* A schedule is a number between two texts. The first that fits is the one that is written. */
+static const struct {
+    const char *before, *after;
+    gint64 unit, most; /* seconds; units */
+} schedules[] = {{"*/", ":00", HOUR, 24},  {"*/", "", MINUTE, 59}, {"*:*:0/", "", 1, 86400},
+                 {"*:0/", "", MINUTE, 59}, {"0/", "", MINUTE, 59}, {"*:*/", "", MINUTE, 59},
+                 {"0/", ":00", HOUR, 24}};
+
+static json_t *schedule_of(gint64 every)
+{
+    size_t i = 0;
+    while (schedules[i].unit > 1 &&
+           (every % schedules[i].unit || every / schedules[i].unit > schedules[i].most))
+        i++;
+    return json_sprintf("%s%d%s", schedules[i].before, (int)(every / schedules[i].unit),
+                        schedules[i].after);
+}
+
+/* In seconds; 0: error is set. */
+static gint64 interval_of(const char *schedule, GError **error)
+{
+    if (g_str_equal(schedule, "hourly"))
+        return HOUR;
+    for (size_t i = 0; i < G_N_ELEMENTS(schedules); i++) {
+        char *end = NULL;
+        gint64 count = g_str_has_prefix(schedule, schedules[i].before)
+                           ? g_ascii_strtoll(schedule + strlen(schedules[i].before), &end, 10)
+                           : 0;
+        if (count > 0 && count <= schedules[i].most && g_str_equal(end, schedules[i].after))
+            return count * schedules[i].unit;
+    }
+    wire_error_set_field(
+        error, WIRE_ERROR_PARAMS, "schedule",
+        "replicas are made at intervals: say */15 for minutes, or */2:00 for hours");
+    return 0;
+}
+
+static int number_of(const json_t *replica, GuestKind *kind)
+{
+    int number = 0;
+    (void)guest_id_parse(wire_get_string(replica, "guest", NULL), kind, &number);
+    return number;
+}
+
+static void name_job(json_t *replica, gint64 job)
+{
+    GuestKind kind;
+    json_object_set_new(replica, "id",
+                        json_sprintf("%d-%d", number_of(replica, &kind), (int)job));
+}
+
+/* The rows of replica.list, each with its job's `id`. */
+static json_t *find_all(const ProxmoxCall *call, GError **error)
+{
+    json_t *replicas = proxmox_ask_list(call, "replica.list", NULL, "replicas", error);
+    for (size_t i = 0; i < json_array_size(replicas); i++)
+        if (json_object_get(json_array_get(replicas, i), "job"))
+            name_job(json_array_get(replicas, i),
+                     wire_get_integer(json_array_get(replicas, i), "job", 0));
+    for (size_t i = 0; i < json_array_size(replicas); i++) {
+        json_t *replica = json_array_get(replicas, i);
+        GuestKind kind;
+        for (int job = 0; !json_object_get(replica, "id"); job++) {
+            g_autofree char *id = g_strdup_printf("%d-%d", number_of(replica, &kind), job);
+            if (!wire_array_find(replicas, "id", id))
+                name_job(replica, job);
+        }
+    }
+    return replicas;
+}
+
+static json_t *find(const ProxmoxCall *call, GError **error)
+{
+    const char *id = wire_get_string(call->params, "id", "");
+    g_autoptr(json_t) all = find_all(call, error);
+    if (all && !wire_array_find(all, "id", id))
+        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "id", "no such replication job '%s'",
+                             id);
+    return json_incref(wire_array_find(all, "id", id));
+}
+
+static json_int_t job_of(const json_t *replica)
+{
+    return g_ascii_strtoll(strchr(wire_get_string(replica, "id", "-"), '-') + 1, NULL, 10);
+}
+
+/* Failed runs are not counted, so fail_count is there only while it is 0. */
+static void add_state(const json_t *replica, json_t *made)
+{
+    const char *reason = wire_get_string(replica, "reason", NULL);
+    gint64 last = wire_now() - (gint64)wire_get_number(replica, "age", 0);
+    json_object_set_new(made, reason ? "error" : "fail_count",
+                        reason ? wire_string(reason) : json_integer(0));
+    if (json_is_number(json_object_get(replica, "age"))) {
+        json_object_set_new(made, "last_sync", json_integer(last));
+        json_object_set_new(made, "next_sync",
+                            json_integer(last + wire_get_integer(replica, "every", 0)));
+        if (!reason)
+            json_object_set_new(made, "last_try", json_integer(last));
+    }
+    if (json_object_get(replica, "ms"))
+        json_object_set_new(made, "duration",
+                            json_real(wire_get_number(replica, "ms", 0) / 1000));
+}
+
+/* Below a node a job has its state too. */
+static json_t *make(const ProxmoxCall *call, const json_t *replica)
+{
+    static const ProxmoxField fields[] = {
+        {"id", "id"}, {"source", "source"}, {"target", "node"}, PROXMOX_FIELDS_END};
+    GuestKind kind = GUEST_KIND_VM;
+    json_t *made = json_pack("{s:s,s:i,s:I,s:o}", "type", "local", "guest",
+                             number_of(replica, &kind), "jobnum", job_of(replica), "schedule",
+                             schedule_of(wire_get_integer(replica, "every", 0)));
+    proxmox_fields_add(made, replica, fields);
+    wire_set_text(made, "comment", wire_get_string(replica, "comment", NULL));
+    if (wire_get_integer(replica, "bandwidth", 0) > 0)
+        json_object_set(made, "rate", json_object_get(replica, "bandwidth"));
+    if (call->node) {
+        wire_set_text(made, "vmtype", kind == GUEST_KIND_CT ? "lxc" : "qemu");
+        add_state(replica, made);
+    }
+    return made;
+}
+
+static json_t *list(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) all = find_all(call, error);
+    json_t *made = all ? json_array() : NULL;
+    const char *guest = wire_get_string(call->params, "guest", NULL);
+    JSON_EACH (replica, all) {
+        if ((!call->node || g_str_equal(call->node, wire_get_string(replica, "source", ""))) &&
+            (!guest || proxmox_guest_is(wire_get_string(replica, "guest", NULL), guest)))
+            json_array_append_new(made, make(call, replica));
+    }
+    return made;
+}
+
+static json_t *show(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) replica = find(call, error);
+    return replica ? make(call, replica) : NULL;
+}
+
+/* ---- changes ---- */
+
+/* What adding and changing have in common. every: where no schedule is given, or 0. */
+static gboolean add_settings(const ProxmoxCall *call, gint64 every, json_t *params,
+                             GError **error)
+{
+    const char *schedule = wire_get_string(call->params, "schedule", NULL);
+    const char *rate = wire_get_string(call->params, "rate", NULL);
+    if (schedule && !(every = interval_of(schedule, error)))
+        return FALSE;
+    if (every)
+        json_object_set_new(params, "every", json_integer(every));
+    char *end = NULL;
+    double megabytes = rate ? g_ascii_strtod(rate, &end) : 0;
+    if (rate && (*end || !(megabytes >= 1 && megabytes <= G_MAXINT)))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "rate",
+                               "it must be a number of MB/s, at least 1");
+    if (rate || proxmox_deletes(call, "rate"))
+        json_object_set_new(params, "bandwidth", json_integer((json_int_t)megabytes));
+    if (proxmox_deletes(call, "comment"))
+        json_object_set_new(params, "comment", json_string(""));
+    proxmox_pass(params, "comment", call, "comment");
+    return TRUE;
+}
+
+/* The job is there for clients when the answer comes, while its first run may take hours. */
+static void await_noted(const ProxmoxCall *call, const json_t *started, GError **error)
+{
+    g_auto(TaskWatch) watch =
+        proxmox_task_watch(call->agents, call->node, wire_get_string(started, "task", ""));
+    gint64 end = g_get_monotonic_time() + (gint64)NOTED_SECONDS * G_USEC_PER_SEC;
+    ProxmoxCall here = *call;
+    here.node = NULL;
+    for (; g_get_monotonic_time() < end; g_usleep(LOOK_US)) {
+        g_autoptr(json_t) replica = find(&here, NULL);
+        (void)task_poll(&watch, error);
+        if (replica || *error)
+            return;
+    }
+}
+
+static json_t *add(const ProxmoxCall *call, GError **error)
+{
+    const char *id = wire_get_string(call->params, "id", "");
+    if (!g_regex_match_simple("\\A[1-9][0-9]{2,8}-(0|[1-9][0-9]{0,8})\\z", id, 0, 0))
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "id",
+                                    "it must be a guest's number and a job's, as 100-0");
+    g_autofree char *number = g_strndup(id, strcspn(id, "-"));
+    g_autoptr(json_t) all = find_all(call, error);
+    if (wire_array_find(all, "id", id))
+        return wire_fail_null(error, WIRE_ERROR_STATE, "replication job '%s' already exists",
+                              id);
+    g_autoptr(json_t) guest = all ? proxmox_guest_find(call, number, error) : NULL;
+    g_autoptr(json_t) params =
+        json_pack("{s:s,s:I}", "guest", number, "job", job_of(call->params));
+    proxmox_pass(params, "node", call, "target");
+    if (!guest || !add_settings(call, DEFAULT_EVERY, params, error))
+        return NULL;
+    ProxmoxCall there = *call;
+    there.node = wire_get_string(guest, "node", NULL);
+    g_autoptr(json_t) started = proxmox_ask(&there, "replica.add", json_incref(params), error);
+    if (started)
+        await_noted(&there, started, error);
+    return NULL;
+}
+
+static json_t *naming(const json_t *replica)
+{
+    return json_pack("{s:O,s:O}", "guest", json_object_get(replica, "guest"), "node",
+                     json_object_get(replica, "node"));
+}
+
+static json_t *change(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) replica = find(call, error), params = replica ? naming(replica) : NULL;
+    if (!replica || !add_settings(call, proxmox_deletes(call, "schedule") ? DEFAULT_EVERY : 0,
+                                  params, error))
+        return NULL;
+    json_object_set_new(params, "job", json_integer(job_of(replica)));
+    json_decref(proxmox_ask(call, "replica.set", json_incref(params), error));
+    return NULL;
+}
+
+static json_t *take_out(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) replica = find(call, error);
+    if (replica)
+        json_decref(proxmox_ask(call, "replica.remove", naming(replica), error));
+    return NULL;
+}
+
+static json_t *run_now(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) replica = find(call, error);
+    ProxmoxCall there = *call;
+    there.node = wire_get_string(replica, "source", NULL);
+    return replica ? proxmox_start(&there, "replica.run", naming(replica),
+                                   wire_get_string(replica, "guest", ""), error)
+                   : NULL;
+}
+
+/* Only the last run is known. */
+static json_t *log_lines(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) replica = find(call, error);
+    if (!replica)
+        return NULL;
+    const char *reason = wire_get_string(replica, "reason", NULL);
+    *call->total = reason || json_object_get(replica, "ms");
+    if (wire_get_integer(call->params, "start", 0) >= *call->total)
+        return json_array();
+    return json_pack("[{s:i,s:o}]", "n", 1, "t",
+                     reason
+                         ? wire_string(reason)
+                         : json_sprintf("the last run sent %" G_GINT64_FORMAT " bytes in %d ms",
+                                        wire_get_integer(replica, "bytes", 0),
+                                        (int)wire_get_integer(replica, "ms", 0)));
+}
+
+/* The source is where the guest is, whatever is said. */
+#define SETTINGS                                                                               \
+    {"schedule", PROXMOX_STRING, .max = 128}, {"rate", PROXMOX_STRING, .max = 32},             \
+        {"comment", PROXMOX_STRING, .max = 1024}, {"source", PROXMOX_STRING, .idle = TRUE},    \
+        PROXMOX_REFUSED("remove_job", STRING),                                                 \
+        PROXMOX_ONE("disable", PROXMOX_BOOLEAN, .refused = TRUE)
+
+static const ProxmoxParameter add_parameters[] = {
+    {"id", PROXMOX_STRING, TRUE, .min = 1, .max = 64},
+    {"type", PROXMOX_STRING, .choices = "local"},
+    {"target", PROXMOX_STRING, TRUE, .min = 1, .max = 63, .gives = "node"},
+    SETTINGS,
+    PROXMOX_END};
+static const ProxmoxParameter change_parameters[] = {
+    SETTINGS, {"delete", PROXMOX_LIST}, {"digest", PROXMOX_STRING, .idle = TRUE}, PROXMOX_END};
+static const ProxmoxParameter remove_parameters[] = {{"force", PROXMOX_BOOLEAN, .idle = TRUE},
+                                                     {"keep", PROXMOX_BOOLEAN, .refused = TRUE},
+                                                     PROXMOX_END};
+static const ProxmoxParameter list_parameters[] = {{"guest", PROXMOX_STRING},
+                                                   PROXMOX_ONCE_TAKEN("poolid"),
+                                                   PROXMOX_ONCE_TAKEN("type"),
+                                                   PROXMOX_END};
+static const ProxmoxParameter log_parameters[] = {{"start", PROXMOX_INTEGER, .max = G_MAXINT32},
+                                                  {"limit", PROXMOX_INTEGER, .max = G_MAXINT32},
+                                                  PROXMOX_END};
+
+#define JOBS    "/cluster/replication"
+#define OF_NODE "/nodes/{node}/replication"
+
+const ProxmoxRow proxmox_rows_replication[] = {
+    {"GET", JOBS, list_parameters, .answer = list, .help = "the replication jobs"},
+    {"POST", JOBS, add_parameters, .answer = add, .help = "has a guest replicated to a node"},
+    {"GET", JOBS "/{id}", .answer = show, .help = "a replication job"},
+    {"PUT", JOBS "/{id}", change_parameters, .answer = change,
+     .help = "changes a replication job"},
+    {"DELETE", JOBS "/{id}", remove_parameters, .answer = take_out,
+     .help = "removes a replication job and its replica"},
+    {"GET", OF_NODE, list_parameters, .answer = list,
+     .help = "how the replication of a node's guests is"},
+    {"GET", OF_NODE "/{id}", .answer = proxmox_children,
+     .help = "what there is of a replication job"},
+    {"GET", OF_NODE "/{id}/status", .answer = show, .help = "how a replication job is"},
+    {"GET", OF_NODE "/{id}/log", log_parameters, .answer = log_lines,
+     .help = "what came of its last run"},
+    {"POST", OF_NODE "/{id}/schedule_now", .answer = run_now,
+     .help = "brings its replica up to date now"},
+    {.verb = NULL},
+};

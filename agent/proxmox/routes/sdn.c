@@ -1,0 +1,466 @@
+/* Software-defined networks: /cluster/sdn.
+ *
+ * Their zone has the kind, the parent and the MTU; ours hands these down to its networks. Their
+ * subnets are members of our network, one of each family. A change holds at once, so nothing is
+ * ever pending, and "apply" only checks that all nodes have it. */
+#include "agent/proxmox/routes/objects.h"
+#include "backend/formats/pveconf/property.h"
+
+#include <string.h>
+
+static const char *text_of(const json_t *object, const char *key)
+{
+    return wire_get_string(object, key, "");
+}
+
+static json_t *find(const json_t *rows, const char *key, const char *name, GError **error)
+{
+    json_t *found = json_incref(wire_array_find(rows, key, name));
+    if (rows && !found)
+        wire_error_set(error, WIRE_ERROR_NOT_FOUND, "sdn '%s' does not exist", name);
+    return found;
+}
+
+/* Their answer to a change is null. Steals params. */
+static json_t *change(const ProxmoxCall *call, const char *method, json_t *params,
+                      GError **error)
+{
+    json_decref(proxmox_ask(call, method, params, error));
+    return NULL;
+}
+
+/* Steals empty, which is what removes the setting. */
+static void pass(json_t *params, const char *ours, const ProxmoxCall *call, const char *theirs,
+                 json_t *empty)
+{
+    if (proxmox_deletes(call, theirs))
+        json_object_set(params, ours, empty);
+    json_decref(empty);
+    proxmox_pass(params, ours, call, theirs);
+}
+
+/* ---- zones ---- */
+
+static json_t *ask_vnets(const ProxmoxCall *call, GError **error)
+{
+    return proxmox_ask_list(call, "vnet.list", NULL, "vnets", error);
+}
+
+/* The peers are always the cluster's nodes. */
+static json_t *find_peers(const ProxmoxCall *call)
+{
+    g_autoptr(json_t) nodes = proxmox_ask_list(call, "cluster.nodes", NULL, "nodes", NULL);
+    g_autoptr(GString) peers = g_string_new(NULL);
+    JSON_EACH (node, nodes) {
+        const char *address =
+            json_string_value(json_array_get(json_object_get(node, "addresses"), 0));
+        if (address)
+            g_string_append_printf(peers, "%s%s", peers->len ? "," : "", address);
+    }
+    return wire_string(peers->str);
+}
+
+/* A zone that came with a network is of that one's kind. */
+static json_t *make_zone(const ProxmoxCall *call, const json_t *zone, const json_t *vnets)
+{
+    static const ProxmoxField fields[] = {{"bridge", "parent", PROXMOX_COPY},
+                                          {"tag", "service_tag", PROXMOX_COPY},
+                                          {"vlan-protocol", "service_protocol", PROXMOX_COPY},
+                                          {"mtu", "mtu", PROXMOX_COPY},
+                                          PROXMOX_FIELDS_END};
+    const char *name = text_of(zone, "zone");
+    const json_t *source =
+        json_object_get(zone, "kind") ? zone : wire_array_find(vnets, "zone", name);
+    const char *kind = wire_get_string(source, "kind", "local");
+    gboolean is_simple = g_str_equal(kind, "local");
+    json_t *made =
+        json_pack("{s:s,s:s,s:s,s:s*}", "zone", name, "type", is_simple ? "simple" : kind,
+                  "ipam", "pve", "dhcp", is_simple ? "dnsmasq" : NULL);
+    proxmox_fields_add(made, source, fields);
+    if (g_str_equal(kind, "vxlan"))
+        json_object_set_new(made, "peers", find_peers(call));
+    return made;
+}
+
+static json_t *list_zones(const ProxmoxCall *call, GError **error)
+{
+    const char *type = wire_get_string(call->params, "type", NULL);
+    g_autoptr(json_t) zones = proxmox_ask_list(call, "zone.list", NULL, "zones", error);
+    g_autoptr(json_t) vnets = zones ? ask_vnets(call, error) : NULL;
+    json_t *made = vnets ? json_array() : NULL;
+    JSON_EACH (zone, vnets ? zones : NULL) {
+        g_autoptr(json_t) one = make_zone(call, zone, vnets);
+        if (!type || g_str_equal(type, text_of(one, "type")))
+            json_array_append(made, one);
+    }
+    return made;
+}
+
+static json_t *show_zone(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) zones = list_zones(call, error);
+    return find(zones, "zone", text_of(call->params, "zone"), error);
+}
+
+static gboolean check_peers(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) nodes = proxmox_ask_list(call, "cluster.nodes", NULL, "nodes", NULL);
+    JSON_EACH (peer, json_object_get(call->params, "peers")) {
+        gboolean is_member = json_array_size(nodes) <= 1;
+        JSON_EACH (node, nodes)
+            is_member |=
+                wire_array_has(json_object_get(node, "addresses"), json_string_value(peer));
+        if (!is_member)
+            return wire_fail_field(
+                error, WIRE_ERROR_PARAMS, "peers",
+                "%s is no node's address in the cluster: the peers of a VXLAN "
+                "are always the cluster's nodes",
+                json_string_value(peer));
+    }
+    return TRUE;
+}
+
+static gboolean check_nodes(const ProxmoxCall *call, GError **error)
+{
+    const json_t *nodes = json_object_get(call->params, "nodes");
+    JSON_EACH (peer, json_array_size(nodes) ? json_object_get(call->greeting, "peers") : NULL)
+        if (!wire_array_has(nodes, text_of(peer, "name")))
+            return wire_fail_field(
+                error, WIRE_ERROR_PARAMS, "nodes",
+                "a zone is on all nodes of the cluster: name %s too, or none",
+                text_of(peer, "name"));
+    return TRUE;
+}
+
+static json_t *put_zone(const ProxmoxCall *call, GError **error)
+{
+    const char *type = wire_get_string(call->params, "type", NULL);
+    static const char *const needed[] = {"bridge", "tag"};
+    g_autoptr(json_t) before = type ? NULL : show_zone(call, NULL);
+    for (size_t i = 0; i < G_N_ELEMENTS(needed); i++)
+        if (proxmox_deletes(call, needed[i]) && json_object_get(before, needed[i]))
+            return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "delete",
+                                        "a zone of this type needs its %s", needed[i]);
+    if (!check_peers(call, error) || !check_nodes(call, error))
+        return NULL;
+    json_t *params = json_pack("{s:s,s:s*}", "zone", text_of(call->params, "zone"), "kind",
+                               g_strcmp0(type, "simple") == 0 ? "local" : type);
+    pass(params, "mtu", call, "mtu", json_integer(0));
+    proxmox_pass(params, "parent", call, "bridge");
+    proxmox_pass(params, "service_tag", call, "tag");
+    if (json_object_get(before, "vlan-protocol") && proxmox_deletes(call, "vlan-protocol"))
+        wire_set_text(params, "service_protocol", "802.1q");
+    proxmox_pass(params, "service_protocol", call, "vlan-protocol");
+    return change(call, "zone.add", params, error);
+}
+
+static json_t *add_zone(const ProxmoxCall *call, GError **error)
+{
+    const char *name = text_of(call->params, "zone");
+    g_autoptr(json_t) zones = proxmox_ask_list(call, "zone.list", NULL, "zones", error);
+    if (wire_array_find(zones, "zone", name))
+        return wire_fail_null(error, WIRE_ERROR_STATE,
+                              "sdn zone object ID '%s' already defined", name);
+    return zones ? put_zone(call, error) : NULL;
+}
+
+static json_t *set_zone(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) zone = show_zone(call, error);
+    return zone ? put_zone(call, error) : NULL;
+}
+
+/* ---- networks ---- */
+
+static json_t *make_vnet(const json_t *vnet)
+{
+    static const ProxmoxField fields[] = {{"vnet", "vnet", PROXMOX_COPY},
+                                          {"zone", "zone", PROXMOX_COPY},
+                                          {"tag", "tag", PROXMOX_COPY},
+                                          {"alias", "comment", PROXMOX_COPY},
+                                          PROXMOX_FIELDS_END};
+    json_t *made = proxmox_object(vnet, fields);
+    (void)json_object_set_new(made, "type", json_string("vnet"));
+    return made;
+}
+
+static json_t *find_vnet(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) vnets = ask_vnets(call, error);
+    return find(vnets, "vnet", text_of(call->params, "vnet"), error);
+}
+
+static json_t *list_vnets(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) vnets = ask_vnets(call, error);
+    json_t *made = vnets ? json_array() : NULL;
+    JSON_EACH (vnet, vnets)
+        json_array_append_new(made, make_vnet(vnet));
+    return made;
+}
+
+static json_t *show_vnet(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) vnet = find_vnet(call, error);
+    return vnet ? make_vnet(vnet) : NULL;
+}
+
+/* Their zone must be there, and says the kind. */
+static json_t *put_vnet(const ProxmoxCall *call, GError **error)
+{
+    gboolean is_new = g_str_equal(call->row->verb, "POST");
+    g_autoptr(json_t) zone =
+        json_object_get(call->params, "zone") ? show_zone(call, error) : NULL;
+    if (*error)
+        return NULL;
+    json_t *params = json_pack("{s:s}", "vnet", text_of(call->params, "vnet"));
+    if (is_new && !g_str_equal(text_of(zone, "type"), "simple"))
+        wire_set_text(params, "kind", text_of(zone, "type"));
+    proxmox_pass(params, "zone", call, "zone");
+    pass(params, "tag", call, "tag", json_integer(0));
+    pass(params, "comment", call, "alias", json_string(""));
+    return change(call, is_new ? "vnet.add" : "vnet.set", params, error);
+}
+
+/* ---- subnets ---- */
+
+static const struct {
+    const char *subnet, *gateway;
+} families[] = {{"subnet", "gateway"}, {"subnet6", "gateway6"}};
+
+/* Its identifier is "zone-10.9.0.0-24". NULL: the network has none of that family. */
+static json_t *make_subnet(const json_t *vnet, size_t family)
+{
+    const char *cidr = wire_get_string(vnet, families[family].subnet, NULL);
+    g_auto(GStrv) halves = g_strsplit(cidr ? cidr : "", "/", 2);
+    if (g_strv_length(halves) != 2)
+        return NULL;
+    g_autofree char *id = g_strjoin("-", text_of(vnet, "zone"), halves[0], halves[1], NULL);
+    return json_pack("{s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s*,s:i}", "type", "subnet", "subnet",
+                     id, "id", id, "cidr", cidr, "network", halves[0], "mask", halves[1],
+                     "vnet", text_of(vnet, "vnet"), "zone", text_of(vnet, "zone"), "gateway",
+                     wire_get_string(vnet, families[family].gateway, NULL), "snat",
+                     wire_get_boolean(vnet, "nat", FALSE));
+}
+
+static json_t *list_subnets(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) vnet = find_vnet(call, error);
+    json_t *made = vnet ? json_array() : NULL;
+    for (size_t family = 0; vnet && family < G_N_ELEMENTS(families); family++)
+        (void)json_array_append_new(made, make_subnet(vnet, family));
+    return made;
+}
+
+static json_t *show_subnet(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) subnets = list_subnets(call, error);
+    return find(subnets, "id", text_of(call->params, "subnet"), error);
+}
+
+static size_t family_of(const ProxmoxCall *call)
+{
+    return strchr(text_of(call->params, "subnet"), ':') != NULL;
+}
+
+/* subnet: the new one, "" to remove it, or NULL to keep it. */
+static json_t *put_subnet(const ProxmoxCall *call, const char *subnet, GError **error)
+{
+    size_t family = family_of(call);
+    json_t *params = json_pack("{s:s,s:s*}", "vnet", text_of(call->params, "vnet"),
+                               families[family].subnet, subnet);
+    pass(params, families[family].gateway, call, "gateway", json_string(""));
+    pass(params, "nat", call, "snat", json_false());
+    if (wire_get_boolean(params, "nat", FALSE))
+        wire_set_text(params, "router", "node");
+    return change(call, "vnet.set", params, error);
+}
+
+static json_t *add_subnet(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) vnet = find_vnet(call, error);
+    const char *present = wire_get_string(vnet, families[family_of(call)].subnet, NULL);
+    if (present)
+        return wire_fail_field_null(
+            error, WIRE_ERROR_STATE, "subnet",
+            "%s has the subnet %s already, and a network has one of IPv4 "
+            "and one of IPv6: add another network",
+            text_of(vnet, "vnet"), present);
+    return vnet ? put_subnet(call, text_of(call->params, "subnet"), error) : NULL;
+}
+
+static json_t *set_subnet(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) subnet = show_subnet(call, error);
+    return subnet ? put_subnet(call, NULL, error) : NULL;
+}
+
+/* NAT goes with the last subnet. */
+static json_t *remove_subnet(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) subnets = list_subnets(call, error);
+    g_autoptr(json_t) subnet = find(subnets, "id", text_of(call->params, "subnet"), error);
+    if (json_array_size(subnets) == 1)
+        json_object_set_new(call->params, "snat", json_false());
+    return subnet ? put_subnet(call, "", error) : NULL;
+}
+
+/* ---- what a node has of them ---- */
+
+static const char *status_at(const json_t *vnet, const char *node)
+{
+    const char *state = wire_get_string(json_object_get(vnet, "nodes"), node, "ok");
+    return g_str_equal(state, "ok")       ? "available"
+           : g_str_equal(state, "failed") ? "error"
+                                          : "pending";
+}
+
+/* A zone is as its first network that is not available. */
+static const char *zone_status_at(const json_t *vnets, const char *zone, const char *node)
+{
+    JSON_EACH (vnet, vnets)
+        if (g_str_equal(text_of(vnet, "zone"), zone) &&
+            !g_str_equal(status_at(vnet, node), "available"))
+            return status_at(vnet, node);
+    return "available";
+}
+
+json_t *proxmox_zones_at(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) zones = proxmox_ask_list(call, "zone.list", NULL, "zones", error);
+    g_autoptr(json_t) vnets = zones ? ask_vnets(call, error) : NULL;
+    json_t *made = vnets ? json_array() : NULL;
+    JSON_EACH (zone, vnets ? zones : NULL)
+        json_array_append_new(
+            made, json_pack("{s:s,s:s}", "zone", text_of(zone, "zone"), "status",
+                            zone_status_at(vnets, text_of(zone, "zone"), call->node)));
+    return made;
+}
+
+static json_t *list_content(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) zone = show_zone(call, error),
+                      vnets = zone ? ask_vnets(call, error) : NULL;
+    json_t *made = vnets ? json_array() : NULL;
+    JSON_EACH (vnet, vnets)
+        if (g_str_equal(text_of(vnet, "zone"), text_of(zone, "zone")))
+            json_array_append_new(made,
+                                  json_pack("{s:s,s:s,s:s*}", "vnet", text_of(vnet, "vnet"),
+                                            "status", status_at(vnet, call->node), "statusmsg",
+                                            wire_get_string(vnet, "problem", NULL)));
+    return made;
+}
+
+/* ---- addresses, and the rest ---- */
+
+static json_t *list_ipams(const ProxmoxCall *call, GError **error)
+{
+    if (!g_str_equal(wire_get_string(call->params, "type", "pve"), "pve"))
+        return json_array();
+    return json_pack("[{s:s,s:s}]", "ipam", "pve", "type", "pve");
+}
+
+static json_t *list_addresses(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) vnets = ask_vnets(call, error);
+    g_autoptr(json_t) addresses =
+        vnets ? proxmox_ask_list(call, "vnet.addresses", NULL, "addresses", error) : NULL;
+    json_t *made = addresses ? json_array() : NULL;
+    JSON_EACH (one, addresses) {
+        const json_t *vnet = wire_array_find(vnets, "vnet", text_of(one, "vnet"));
+        const char *address = text_of(one, "address"),
+                   *slash = strchr(text_of(one, "guest"), '/');
+        g_autofree char *mac = g_ascii_strup(text_of(one, "mac"), -1);
+        json_array_append_new(
+            made, json_pack("{s:s,s:s,s:s,s:s,s:s,s:s,s:s*}", "ip", address, "mac", mac,
+                            "hostname", text_of(one, "name"), "vnet", text_of(one, "vnet"),
+                            "zone", text_of(vnet, "zone"), "subnet",
+                            text_of(vnet, families[strchr(address, ':') != NULL].subnet),
+                            "vmid", slash ? slash + 1 : NULL));
+    }
+    return made;
+}
+
+#define STRING(name, ...) PROXMOX_ONE(name, PROXMOX_STRING, __VA_ARGS__)
+#define IDLE(name, type)  PROXMOX_ONE(name, type, .idle = TRUE)
+#define READING           IDLE("pending", PROXMOX_BOOLEAN), IDLE("running", PROXMOX_BOOLEAN)
+#define CHANGING          PROXMOX_ONE("delete", PROXMOX_LIST), IDLE("digest", PROXMOX_STRING)
+#define REFUSED(name)     PROXMOX_REFUSED(name, BOOLEAN)
+#define LACKING(name)     PROXMOX_REFUSED(name, STRING)
+#define LOCK              LACKING("lock-token")
+#define ZONE              STRING("zone", TRUE, .min = 1, .max = 64, .gives = "zone")
+#define VNET              STRING("vnet", TRUE, .min = 1, .max = 64, .gives = "vnet")
+#define KINDS             "simple|vlan|qinq|vxlan"
+#define ZONE_SETTINGS                                                                          \
+    STRING("bridge", FALSE), PROXMOX_ONE("tag", PROXMOX_INTEGER, FALSE, 1, 4094),              \
+        STRING("vlan-protocol", .choices = "802.1q|802.1ad"),                                  \
+        PROXMOX_ONE("mtu", PROXMOX_INTEGER), PROXMOX_ONE("peers", PROXMOX_LIST),               \
+        PROXMOX_ONE("nodes", PROXMOX_LIST), STRING("ipam", .choices = "pve"),                  \
+        STRING("dhcp", .choices = "dnsmasq"), STRING("vxlan-port", .choices = "4789"),         \
+        REFUSED("advertise-subnets"), REFUSED("bridge-disable-mac-learning"),                  \
+        REFUSED("disable-arp-nd-suppression"), REFUSED("exitnodes-local-routing"),             \
+        LACKING("controller"), LACKING("dns"), LACKING("dnszone"), LACKING("dp-id"),           \
+        LACKING("exitnodes"), LACKING("exitnodes-primary"), LACKING("fabric"), LACKING("mac"), \
+        LACKING("reversedns"), LACKING("rt-import"), LACKING("vrf-vxlan"), LOCK
+#define VNET_SETTINGS                                                                          \
+    PROXMOX_ONE("tag", PROXMOX_INTEGER, FALSE, 1, 16777215), STRING("alias", FALSE),           \
+        REFUSED("vlanaware"), REFUSED("isolate-ports"), LOCK
+/* All of a subnet is handed out, to known NICs only, so a range has nothing to say. */
+#define SUBNET_SETTINGS                                                                        \
+    STRING("gateway", FALSE), PROXMOX_ONE("snat", PROXMOX_BOOLEAN),                            \
+        IDLE("dhcp-range", PROXMOX_TEXTS), LACKING("dhcp-dns-server"),                         \
+        LACKING("dnszoneprefix"), LOCK
+
+static const ProxmoxParameter reading[] = {READING, PROXMOX_END};
+static const ProxmoxParameter zones_reading[] = {READING, STRING("type", FALSE), PROXMOX_END};
+static const ProxmoxParameter applying[] = {IDLE("release-lock", PROXMOX_BOOLEAN), LOCK,
+                                            PROXMOX_END};
+static const ProxmoxParameter locking[] = {LOCK, PROXMOX_END};
+static const ProxmoxParameter ipams_reading[] = {STRING("type", FALSE), PROXMOX_END};
+static const ProxmoxParameter zone_new[] = {ZONE, STRING("type", TRUE, .choices = KINDS),
+                                            ZONE_SETTINGS, PROXMOX_END};
+static const ProxmoxParameter zone_changed[] = {ZONE, ZONE_SETTINGS, CHANGING, PROXMOX_END};
+static const ProxmoxParameter zone_named[] = {ZONE, LOCK, PROXMOX_END};
+static const ProxmoxParameter vnet_new[] = {VNET, ZONE, STRING("type", .choices = "vnet"),
+                                            VNET_SETTINGS, PROXMOX_END};
+static const ProxmoxParameter vnet_changed[] = {VNET, STRING("zone", FALSE), VNET_SETTINGS,
+                                                CHANGING, PROXMOX_END};
+static const ProxmoxParameter vnet_named[] = {VNET, LOCK, PROXMOX_END};
+static const ProxmoxParameter subnet_new[] = {
+    STRING("subnet", TRUE), STRING("type", .choices = "subnet"), SUBNET_SETTINGS, PROXMOX_END};
+static const ProxmoxParameter subnet_changed[] = {SUBNET_SETTINGS, CHANGING, PROXMOX_END};
+
+#define SDN     "/cluster/sdn"
+#define SUBNETS SDN "/vnets/{vnet}/subnets"
+
+const ProxmoxRow proxmox_rows_sdn[] = {
+    {"GET", SDN, .answer = proxmox_children, .help = "what there is of virtual networks"},
+    {"PUT", SDN, applying, "vnet.apply",
+     .help = "checks that all nodes have the virtual networks"},
+    {"GET", SDN "/zones", zones_reading, .answer = list_zones, .help = "the zones"},
+    {"POST", SDN "/zones", zone_new, .answer = add_zone, .help = "creates a zone"},
+    {"GET", SDN "/zones/{zone}", reading, .answer = show_zone, .help = "a zone"},
+    {"PUT", SDN "/zones/{zone}", zone_changed, .answer = set_zone, .help = "changes a zone"},
+    {"DELETE", SDN "/zones/{zone}", zone_named, "zone.remove", .help = "removes a zone"},
+    {"GET", SDN "/vnets", reading, .answer = list_vnets, .help = "the virtual networks"},
+    {"POST", SDN "/vnets", vnet_new, .answer = put_vnet, .help = "creates a virtual network"},
+    {"GET", SDN "/vnets/{vnet}", reading, .answer = show_vnet, .help = "a virtual network"},
+    {"PUT", SDN "/vnets/{vnet}", vnet_changed, .answer = put_vnet,
+     .help = "changes a virtual network"},
+    {"DELETE", SDN "/vnets/{vnet}", vnet_named, "vnet.remove",
+     .help = "removes a virtual network"},
+    {"GET", SUBNETS, reading, .answer = list_subnets, .help = "a virtual network's subnets"},
+    {"POST", SUBNETS, subnet_new, .answer = add_subnet, .help = "adds a subnet"},
+    {"GET", SUBNETS "/{subnet}", reading, .answer = show_subnet, .help = "a subnet"},
+    {"PUT", SUBNETS "/{subnet}", subnet_changed, .answer = set_subnet,
+     .help = "changes a subnet"},
+    {"DELETE", SUBNETS "/{subnet}", locking, .answer = remove_subnet,
+     .help = "removes a subnet"},
+    {"GET", SDN "/ipams", ipams_reading, .answer = list_ipams, .help = "who manages addresses"},
+    {"GET", SDN "/ipams/pve/status", .answer = list_addresses, .help = "the guests' addresses"},
+    {"GET", "/nodes/{node}/sdn/zones", .answer = proxmox_zones_at,
+     .help = "whether a node has the zones"},
+    {"GET", "/nodes/{node}/sdn/zones/{zone}/content", .answer = list_content,
+     .help = "whether a node has a zone's networks"},
+    {.verb = NULL},
+};

@@ -1,0 +1,151 @@
+/* A node's services and its log. */
+#include "agent/proxmox/routes/row.h"
+#include "backend/base/each.h"
+
+#include <string.h>
+
+enum { SYSLOG_LIMIT = 50, LINES_MAX = 5000 };
+
+/* Their daemons, and ours that do the same work. */
+static const char *our_name(const char *name)
+{
+    static const char *const names[][2] = {
+        {"pvedaemon", "gantryd"},       {"pve-cluster", "gantryd"},
+        {"pvestatd", "gantryd"},        {"pvescheduler", "gantryd"},
+        {"pveproxy", "gantry-api"},     {"pve-firewall", "gantry-firewall"},
+        {"syslog", "systemd-journald"}, {"sshd", "ssh"},
+    };
+    for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
+        if (g_str_equal(names[i][0], name))
+            return names[i][1];
+    return name;
+}
+
+static json_t *service_of(const json_t *row)
+{
+    static const ProxmoxField fields[] = {{"service", "service", PROXMOX_COPY},
+                                          {"name", "service", PROXMOX_COPY},
+                                          {"desc", "description", PROXMOX_COPY},
+                                          {"state", "sub", PROXMOX_COPY},
+                                          {"active-state", "active", PROXMOX_COPY},
+                                          {"unit-state", "boot", PROXMOX_COPY},
+                                          PROXMOX_FIELDS_END};
+    return proxmox_object(row, fields);
+}
+
+static json_t *list(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) rows = proxmox_ask_list(call, "node.services", NULL, "services", error);
+    json_t *made = rows ? json_array() : NULL;
+    JSON_EACH (row, rows)
+        json_array_append_new(made, service_of(row));
+    return made;
+}
+
+static json_t *state(const ProxmoxCall *call, GError **error)
+{
+    const char *name = wire_get_string(call->params, "service", "");
+    g_autoptr(json_t) rows = proxmox_ask_list(call, "node.services", NULL, "services", error);
+    const json_t *row = wire_array_find(rows, "service", our_name(name));
+    if (rows && !row)
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "no such service '%s'", name);
+    return service_of(row);
+}
+
+/* The action is the last word of the path. */
+static json_t *act(const ProxmoxCall *call, GError **error)
+{
+    const char *name = our_name(wire_get_string(call->params, "service", ""));
+    return proxmox_start(
+        call, "node.service",
+        json_pack("{s:s,s:s}", "service", name, "action", strrchr(call->row->path, '/') + 1),
+        name, error);
+}
+
+static void pass_seconds(json_t *params, const ProxmoxCall *call, const char *name)
+{
+    if (json_object_get(call->params, name))
+        json_object_set_new(
+            params, name,
+            json_sprintf("@%" G_GINT64_FORMAT, wire_get_integer(call->params, name, 0)));
+}
+
+/* Lines, between the cursors of the first entry and of the last. */
+static json_t *journal(const ProxmoxCall *call, GError **error)
+{
+    json_t *params = json_pack("{s:i}", "lines", LINES_MAX);
+    pass_seconds(params, call, "since");
+    pass_seconds(params, call, "until");
+    if (wire_get_integer(call->params, "lastentries", 0) > 0)
+        proxmox_pass(params, "lines", call, "lastentries");
+    proxmox_pass(params, "after", call, "startcursor");
+    proxmox_pass(params, "before", call, "endcursor");
+    g_autoptr(json_t) answer = proxmox_ask(call, "node.journal", params, error);
+    const json_t *entries = json_object_get(answer, "entries");
+    const char *end = wire_get_string(answer, "cursor", "");
+    if (!answer)
+        return NULL;
+    json_t *lines =
+        json_pack("[s]", wire_get_string(json_array_get(entries, 0), "cursor", end));
+    JSON_EACH (entry, entries)
+        json_array_append(lines, json_object_get(entry, "line"));
+    json_array_append_new(lines, json_string(end));
+    return lines;
+}
+
+/* Pages of the newest LINES_MAX lines, numbered from 1. */
+static json_t *syslog_page(const ProxmoxCall *call, GError **error)
+{
+    json_t *params = json_pack("{s:i}", "lines", LINES_MAX);
+    const char *service = wire_get_string(call->params, "service", NULL);
+    proxmox_pass(params, "since", call, "since");
+    proxmox_pass(params, "until", call, "until");
+    if (service)
+        json_object_set_new(params, "unit", json_pack("[s]", our_name(service)));
+    g_autoptr(json_t) entries =
+        proxmox_ask_list(call, "node.journal", params, "entries", error);
+    if (!entries)
+        return NULL;
+    gint64 start = wire_get_integer(call->params, "start", 0);
+    gint64 limit = wire_get_integer(call->params, "limit", SYSLOG_LIMIT);
+    json_t *page = json_array();
+    *call->total = (gint64)json_array_size(entries);
+    for (gint64 i = start; i < *call->total && (!limit || i < start + limit); i++)
+        json_array_append_new(
+            page, json_pack("{s:I,s:s}", "n", (json_int_t)i + 1, "t",
+                            wire_get_string(json_array_get(entries, (size_t)i), "line", "")));
+    return page;
+}
+
+static const ProxmoxParameter journal_parameters[] = {
+    {"since", PROXMOX_INTEGER, .max = G_MAXUINT32},
+    {"until", PROXMOX_INTEGER, .max = G_MAXUINT32},
+    {"lastentries", PROXMOX_INTEGER, .min = 0, .max = LINES_MAX},
+    {"startcursor", PROXMOX_STRING, .max = 256},
+    {"endcursor", PROXMOX_STRING, .max = 256},
+    PROXMOX_END};
+
+static const ProxmoxParameter syslog_parameters[] = {
+    {"start", PROXMOX_INTEGER, .max = G_MAXINT32},
+    {"limit", PROXMOX_INTEGER, .max = G_MAXINT32},
+    {"since", PROXMOX_STRING, .max = 64},
+    {"until", PROXMOX_STRING, .max = 64},
+    {"service", PROXMOX_STRING, .max = 128},
+    PROXMOX_END};
+
+#define SERVICE_PATH "/nodes/{node}/services/{service}"
+
+const ProxmoxRow proxmox_rows_service[] = {
+    {"GET", "/nodes/{node}/services", .answer = list, .help = "the services of a node"},
+    {"GET", SERVICE_PATH, .answer = proxmox_children, .help = "what there is of a service"},
+    {"GET", SERVICE_PATH "/state", .answer = state, .help = "the state of a service"},
+    {"POST", SERVICE_PATH "/start", .answer = act, .help = "starts a service"},
+    {"POST", SERVICE_PATH "/stop", .answer = act, .help = "stops a service"},
+    {"POST", SERVICE_PATH "/restart", .answer = act, .help = "restarts a service"},
+    {"POST", SERVICE_PATH "/reload", .answer = act, .help = "reloads a service"},
+    {"GET", "/nodes/{node}/journal", journal_parameters, .answer = journal,
+     .help = "the journal of a node"},
+    {"GET", "/nodes/{node}/syslog", syslog_parameters, .answer = syslog_page,
+     .help = "the log of a node, in pages"},
+    {.verb = NULL},
+};

@@ -1,0 +1,49 @@
+/* Calls that are several methods, as a clone to another node. Clients follow one task, so the
+ * node runs them as one: task.sequence. */
+#include "agent/proxmox/routes/row.h"
+#include "backend/wire/method.h"
+#include "backend/wire/params/task.h"
+
+void proxmox_steps_add(json_t *steps, const char *guest, const char *method, json_t *params)
+{
+    if (params && guest)
+        json_object_set_new(params, "guest", json_string(guest));
+    if (params)
+        json_array_append_new(steps,
+                              json_pack("{s:s,s:o}", "method", method, "params", params));
+}
+
+static const WireMethod *method_of(const json_t *step)
+{
+    return wire_method_find(wire_get_string(step, "method", ""));
+}
+
+/* The first task begins at once, so that the client hears why it is refused, and a new guest's
+ * number is taken when the answer comes. */
+json_t *proxmox_steps_start(const ProxmoxCall *call, const json_t *steps, const char *as,
+                            GError **error)
+{
+    g_autoptr(json_t) rest = json_copy((json_t *)(gintptr)steps), begun = NULL;
+    const json_t *first = json_array_get(steps, 0);
+    gboolean at_once = first && method_of(first)->task;
+    JSON_EACH (step, steps) {
+        if (!wire_method_check(method_of(step), json_object_get(step, "params"), error))
+            return NULL;
+        /* Who may do the first step only shall do none: the sequence refuses all at once. */
+        at_once = at_once && wire_role_permits(method_of(first)->role, method_of(step)->role);
+    }
+    if (at_once) {
+        begun = proxmox_ask(call, method_of(first)->name,
+                            json_incref(json_object_get(first, "params")), error);
+        if (!begun || json_array_size(steps) == 1)
+            return proxmox_task_name(call, as, call->guest, begun);
+        json_array_set_new(rest, 0,
+                           json_pack("{s:s,s:O}", "method", "task.wait", "params", begun));
+    }
+    g_autofree char *text = json_dumps(rest, JSON_COMPACT | JSON_SORT_KEYS);
+    const TaskSequenceParams params = {.title = call->guest ? call->guest : call->row->help,
+                                       .steps = text};
+    g_autoptr(json_t) all =
+        proxmox_ask(call, "task.sequence", task_sequence_params_json(&params), error);
+    return proxmox_task_name(call, as, call->guest, all);
+}

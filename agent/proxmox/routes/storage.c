@@ -1,0 +1,416 @@
+/* Storages: /nodes/{node}/storage, and /storage. */
+#include "agent/proxmox/routes/objects.h"
+#include "backend/formats/pveconf/property.h"
+#include "backend/wire/compat.h"
+#include "backend/wire/storage_kinds.h"
+#include "backend/wire/values/volume_name.h"
+
+#include <string.h>
+
+#define BACKUPS "backup/"
+
+/* What Proxmox calls a kind of storage, and what it may have. */
+#define KIND(name, words, theirs, content) {#name, theirs, content},
+static const struct {
+    const char *type, *theirs, *content;
+} kinds[] = {WIRE_STORAGE_KINDS(KIND)};
+
+json_t *proxmox_storage_make(const json_t *storage)
+{
+    static const ProxmoxField fields[] = {{"storage", "id", PROXMOX_COPY},
+                                          {"total", "total", PROXMOX_COPY},
+                                          {"shared", "shared", PROXMOX_BIT},
+                                          {"used", "used", PROXMOX_COPY},
+                                          PROXMOX_FIELDS_END};
+    const char *type = wire_get_string(storage, "type", "");
+    gboolean available = strcmp(wire_get_string(storage, "state", ""), "available") == 0;
+    gint64 total = wire_get_integer(storage, "total", 0);
+    gint64 used = wire_get_integer(storage, "used", 0);
+    json_t *made = json_pack("{s:s,s:s,s:i,s:i,s:i,s:i,s:i,s:I}", "type", type, "content",
+                             "images", "active", available, "enabled", 1, "shared", 0, "total",
+                             0, "used", 0, "avail", (json_int_t)(total - used));
+    for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++)
+        if (strcmp(kinds[i].type, type) == 0) {
+            json_object_set_new(made, "type", json_string(kinds[i].theirs));
+            json_object_set_new(made, "content", json_string(kinds[i].content));
+        }
+    proxmox_fields_add(made, storage, fields);
+    if (total > 0)
+        json_object_set_new(made, "used_fraction", json_real((double)used / (double)total));
+    return made;
+}
+
+static gboolean has_content(const json_t *storage, const json_t *wanted)
+{
+    g_auto(GStrv) words = g_strsplit(wire_get_string(storage, "content", ""), ",", -1);
+    for (size_t i = 0; i < json_array_size(wanted); i++)
+        if (!g_strv_contains((const char *const *)words,
+                             json_string_value(json_array_get(wanted, i))))
+            return FALSE;
+    return TRUE;
+}
+
+static gboolean is_wanted(const ProxmoxCall *call, const json_t *storage)
+{
+    const char *name = wire_get_string(call->params, "storage", NULL);
+    return (!name || strcmp(wire_get_string(storage, "storage", ""), name) == 0) &&
+           (!wire_get_boolean(call->params, "enabled", FALSE) ||
+            wire_get_integer(storage, "enabled", 0)) &&
+           has_content(storage, json_object_get(call->params, "content"));
+}
+
+/* With a target, only those that both nodes share. */
+static json_t *list(const ProxmoxCall *call, GError **error)
+{
+    ProxmoxCall there = *call;
+    there.node = wire_get_string(call->params, "target", call->node);
+    gboolean both =
+        !g_str_equal(there.node, call->node) && !g_str_equal(there.node, "localhost");
+    g_autoptr(json_t) theirs =
+        both ? proxmox_ask_list(&there, "storage.list", NULL, "storages", error) : NULL;
+    g_autoptr(json_t) storages =
+        *error ? NULL : proxmox_ask_list(call, "storage.list", NULL, "storages", error);
+    json_t *made = storages ? json_array() : NULL;
+    JSON_EACH (storage, storages) {
+        g_autoptr(json_t) one = proxmox_storage_make(storage);
+        const json_t *same = wire_array_find(theirs, "id", wire_get_string(storage, "id", ""));
+        if (is_wanted(call, one) && (!both || wire_get_boolean(same, "shared", FALSE)))
+            json_array_append(made, one);
+    }
+    return made;
+}
+
+/* That member of each object, borrowed. */
+static GPtrArray *texts_of(const json_t *objects, const char *member)
+{
+    GPtrArray *texts = g_ptr_array_new();
+    JSON_EACH (object, objects)
+        g_ptr_array_add(texts, (gpointer)(gintptr)wire_get_string(object, member, ""));
+    return texts;
+}
+
+/* The path's storage in a list of them, which may be NULL: a new reference. */
+static json_t *named_storage(const ProxmoxCall *call, const json_t *all, GError **error)
+{
+    const char *name = wire_get_string(call->params, "storage", "");
+    if (!all || wire_array_find(all, "storage", name))
+        return json_incref(wire_array_find(all, "storage", name));
+    g_autoptr(json_t) storages = proxmox_ask_list(call, "storage.list", NULL, "storages", NULL);
+    g_autoptr(GPtrArray) names = texts_of(storages, "id");
+    g_autofree char *advice = volume_name_advise_storage(name, names);
+    return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "storage",
+                                "storage '%s' does not exist on this node: %s", name, advice);
+}
+
+static json_t *status(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) all = list(call, error);
+    return named_storage(call, all, error);
+}
+
+/* ---- volumes ---- */
+
+static void add_owner(json_t *made, const char *guest)
+{
+    GuestKind kind;
+    int number;
+    if (guest_id_parse(guest, &kind, &number))
+        json_object_set_new(made, "vmid", json_integer(number));
+}
+
+/* A backup is one of Proxmox Backup Server's: local:backup/vm/100/2026-01-31T12:00:00Z. Or it
+ * is an archive of vzdump's, by the name of its file. */
+static json_t *backup_make(const ProxmoxCall *call, const json_t *backup)
+{
+    static const ProxmoxField fields[] = {{"size", "size", PROXMOX_COPY},
+                                          {"ctime", "time", PROXMOX_WHOLE},
+                                          {"notes", "notes", PROXMOX_COPY},
+                                          {"protected", "protected", PROXMOX_FLAG},
+                                          PROXMOX_FIELDS_END};
+    const char *id = wire_get_string(backup, "id", "");
+    gboolean container = g_str_has_prefix(wire_get_string(backup, "guest", id), "ct/");
+    const char *ending = g_str_has_prefix(id, "vzdump-") ? strchr(id, '.') : NULL;
+    json_t *made = json_pack(
+        "{s:o,s:s,s:s,s:s}", "volid",
+        json_sprintf("%s:" BACKUPS "%s", wire_get_string(call->params, "storage", ""), id),
+        "content", "backup", "format",
+        ending      ? ending + 1
+        : container ? "pbs-ct"
+                    : "pbs-vm",
+        "subtype", container ? "lxc" : "qemu");
+    proxmox_fields_add(made, backup, fields);
+    add_owner(made, wire_get_string(backup, "guest", NULL));
+    return made;
+}
+
+/* Only some kinds of storages have any. */
+static json_t *find_backups(const ProxmoxCall *call)
+{
+    g_autoptr(json_t) found = proxmox_ask(
+        call, "backup.list",
+        json_pack("{s:O}", "storage", json_object_get(call->params, "storage")), NULL);
+    const json_t *backups = json_object_get(found, "backups");
+    json_t *made = json_array();
+    for (size_t i = 0; i < json_array_size(backups); i++)
+        json_array_append_new(made, backup_make(call, json_array_get(backups, i)));
+    return made;
+}
+
+/* Proxmox has a disk image that ends in .img among its CDs, and Gantry among its imports. */
+static char *their_name(const char *ours, const char **content)
+{
+    if (!g_str_has_prefix(ours, "import/") || !g_str_has_suffix(ours, ".img") ||
+        compat_keeps(COMPAT_VOLUME_IDS))
+        return proxmox_volume_rename(ours, TRUE, content);
+    *content = "iso";
+    return g_strconcat("iso", strchr(ours, '/'), NULL);
+}
+
+/* shown: what storage.show says, or NULL. Two files can have one name of Proxmox's, which then
+ * means neither; Gantry's names tell them apart. */
+static char *our_name(const json_t *shown, const char *theirs, GError **error)
+{
+    const char *unused;
+    if (volume_name_folder(theirs))
+        return g_strdup(theirs);
+    if (g_str_has_prefix(theirs, "iso/") && g_str_has_suffix(theirs, ".img")) {
+        g_autofree char *import = g_strconcat("import", strchr(theirs, '/'), NULL);
+        if (wire_array_find(json_object_get(shown, "volumes"), "name", import))
+            return g_steal_pointer(&import);
+    }
+    g_autofree char *ours = proxmox_volume_rename(theirs, FALSE, &unused);
+    g_autoptr(GPtrArray) names = texts_of(json_object_get(shown, "volumes"), "name");
+    return g_strdup(volume_name_choose(ours, names, g_str_equal(ours, theirs), error));
+}
+
+char *proxmox_volume_find(const ProxmoxCall *call, const char *id, GError **error)
+{
+    g_auto(GStrv) halves = g_strsplit(id, ":", 2);
+    if (g_strv_length(halves) < 2)
+        return g_strdup(id);
+    g_autoptr(json_t) shown =
+        proxmox_ask(call, "storage.show", json_pack("{s:s}", "storage", halves[0]), NULL);
+    g_autofree char *ours = our_name(shown, halves[1], error);
+    return ours ? g_strconcat(halves[0], ":", ours, NULL) : NULL;
+}
+
+/* Proxmox tells a CD, a template and a snippet by what they are for. NULL: by its content. */
+static const char *their_format(const char *name, const char *content, const char *found)
+{
+    static const char *const archives[][2] = {{".tar.gz", "tgz"},
+                                              {".tar.xz", "txz"},
+                                              {".tar.zst", "tzst"},
+                                              {".tar.bz2", "tbz2"},
+                                              {".tar", "tar"}};
+    for (size_t i = 0; g_str_equal(content, "vztmpl") && i < G_N_ELEMENTS(archives); i++)
+        if (g_str_has_suffix(name, archives[i][0]))
+            return archives[i][1];
+    if (g_str_equal(content, "images") && g_str_equal(found, "iso"))
+        return "raw"; /* a disk may have the content of a CD */
+    return g_str_equal(content, "iso")        ? "iso"
+           : g_str_equal(content, "snippets") ? "snippet"
+                                              : NULL;
+}
+
+static json_t *volume_make(const ProxmoxCall *call, const json_t *volume)
+{
+    static const ProxmoxField fields[] = {
+        {"format", "format", PROXMOX_COPY},   {"size", "size", PROXMOX_COPY},
+        {"used", "allocation", PROXMOX_COPY}, {"ctime", "modified", PROXMOX_WHOLE},
+        {"parent", "backing", PROXMOX_COPY},  PROXMOX_FIELDS_END};
+    gboolean tree = strcmp(wire_get_string(volume, "format", ""), "tree") == 0;
+    const char *content = tree ? "rootdir" : "images";
+    g_autofree char *name = their_name(wire_get_string(volume, "name", ""), &content);
+    g_autofree char *id =
+        g_strdup_printf("%s:%s", wire_get_string(call->params, "storage", ""), name);
+    json_t *made = json_pack("{s:o,s:s}", "volid", wire_string(id), "content", content);
+    proxmox_fields_add(made, volume, fields);
+    /* Only a guest's disk is listed with its virtual size. Terraform compares the size of a
+     * downloaded file with the URL's, and replaces file and VM if they differ. */
+    gint64 file_size = wire_get_integer(volume, "file_size", 0);
+    if (file_size > 0 && !proxmox_is_one_of(content, "images|rootdir"))
+        json_object_set_new(made, "size", json_integer(file_size));
+    if (!compat_keeps(COMPAT_API_WORDS))
+        wire_set_text(made, "format",
+                      their_format(name, content, wire_get_string(volume, "format", "")));
+    add_owner(made, wire_get_string(volume, "owner", NULL));
+    return made;
+}
+
+static json_t *show_storage(const ProxmoxCall *call, GError **error)
+{
+    return proxmox_ask(
+        call, "storage.show",
+        json_pack("{s:s}", "storage", wire_get_string(call->params, "storage", "")), error);
+}
+
+/* All volumes and backups. */
+static json_t *find_content(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) found = show_storage(call, error);
+    const json_t *volumes = json_object_get(found, "volumes");
+    g_autoptr(json_t) backups = found ? find_backups(call) : NULL;
+    json_t *made = found ? json_array() : NULL;
+    for (size_t i = 0; i < json_array_size(volumes); i++)
+        json_array_append_new(made, volume_make(call, json_array_get(volumes, i)));
+    json_array_extend(made, backups);
+    return made;
+}
+
+static json_t *content(const ProxmoxCall *call, GError **error)
+{
+    const char *wanted = wire_get_string(call->params, "content", NULL);
+    gint64 guest = wire_get_integer(call->params, "vmid", 0);
+    g_autoptr(json_t) all = find_content(call, error);
+    json_t *made = all ? json_array() : NULL;
+    JSON_EACH (one, all)
+        if ((!wanted || strcmp(wanted, wire_get_string(one, "content", "")) == 0) &&
+            (!guest || guest == wire_get_integer(one, "vmid", 0)))
+            json_array_append(made, one);
+    return made;
+}
+
+/* {volume} is "local:a.qcow2", or without the storage: what stands behind that. */
+static const char *name_of(const ProxmoxCall *call)
+{
+    const char *id = wire_get_string(call->params, "volume", "");
+    const char *storage = wire_get_string(call->params, "storage", "");
+    size_t length = strlen(storage);
+    return g_str_has_prefix(id, storage) && id[length] == ':' ? id + length + 1 : id;
+}
+
+/* Where a program finds the volume: a new string, or NULL. Only an admin learns a device's. */
+static json_t *path_of(const ProxmoxCall *call, const json_t *storage, const char *name,
+                       const char *format)
+{
+    const char *kind = wire_get_string(storage, "type", "");
+    const char *root = wire_get_string(storage, "path", "");
+    gboolean subvolume = g_str_equal(kind, "btrfs") && g_str_has_prefix(name, "images/") &&
+                         !volume_name_folder(name) && !strchr(name, '.');
+    if (*root == '/')
+        return json_sprintf("%s/%s%s", root, name, subvolume ? "/disk.raw" : "");
+    g_autoptr(json_t) settings =
+        proxmox_ask(call, "storage.settings",
+                    json_pack("{s:s}", "storage", wire_get_string(storage, "id", "")), NULL);
+    const char *pool = wire_get_string(settings, "pool", "rbd");
+    if (settings && proxmox_is_one_of(kind, "lvm|lvmthin"))
+        return json_sprintf("/dev/%s/%s", wire_get_string(settings, "group", ""), name);
+    if (settings && g_str_equal(kind, "zfs"))
+        return json_sprintf("%s/%s/%s", g_str_equal(format, "tree") ? "" : "/dev/zvol", pool,
+                            name);
+    if (settings && g_str_equal(kind, "rbd"))
+        return json_sprintf("rbd:%s/%s:conf=%s:id=%s", pool, name,
+                            wire_get_string(settings, "config", "/etc/ceph/ceph.conf"),
+                            wire_get_string(settings, "user", "admin"));
+    return NULL;
+}
+
+static json_t *volume(const ProxmoxCall *call, GError **error)
+{
+    const char *name = name_of(call), *storage = wire_get_string(call->params, "storage", "");
+    g_autoptr(json_t) found = show_storage(call, error);
+    g_autofree char *ours = found ? our_name(found, name, error) : NULL;
+    if (!ours)
+        return NULL;
+    g_autofree char *id = g_strdup_printf("%s:%s", storage, name);
+    const json_t *listed = wire_array_find(json_object_get(found, "volumes"), "name", ours);
+    g_autoptr(json_t) backups = listed ? NULL : find_backups(call);
+    json_t *one =
+        listed ? volume_make(call, listed) : json_incref(wire_array_find(backups, "volid", id));
+    if (!one)
+        return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "volume",
+                                    "volume '%s' does not exist", id);
+    g_autofree char *dump = !listed && g_str_has_prefix(name, BACKUPS "vzdump-")
+                                ? g_strconcat("dump/", name + strlen(BACKUPS), NULL)
+                                : NULL;
+    (void)json_object_set_new(one, "path",
+                              path_of(call, json_object_get(found, "storage"),
+                                      dump ? dump : ours, wire_get_string(one, "format", "")));
+    return one;
+}
+
+/* A backup goes at once; a volume that somebody needs stays. */
+static json_t *delete_volume(const ProxmoxCall *call, GError **error)
+{
+    const char *name = name_of(call);
+    const char *storage = wire_get_string(call->params, "storage", "");
+    if (g_str_has_prefix(name, BACKUPS)) {
+        json_decref(proxmox_ask(
+            call, "backup.delete",
+            json_pack("{s:s,s:s}", "backup", name + strlen(BACKUPS), "storage", storage),
+            error));
+        return NULL;
+    }
+    g_autofree char *id = g_strdup_printf("%s:%s", storage, name);
+    g_autofree char *volume = proxmox_volume_find(call, id, error);
+    if (!volume || !proxmox_image_eject(call, id, error))
+        return NULL;
+    g_autoptr(json_t) started =
+        proxmox_ask(call, "volume.delete",
+                    json_pack("{s:s,s:s}", "volume", volume, "confirm", volume), error);
+    /* Terraform's provider writes a file of the same name as soon as it has the answer, and
+     * does not look at the task. */
+    if (started && g_regex_match_simple("^(iso|vztmpl|import|snippets)/", name, 0, 0))
+        json_decref(proxmox_await(call, started, error));
+    return *error ? NULL : proxmox_task_name(call, "volume.delete", name, started);
+}
+
+/* ---- definitions ---- */
+
+static json_t *definitions(const ProxmoxCall *call, GError **error)
+{
+    const char *wanted = wire_get_string(call->params, "type", NULL);
+    g_autoptr(json_t) storages =
+        proxmox_ask_list(call, "storage.list", NULL, "storages", error);
+    json_t *made = storages ? json_array() : NULL;
+    for (size_t i = 0; i < json_array_size(storages); i++) {
+        static const ProxmoxField fields[] = {{"storage", "storage", PROXMOX_COPY},
+                                              {"type", "type", PROXMOX_COPY},
+                                              {"content", "content", PROXMOX_COPY},
+                                              {"shared", "shared", PROXMOX_COPY},
+                                              PROXMOX_FIELDS_END};
+        static const ProxmoxField own[] = {{"path", "path", PROXMOX_COPY}, PROXMOX_FIELDS_END};
+        g_autoptr(json_t) full = proxmox_storage_make(json_array_get(storages, i));
+        g_autoptr(json_t) one = proxmox_object(full, fields);
+        proxmox_fields_add(one, json_array_get(storages, i), own);
+        if (!wanted || strcmp(wanted, wire_get_string(one, "type", "")) == 0)
+            json_array_append(made, one);
+    }
+    return made;
+}
+
+static json_t *definition(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) all = definitions(call, error);
+    return named_storage(call, all, error);
+}
+
+static const ProxmoxParameter content_parameters[] = {
+    {"content", PROXMOX_STRING, .max = 32}, PROXMOX_VMID("vmid", FALSE), PROXMOX_END};
+static const ProxmoxParameter delete_parameters[] = {
+    {"delay", PROXMOX_INTEGER, .min = 1, .max = 30, .idle = TRUE}, PROXMOX_END};
+static const ProxmoxParameter definitions_parameters[] = {{"type", PROXMOX_STRING, .max = 32},
+                                                          PROXMOX_END};
+static const ProxmoxParameter list_parameters[] = {
+    {"content", PROXMOX_LIST},
+    {"enabled", PROXMOX_BOOLEAN},
+    {"format", PROXMOX_BOOLEAN, .idle = TRUE},
+    {"storage", PROXMOX_STRING, .min = 1, .max = 256},
+    {"target", PROXMOX_STRING, .min = 1, .max = 63},
+    PROXMOX_END};
+
+const ProxmoxRow proxmox_rows_storage[] = {
+    {"GET", "/nodes/{node}/storage", list_parameters, .answer = list,
+     .help = "the storages of a node"},
+    {"GET", "/nodes/{node}/storage/{storage}/status", .answer = status,
+     .help = "how a storage is"},
+    {"GET", "/nodes/{node}/storage/{storage}/content", content_parameters, .answer = content,
+     .help = "the volumes of a storage"},
+    {"GET", "/nodes/{node}/storage/{storage}/content/{volume*}", .answer = volume,
+     .help = "a volume"},
+    {"DELETE", "/nodes/{node}/storage/{storage}/content/{volume*}", delete_parameters,
+     .answer = delete_volume, .help = "deletes a volume or a backup"},
+    {"GET", "/storage", definitions_parameters, .answer = definitions, .help = "the storages"},
+    {"GET", "/storage/{storage}", .answer = definition, .help = "a storage"},
+    {.verb = NULL},
+};

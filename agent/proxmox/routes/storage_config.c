@@ -1,0 +1,176 @@
+/* Adding, changing and removing storages: POST /storage, PUT and DELETE /storage/{storage}. */
+#include "agent/proxmox/routes/row.h"
+#include "backend/formats/pveconf/property.h"
+#include "backend/wire/storage_kinds.h"
+
+#include <string.h>
+
+#define KIND(name, words, theirs, content) {theirs, #name},
+static const char *const kinds[][2] = {WIRE_STORAGE_KINDS(KIND)};
+
+/* Snippets need no permission of their own. They count as files that guests are made from. */
+static const char *const contents[][2] = {{"vztmpl", "template"}, {"snippets", "import"}};
+
+/* A backup server is logged in to with a token. */
+static const char *const of_backup_server[][2] = {{"user", "token"}, {"password", "secret"}};
+
+static const char *translate(const char *const (*pairs)[2], size_t count, const char *word)
+{
+    for (size_t i = 0; i < count; i++)
+        if (g_str_equal(pairs[i][0], word))
+            return pairs[i][1];
+    return word;
+}
+#define TRANSLATE(pairs, word) translate(pairs, G_N_ELEMENTS(pairs), word)
+
+/* A parameter's value as storage.add takes it: a new reference. */
+static json_t *turn(const char *ours, json_t *value)
+{
+    if (g_str_equal(ours, "key")) {
+        g_auto(GStrv) parts =
+            g_regex_split_simple("\\bkey\\s*=\\s*(\\S+)", json_string_value(value), 0, 0);
+        return g_strv_length(parts) > 1 ? json_string(parts[1]) : json_incref(value);
+    }
+    if (!g_str_equal(ours, "content"))
+        return json_incref(value);
+    json_t *list = json_array();
+    JSON_EACH (word, value) {
+        const char *content = TRANSLATE(contents, json_string_value(word));
+        if (!wire_array_has(list, content))
+            json_array_append_new(list, json_string(content));
+    }
+    return list;
+}
+
+static const char *our_name(const json_t *settings, const ProxmoxParameter *parameter)
+{
+    return g_str_equal(wire_get_string(settings, "kind", ""), "pbs")
+               ? TRANSLATE(of_backup_server, parameter->gives)
+               : parameter->gives;
+}
+
+/* Changes the settings, which have a kind, by the call's parameters, and stores them. */
+static json_t *define(const ProxmoxCall *call, json_t *settings, GError **error)
+{
+    const char *rules = wire_get_string(call->params, "prune-backups", "keep-all=1");
+    if (!g_str_equal(rules, "keep-all=1"))
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "prune-backups",
+                                    "a storage keeps all backups: give '--prune-backups %s' to "
+                                    "vzdump or to the backup job instead",
+                                    rules);
+    JSON_EACH (name, json_object_get(call->params, "delete")) {
+        const ProxmoxParameter *parameter =
+            proxmox_parameter_find(call->row->parameters, json_string_value(name));
+        if (!parameter)
+            return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "delete",
+                                        "a storage has no option '%s'",
+                                        json_string_value(name));
+        if (parameter->gives)
+            (void)json_object_del(settings, our_name(settings, parameter));
+    }
+    for (const ProxmoxParameter *p = call->row->parameters; p->name; p++) {
+        json_t *value = json_object_get(call->params, p->name);
+        if (!value || !p->gives)
+            continue;
+        if (json_is_false(value))
+            (void)json_object_del(settings, p->gives);
+        else
+            json_object_set_new(settings, our_name(settings, p), turn(p->gives, value));
+    }
+    /* Some kinds are shared by their nature, and scripts say so all the same. */
+    if (proxmox_is_one_of(wire_get_string(settings, "kind", ""), "nfs|cifs|iscsi|rbd|pbs"))
+        (void)json_object_del(settings, "shared");
+    proxmox_pass(settings, "storage", call, "storage");
+    g_autoptr(json_t) done = proxmox_ask(call, "storage.add", json_incref(settings), error);
+    const char *type = wire_get_string(settings, "kind", "");
+    for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++)
+        type = g_str_equal(kinds[i][1], type) ? kinds[i][0] : type;
+    return done ? json_pack("{s:O,s:s}", "storage", json_object_get(settings, "storage"),
+                            "type", type)
+                : NULL;
+}
+
+static json_t *read_settings(const ProxmoxCall *call, GError **error)
+{
+    return proxmox_ask(call, "storage.settings",
+                       json_pack("{s:O}", "storage", json_object_get(call->params, "storage")),
+                       error);
+}
+
+static json_t *add(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(json_t) there = read_settings(call, &failure);
+    if (there)
+        return wire_fail_null(error, WIRE_ERROR_FAILED, "storage ID '%s' already defined",
+                              wire_get_string(call->params, "storage", ""));
+    if (wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
+        return wire_pass_null(error, &failure);
+    g_autoptr(json_t) settings =
+        json_pack("{s:s}", "kind", TRANSLATE(kinds, wire_get_string(call->params, "type", "")));
+    return define(call, settings, error);
+}
+
+static json_t *change(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) settings = read_settings(call, error);
+    return settings ? define(call, settings, error) : NULL;
+}
+
+static json_t *remove_storage(const ProxmoxCall *call, GError **error)
+{
+    json_t *name = json_object_get(call->params, "storage");
+    json_decref(proxmox_ask(call, "storage.remove",
+                            json_pack("{s:O,s:O}", "storage", name, "confirm", name), error));
+    return NULL;
+}
+
+#define TEXT(theirs, ours) {theirs, PROXMOX_STRING, .min = 1, .gives = (ours)},
+#define SAME(name)         TEXT(name, name)
+#define LIST(theirs, ours) {theirs, PROXMOX_LIST, .gives = (ours)},
+#define FLAG(theirs, ours) {theirs, PROXMOX_BOOLEAN, .gives = (ours)},
+/* Folders are made when they are needed, and volumes are sparse wherever they can be. */
+#define IDLE(name)    {name, PROXMOX_BOOLEAN, .idle = TRUE},
+#define REFUSED(name) {name, PROXMOX_BOOLEAN, .refused = TRUE},
+#define LACKING(name) {name, PROXMOX_STRING, .refused = TRUE},
+
+/* clang-format off */
+#define SETTINGS                                                                               \
+    SAME("path") SAME("server") SAME("export") SAME("share") SAME("target") SAME("base")       \
+    SAME("pool") SAME("password") SAME("domain") SAME("options") SAME("datastore")             \
+    SAME("namespace") SAME("fingerprint")                                                      \
+    TEXT("subdir", "subdirectory") TEXT("vgname", "group") TEXT("thinpool", "pool")            \
+    TEXT("username", "user") TEXT("smbversion", "smb_version") TEXT("keyring", "key")          \
+    LIST("content", "content") LIST("nodes", "nodes") LIST("portal", "portals")                \
+    FLAG("shared", "shared") FLAG("is_mountpoint", "mountpoint")                               \
+    IDLE("mkdir") IDLE("create-base-path") IDLE("create-subdirs") IDLE("sparse")               \
+    REFUSED("disable") REFUSED("krbd") REFUSED("saferemove")                                   \
+    REFUSED("fuse") REFUSED("nocow") REFUSED("nowritecache")                                   \
+    REFUSED("skip-cert-verification") REFUSED("snapshot-as-volume-chain")                      \
+    REFUSED("tagged_only") LACKING("authsupported") LACKING("blocksize") LACKING("bwlimit")    \
+    LACKING("comstar_hg") LACKING("comstar_tg") LACKING("content-dirs") LACKING("data-pool")   \
+    LACKING("encryption-key") LACKING("format") LACKING("fs-name") LACKING("iscsiprovider")    \
+    LACKING("lio_tpg") LACKING("master-pubkey") LACKING("max-protected-backups")               \
+    LACKING("monhost") LACKING("mountpoint") LACKING("port") LACKING("preallocation")          \
+    LACKING("saferemove-stepsize") LACKING("saferemove_throughput") LACKING("zfs-base-path")   \
+    {"prune-backups", PROXMOX_STRING, .max = 256},
+/* clang-format on */
+
+#define TYPE(name, words, theirs, content) "|" theirs
+static const char types[] = WIRE_STORAGE_KINDS(TYPE);
+
+static const ProxmoxParameter add_parameters[] = {
+    {"storage", PROXMOX_STRING, TRUE, .min = 1, .max = 64},
+    {"type", PROXMOX_STRING, TRUE, .choices = types + 1},
+    SETTINGS PROXMOX_END};
+static const ProxmoxParameter change_parameters[] = {
+    {"delete", PROXMOX_LIST}, {"digest", PROXMOX_STRING, .idle = TRUE}, SETTINGS PROXMOX_END};
+
+const ProxmoxRow proxmox_rows_storage_config[] = {
+    {"POST", "/storage", add_parameters, .answer = add, .help = "adds a storage"},
+    {"PUT", "/storage/{storage}", change_parameters, .answer = change,
+     .help = "changes a storage"},
+    {"DELETE", "/storage/{storage}", .answer = remove_storage,
+     .help = "removes a storage, and keeps its data"},
+    {.verb = NULL},
+};

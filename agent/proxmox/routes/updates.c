@@ -1,0 +1,83 @@
+/* A node's packages and its power: /nodes/{node}/apt, and POST /nodes/{node}/status. */
+#include "agent/proxmox/routes/row.h"
+
+#include <string.h>
+
+enum { REFUSAL_SECONDS = 20 };
+
+/* Their API answers null at once, and no task: so only an early failure is the answer. */
+static json_t *power(const ProxmoxCall *call, GError **error)
+{
+    gboolean reboots = g_str_equal(wire_get_string(call->params, "command", ""), "reboot");
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(json_t) started =
+        proxmox_ask(call, reboots ? "node.reboot" : "node.shutdown", NULL, error);
+    if (!started)
+        return NULL;
+    g_auto(TaskWatch) watch =
+        proxmox_task_watch(call->agents, call->node, wire_get_string(started, "task", ""));
+    if (!task_await(&watch, REFUSAL_SECONDS, NULL, &failure) &&
+        task_state_has_ended(watch.state))
+        return wire_pass_null(error, &failure);
+    return NULL;
+}
+
+static json_t *list_updates(const ProxmoxCall *call, GError **error)
+{
+    static const ProxmoxField fields[] = {
+        {"Package", "package", PROXMOX_COPY}, {"Title", "package", PROXMOX_COPY},
+        {"Version", "new", PROXMOX_COPY},     {"OldVersion", "old", PROXMOX_COPY},
+        {"Arch", "arch", PROXMOX_COPY},       PROXMOX_FIELDS_END};
+    g_autoptr(json_t) packages =
+        proxmox_ask_list(call, "node.updates", NULL, "packages", error);
+    json_t *made = packages ? json_array() : NULL;
+    JSON_EACH (package, packages) {
+        if (!wire_get_string(package, "new", NULL))
+            continue;
+        const char *origin = wire_get_string(package, "origin", "");
+        g_autofree char *label = g_strndup(origin, strcspn(origin, ":,"));
+        json_t *one = proxmox_object(package, fields);
+        json_object_set_new(one, "Origin", wire_string(label));
+        json_array_append_new(made, one);
+    }
+    return made;
+}
+
+static json_t *list_versions(const ProxmoxCall *call, GError **error)
+{
+    static const ProxmoxField fields[] = {
+        {"Package", "package", PROXMOX_COPY}, {"Title", "package", PROXMOX_COPY},
+        {"Version", "version", PROXMOX_COPY}, {"OldVersion", "version", PROXMOX_COPY},
+        {"Arch", "arch", PROXMOX_COPY},       PROXMOX_FIELDS_END};
+    g_autoptr(json_t) survey = proxmox_ask(call, "node.updates", NULL, error);
+    json_t *made = survey ? json_array() : NULL;
+    JSON_EACH (package, json_object_get(survey, "versions")) {
+        json_t *one = proxmox_object(package, fields);
+        const json_t *update = wire_array_find(json_object_get(survey, "packages"), "package",
+                                               wire_get_string(package, "package", ""));
+        json_object_set_new(one, "CurrentState", json_string("Installed"));
+        wire_set_text(one, "Version", wire_get_string(update, "new", NULL));
+        json_array_append_new(made, one);
+    }
+    return made;
+}
+
+static const ProxmoxParameter power_parameters[] = {
+    {"command", PROXMOX_STRING, TRUE, .choices = "reboot|shutdown"}, PROXMOX_END};
+
+static const ProxmoxParameter refresh_parameters[] = {
+    PROXMOX_REFUSED("notify", BOOLEAN), {"quiet", PROXMOX_BOOLEAN, .idle = TRUE}, PROXMOX_END};
+
+const ProxmoxRow proxmox_rows_updates[] = {
+    {"POST", "/nodes/{node}/status", power_parameters, .answer = power,
+     .help = "reboots a node, or shuts it down"},
+    {"GET", "/nodes/{node}/apt", .answer = proxmox_children,
+     .help = "what there is of a node's packages"},
+    {"GET", "/nodes/{node}/apt/update", .answer = list_updates,
+     .help = "the updates that wait on a node"},
+    {"POST", "/nodes/{node}/apt/update", refresh_parameters, "node.refresh",
+     .help = "fetches a node's package lists"},
+    {"GET", "/nodes/{node}/apt/versions", .answer = list_versions,
+     .help = "the versions of the packages that a node is made of"},
+    {.verb = NULL},
+};

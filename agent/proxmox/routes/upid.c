@@ -1,0 +1,145 @@
+#include "agent/proxmox/routes/upid.h"
+
+#include "backend/base/error.h"
+#include "backend/wire/vocabulary.h"
+
+#include <string.h>
+
+enum { PARTS = 9, STAMP = 22 /* 20261123T101500.123456 */ };
+
+/* What Proxmox calls a task of a VM, and of a container. */
+static const struct {
+    const char *method, *vm, *ct;
+} types[] = {
+    {"guest.start", "qmstart", "vzstart"},
+    {"guest.shutdown", "qmshutdown", "vzshutdown"},
+    {"guest.stop", "qmstop", "vzstop"},
+    {"guest.reboot", "qmreboot", "vzreboot"},
+    {"guest.reset", "qmreset", "vzreset"},
+    {"guest.pause", "qmpause", "vzsuspend"},
+    {"guest.resume", "qmresume", "vzresume"},
+    {"guest.save", "qmsuspend", "vzsuspend"},
+    {"guest.delete", "qmdestroy", "vzdestroy"},
+    {"guest.migrate", "qmigrate", "vzmigrate"},
+    {"guest.create", "qmcreate", "vzcreate"},
+    {"guest.clone", "qmclone", "vzclone"},
+    {"guest.template", "qmtemplate", "vztemplate"},
+    {"guest.change", "qmconfig", "vzconfig"},
+    {"guest.configure", "qmconfig", "vzconfig"},
+    {"guest.rename", "qmconfig", "vzconfig"},
+    {"guest.autostart", "qmconfig", "vzconfig"},
+    {"guest.disk_add", "qmconfig", "vzconfig"},
+    {"guest.disk_attach", "qmconfig", "vzconfig"},
+    {"guest.disk_detach", "qmconfig", "vzconfig"},
+    {"guest.sendkey", "qmsendkey", "qmsendkey"},
+    {"guest.console", "vncproxy", "vncproxy"},
+    {"guest.display", "vncproxy", "vncproxy"},
+    {"guest.insert", "qmconfig", "vzconfig"},
+    {"guest.eject", "qmconfig", "vzconfig"},
+    {"guest.snapshot", "qmsnapshot", "vzsnapshot"},
+    {"guest.rollback", "qmrollback", "vzrollback"},
+    {"guest.snapshot_delete", "qmdelsnapshot", "vzdelsnapshot"},
+    {"guest.disk_resize", "resize", "resize"},
+    {"guest.disk_move", "qmmove", "move_volume"},
+    {"backup.run", "vzdump", "vzdump"},
+    {"backup.all", "vzdump", "vzdump"},
+    {"backup.restore", "qmrestore", "vzrestore"},
+    {"backup.prune", "prunebackups", "prunebackups"},
+    {"volume.delete", "imgdel", "imgdel"},
+    {"disk.wipe", "wipedisk", "wipedisk"},
+    {"disk.init_gpt", "diskinit", "diskinit"},
+    {"image.put", "imgcopy", "imgcopy"},
+    {"image.get", "download", "download"},
+    {"vnet.apply", "reloadnetworkall", "reloadnetworkall"},
+    {"startall", "startall", "startall"},
+    {"stopall", "stopall", "stopall"},
+    {"node.drain", "migrateall", "migrateall"},
+    {"node.refresh", "aptupdate", "aptupdate"},
+};
+
+static const char *type_of(const char *method, GuestKind kind)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(types); i++)
+        if (strcmp(types[i].method, method) == 0)
+            return kind == GUEST_KIND_CT ? types[i].ct : types[i].vm;
+    return NULL;
+}
+
+char *proxmox_user_id(const char *user)
+{
+    return strchr(user, '@') ? g_strdup(user) : g_strconcat(user, "@" PROXMOX_REALM, NULL);
+}
+
+static GDateTime *parse_stamp(const char *task)
+{
+    /* 20261123T101500 is ISO 8601, and Z its zone. */
+    if (strnlen(task, STAMP + 2) < STAMP + 2 || task[15] != '.' || task[STAMP] != '-')
+        return NULL;
+    g_autofree char *stamp = g_strdup_printf("%.15sZ", task);
+    return g_date_time_new_from_iso8601(stamp, NULL);
+}
+
+char *proxmox_upid_make(const char *task, const char *method, const char *object,
+                        const char *owner)
+{
+    GuestKind kind = GUEST_KIND_VM;
+    int number = 0;
+    g_autoptr(GDateTime) time = parse_stamp(task);
+    guint64 micros;
+    g_autofree char *fraction = time ? g_strndup(task + 16, 6) : NULL;
+    if (!time ||
+        !g_ascii_string_to_unsigned(fraction, 10, 0, G_USEC_PER_SEC - 1, &micros, NULL))
+        return NULL;
+    g_autofree char *id = guest_id_parse(object, &kind, &number)
+                              ? g_strdup_printf("%d", number)
+                              : g_strdup(object ? object : "");
+    const char *known = type_of(method, kind);
+    g_autofree char *type = g_strdup(known ? known : method);
+    g_autofree char *user = proxmox_user_id(owner);
+    /* These three end a part, or break a path. */
+    g_strdelimit(id, ":/ ", '-');
+    g_strdelimit(type, ":/ ", '-');
+    g_strdelimit(user, ":/ ", '-');
+    return g_strdup_printf("UPID:%s:%08X:%08X:%08X:%s:%s:%s:", task + STAMP + 1, (guint)micros,
+                           0, (guint)g_date_time_to_unix(time), type, id, user);
+}
+
+static gboolean parse_hex(const char *text, guint64 *number)
+{
+    return strlen(text) >= 8 &&
+           g_ascii_string_to_unsigned(text, 16, 0, G_MAXUINT64, number, NULL);
+}
+
+gboolean proxmox_upid_parse(const char *upid, ProxmoxTask *task, GError **error)
+{
+    g_auto(GStrv) parts = g_strsplit(upid, ":", PARTS + 1);
+    guint64 pid, pstart, start;
+    if (g_strv_length(parts) != PARTS || strcmp(parts[0], "UPID") != 0 || !*parts[1] ||
+        !parse_hex(parts[2], &pid) || pid >= G_USEC_PER_SEC || !parse_hex(parts[3], &pstart) ||
+        !parse_hex(parts[4], &start) || start > G_MAXUINT32 || *parts[PARTS - 1])
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "upid",
+                               "unable to parse worker upid '%s'", upid);
+    g_autoptr(GDateTime) time = g_date_time_new_from_unix_utc((gint64)start);
+    g_autofree char *stamp = g_date_time_format(time, "%Y%m%dT%H%M%S");
+    *task = (ProxmoxTask){
+        .task = g_strdup_printf("%s.%06u-%s", stamp, (guint)pid, parts[1]),
+        .node = g_strdup(parts[1]),
+        .type = g_strdup(parts[5]),
+        .id = g_strdup(parts[6]),
+        .user = g_strdup(parts[7]),
+        .started = (gint64)start,
+        .pid = (guint)pid,
+        .pstart = (guint)pstart,
+    };
+    return TRUE;
+}
+
+void proxmox_task_clear(ProxmoxTask *task)
+{
+    g_free(task->task);
+    g_free(task->node);
+    g_free(task->type);
+    g_free(task->id);
+    g_free(task->user);
+    *task = (ProxmoxTask){0};
+}

@@ -1,0 +1,224 @@
+/* pveum: pools, and the tokens and roles of the nodes' Unix users. What would need a realm or a
+ * role of one's own is refused, since the nearest role would give more than was asked for. */
+#include "agent/proxmox/tools/tool.h"
+
+#include <string.h>
+
+#define REALM "@pam"
+#define POOL  "/pool/"
+
+enum { DAY = 86400 };
+
+/* The user of ANNA@pam, which the caller frees. NULL: it is of another realm, and that is said.
+ */
+static char *user_of(const char *id)
+{
+    if (g_str_has_suffix(id, REALM) && *id != '@') /* which would be a group */
+        return g_strndup(id, strlen(id) - strlen(REALM));
+    (void)tool_fail("no such user ('%s'): the users are those of the nodes' system, NAME" REALM,
+                    id);
+    return NULL;
+}
+
+/* ---- tokens ---- */
+
+/* With the original's borders, by which scripts cut the secret out. */
+static void print_token(const char *id, const char *secret)
+{
+    int width = (int)MAX(strlen(id), strlen(secret));
+    (void)printf("│ key          │ %-*s │\n│ full-tokenid │ %-*s │\n│ value        │ %-*s │\n",
+                 width, "value", width, id, width, secret);
+}
+
+/* Without separate privileges a token has its user's role. With them it begins as a viewer. */
+static int add_token(Tool *tool)
+{
+    g_autofree char *user = user_of(tool_option(tool, "userid", ""));
+    gboolean separate = tool_switch(tool, "privsep", TRUE);
+    gint64 end = 0;
+    if (!user)
+        return TOOL_FAILED;
+    if (!g_ascii_string_to_signed(tool_option(tool, "expire", "0"), 10, 0, G_MAXINT64, &end,
+                                  NULL) ||
+        (end && end - wire_now() < DAY))
+        return tool_fail(
+            "expire: it is 0, or a time in seconds since 1970 at least a day from now");
+    if (tool_option(tool, "comment", NULL))
+        (void)fputs("WARN: a token keeps no comment\n", stderr);
+    g_autoptr(json_t) made = tool_ask(
+        tool, "token.add",
+        json_pack("{s:s,s:s,s:s,s:o*}", "user", user, "name", tool_option(tool, "tokenid", ""),
+                  "role", separate ? "viewer" : "admin", "days",
+                  end ? json_integer((end - wire_now()) / DAY) : NULL));
+    g_auto(GStrv) halves = g_strsplit(wire_get_string(made, "token", ""), "=", 2);
+    if (g_strv_length(halves) != 2)
+        return TOOL_FAILED;
+    g_autoptr(json_t) answer = json_pack("{s:s,s:{s:i},s:s}", "full-tokenid", halves[0], "info",
+                                         "privsep", separate, "value", halves[1]);
+    if (tool->command.format != API_TEXT)
+        return api_command_show(&tool->command, answer);
+    print_token(halves[0], halves[1]);
+    return 0;
+}
+
+static int list_tokens(Tool *tool)
+{
+    g_autofree char *user = user_of(tool_option(tool, "userid", ""));
+    g_autoptr(json_t) found = user ? tool_ask(tool, "token.list", NULL) : NULL;
+    g_autoptr(json_t) tokens = json_array();
+    JSON_EACH (token, json_object_get(found, "tokens"))
+        if (g_strcmp0(wire_get_string(token, "user", ""), user) == 0)
+            json_array_append_new(
+                tokens, json_pack("{s:s,s:I,s:i}", "tokenid",
+                                  wire_get_string(token, "name", ""), "expire",
+                                  (json_int_t)wire_get_integer(token, "expires", 0), "privsep",
+                                  !g_str_equal(wire_get_string(token, "role", ""), "admin")));
+    return found ? api_command_show(&tool->command, tokens) : TOOL_FAILED;
+}
+
+static int remove_token(Tool *tool)
+{
+    g_autofree char *user = user_of(tool_option(tool, "userid", ""));
+    g_autoptr(json_t) done = user ? tool_ask(tool, "token.remove",
+                                             json_pack("{s:s,s:s}", "user", user, "name",
+                                                       tool_option(tool, "tokenid", "")))
+                                  : NULL;
+    return done ? 0 : TOOL_FAILED;
+}
+
+/* ---- roles ---- */
+
+/* Adds to grants an object with user, and for a token with name, for each item of the option. A
+ * token's name that a shell has swallowed must not leave the role to its user. */
+static int read_grantees(const Tool *tool, const char *option, json_t *grants)
+{
+    g_auto(GStrv) all = g_strsplit_set(tool_option(tool, option, ""), ",; ", -1);
+    gboolean tokens = g_str_equal(option, "tokens");
+    for (char **whom = all; *whom; whom++) {
+        g_auto(GStrv) halves = g_strsplit(*whom, "!", 2);
+        if (!**whom)
+            continue;
+        if (tokens != (halves[1] != NULL))
+            return tool_fail("%s: each is USER" REALM "%s, not '%s'", option,
+                             tokens ? "!NAME" : "", *whom);
+        g_autofree char *user = user_of(halves[0]);
+        if (!user)
+            return TOOL_FAILED;
+        json_array_append_new(grants, json_pack("{s:s,s:s*}", "user", user, "name", halves[1]));
+    }
+    return 0;
+}
+
+/* The role that the store has for that user or token. Borrowed from the list; "": none. */
+static const char *role_in(const json_t *list, const char *user, const char *token,
+                           const char *pool)
+{
+    JSON_EACH (entry, json_object_get(list, token ? "tokens" : "roles"))
+        if (g_str_equal(wire_get_string(entry, token ? "user" : "who", ""), user) &&
+            g_strcmp0(wire_get_string(entry, token ? "name" : "pool", NULL),
+                      token ? token : pool) == 0)
+            return wire_get_string(entry, "role", "");
+    return "";
+}
+
+/* In Proxmox roles add up, so none takes a higher one's place. pool NULL: in the whole cluster.
+ */
+static int give_role(Tool *tool, const json_t *grant, const char *role, const char *pool)
+{
+    const char *user = wire_get_string(grant, "user", ""),
+               *token = wire_get_string(grant, "name", NULL);
+    g_autoptr(json_t) list = tool_ask(tool, token ? "token.list" : "role.list", NULL);
+    const char *present = role_in(list, user, token, pool);
+    if (!list)
+        return TOOL_FAILED;
+    if (g_str_equal(role, "viewer") && proxmox_is_one_of(present, "operator|admin")) {
+        (void)printf("WARN: %s" REALM "%s%s stays %s: 'gantry %s set' lowers a role\n", user,
+                     token ? "!" : "", token ? token : "", present, token ? "token" : "role");
+        return 0;
+    }
+    g_autoptr(json_t) done =
+        token ? tool_ask(tool, "token.set",
+                         json_pack("{s:s,s:s,s:s}", "user", user, "name", token, "role", role))
+              : tool_ask(tool, "role.set",
+                         json_pack("{s:s,s:s,s:s*}", "who", user, "role", role, "pool", pool));
+    JSON_EACH (warning, json_object_get(done, "warnings"))
+        (void)printf("WARN: %s\n", json_is_string(warning) ? json_string_value(warning) : "");
+    if (done && pool)
+        (void)printf("WARN: with a role on a pool, %s" REALM " also sees the whole cluster\n",
+                     user);
+    return done ? 0 : TOOL_FAILED;
+}
+
+/* NULL: there is none for one of them. */
+static const char *highest_role(const char *theirs)
+{
+    g_auto(GStrv) names = g_strsplit_set(theirs, ",; ", -1);
+    const char *role = NULL;
+    for (char **name = names; *name; name++)
+        if (g_str_equal(*name, "Administrator"))
+            role = "admin";
+        else if (g_str_equal(*name, "PVEAuditor"))
+            role = role ? role : "viewer";
+        else if (**name)
+            return NULL;
+    return role;
+}
+
+/* Nothing is granted before all of the command line has been read. */
+static int modify_rights(Tool *tool)
+{
+    const char *path = tool_option(tool, "path", ""), *theirs = tool_option(tool, "roles", "");
+    const char *role = highest_role(theirs);
+    const char *pool = g_str_has_prefix(path, POOL) ? path + strlen(POOL) : NULL;
+    g_autoptr(json_t) grants = json_array();
+    if (!role)
+        return tool_fail(
+            "roles: Administrator and PVEAuditor exist here, not '%s'; 'gantry role "
+            "set' also has operator",
+            theirs);
+    if ((!pool && g_strcmp0(path, "/") != 0) || !tool_switch(tool, "propagate", TRUE))
+        return tool_fail("a role holds for all below / or " POOL "NAME, and for no other path");
+    if (pool && *tool_option(tool, "tokens", ""))
+        return tool_fail("a token's role holds wherever its user's does: give the path /");
+    if (read_grantees(tool, "users", grants) || read_grantees(tool, "tokens", grants))
+        return TOOL_FAILED;
+    if (json_array_size(grants) == 0)
+        return tool_fail("say whose role it is, with --users or --tokens");
+    JSON_EACH (grant, grants)
+        if (give_role(tool, grant, role, pool))
+            return TOOL_FAILED;
+    return 0;
+}
+
+/* ---- the subcommands ---- */
+
+#define USERS                                                                                  \
+    .instead = "users are those of the nodes' system: use adduser, and 'gantry role set'"
+
+const Subcommand tool_rows_access[] = {
+    {"pveum", "pool list", "", "GET", "/pools", .shows = TRUE},
+    {"pveum", "pool add", "poolid", "POST", "/pools"},
+    {"pveum", "pool modify", "poolid", "PUT", "/pools"},
+    {"pveum", "pool delete", "poolid", "DELETE", "/pools"},
+    {"pveum", "user list", "", "GET", "/access/users", .shows = TRUE},
+    {"pveum", "user permissions", "[userid]", "GET", "/access/permissions", .shows = TRUE},
+    {"pveum", "user token add", "userid tokenid", .run = add_token,
+     .options = "privsep|expire|comment"},
+    {"pveum", "user token list", "userid", .run = list_tokens, .options = ""},
+    {"pveum", "user token delete|user token remove", "userid tokenid", .run = remove_token,
+     .options = ""},
+    {"pveum", "acl modify|aclmod", "path", .run = modify_rights,
+     .options = "roles|users|tokens|propagate"},
+    {"pveum", "realm list", "", "GET", "/access/domains", .shows = TRUE},
+    {"pveum", "acl list", .instead = "use 'gantry role ls'"},
+    {"pveum", "acl delete|acldel", .instead = "use 'gantry role rm'"},
+    {"pveum", "user add|useradd", USERS},
+    {"pveum", "user modify|usermod", USERS},
+    {"pveum", "user delete|userdel", USERS},
+    {"pveum", "passwd", USERS},
+    {"pveum", "group|groupadd|groupmod|groupdel",
+     .instead = "groups are those of the nodes' system: use 'gantry role set @GROUP'"},
+    {"pveum", "role|roleadd|rolemod|roledel",
+     .instead = "the roles are viewer, operator and admin: see 'gantry help role'"},
+    {NULL},
+};

@@ -1,0 +1,448 @@
+/* vzdump. Tasks write archives only into storages, and only with zstd. Another directory,
+ * another compressor and standard output are served from there, a guest at a time. */
+#include "agent/proxmox/routes/upid.h"
+#include "agent/proxmox/tools/tool.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define ZSTD       ".zst"
+#define STAYS_ZSTD "WARN: --compress has had no effect: the backup is packed by zstd\n"
+
+typedef struct {
+    const char *names;   /* of --compress, with | between */
+    const char *ending;  /* of the archive */
+    const char *program; /* that packs its input; NULL: it stays as the task wrote it */
+} Packer;
+
+static const Packer packers[] = {
+    {"zstd", ZSTD, NULL}, {"gzip", ".gz", "gzip"}, {"lzo|1", ".lzo", "lzop"}, {"0", "", "cat"}};
+
+typedef struct {
+    Tool *tool;
+    const Packer *packer;
+    char *directory; /* where archives go that stay in no storage */
+    gboolean piped;  /* or to standard output */
+    guint64 keep;    /* of each guest in that directory; 0: all */
+} Dump;
+
+static void dump_clear(Dump *dump)
+{
+    g_free(dump->directory);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Dump, dump_clear)
+
+/* ---- options ---- */
+
+/* The options that are read here get their whole names. */
+static void complete_options(Tool *tool)
+{
+    static const char *const names[][2] = {
+        {"c", "compress"},   {"d", "dumpdir"}, {"stor", "storage"},      {"stdo", "stdout"},
+        {"max", "maxfiles"}, {"po", "pool"},   {"pru", "prune-backups"}, {"pro", "protected"},
+        {"a", "all"},        {"r", "remove"},  {"sc", "script"}};
+    g_autoptr(json_t) given = json_copy(tool->options);
+    JSON_MEMBERS (word, value, given)
+        for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
+            if (g_str_has_prefix(word, names[i][0]) && g_str_has_prefix(names[i][1], word)) {
+                (void)json_object_del(tool->options, word);
+                (void)json_object_set(tool->options, names[i][1], value);
+            }
+}
+
+/* The words of a list, which is an option or several operands: a new array. */
+static json_t *split_list(const Tool *tool, const char *name)
+{
+    const json_t *value = json_object_get(tool->options, name);
+    g_auto(GStrv) operands =
+        json_is_array(value) ? wire_strings_dup(wire_strings(value)) : NULL;
+    g_autofree char *text =
+        operands ? g_strjoinv(",", operands) : g_strdup(tool_option(tool, name, ""));
+    g_auto(GStrv) words = g_strsplit_set(text, ",; ", -1);
+    json_t *list = json_array();
+    for (char **word = words; *word; word++)
+        if (**word)
+            json_array_append_new(list, json_string(*word));
+    return list;
+}
+
+static int read_retention(Dump *dump)
+{
+    const char *rules = tool_option(dump->tool, "prune-backups", NULL);
+    const char *count = !rules ? tool_option(dump->tool, "maxfiles", "0")
+                        : g_str_equal(rules, "keep-all=1")      ? "0"
+                        : g_str_has_prefix(rules, "keep-last=") ? rules + strlen("keep-last=")
+                                                                : "";
+    if (!tool_switch(dump->tool, "remove", TRUE) ||
+        g_ascii_string_to_unsigned(count, 10, 0, G_MAXINT, &dump->keep, NULL))
+        return 0;
+    return tool_fail(
+        "outside a storage only --maxfiles N and --prune-backups keep-last=N prune: "
+        "add one with 'pvesm add dir NAME --path PATH --content backup'");
+}
+
+static int read_options(Dump *dump)
+{
+    Tool *tool = dump->tool;
+    const char *given = tool_option(tool, "dumpdir", NULL);
+    if (given && !*given)
+        return tool_fail("dumpdir: it is empty");
+    g_autofree char *directory = given ? tool_real_directory(given) : NULL;
+    g_autofree char *dumps = directory ? tool_find_dumps(tool, directory) : NULL;
+    dump->piped = tool_switch(tool, "stdout", FALSE);
+    (void)json_object_del(tool->options, "stdout");
+    const char *compress = tool_option(tool, "compress", dump->piped ? "0" : "zstd");
+    for (size_t i = 0; i < G_N_ELEMENTS(packers); i++)
+        if (proxmox_is_one_of(compress, packers[i].names))
+            dump->packer = &packers[i];
+    if (!proxmox_is_one_of(compress, dump->packer->names))
+        return tool_fail("compress: it must be 0, 1, gzip, lzo or zstd, not '%s'", compress);
+    if ((given != NULL) + dump->piped + (tool_option(tool, "storage", NULL) != NULL) > 1)
+        return tool_fail("give only one of --storage, --dumpdir and --stdout");
+    wire_set_text(tool->options, "dumpdir", dumps);
+    if ((dump->piped || (directory && !dumps)) && tool_switch(tool, "protected", FALSE))
+        return tool_fail("protected: only a backup in a storage can be protected");
+    if (!directory || dumps)
+        return 0;
+    if (!g_file_test(directory, G_FILE_TEST_IS_DIR))
+        return tool_fail("dumpdir '%s' does not exist", directory);
+    if (access(directory, W_OK) != 0)
+        return tool_fail("dumpdir '%s': %s", directory, g_strerror(errno));
+    /* One that unmounts the directory at job-end would do so before the archive is there. */
+    if (tool_option(tool, "script", NULL))
+        return tool_fail("script: a hook runs only for a storage: add one with 'pvesm add dir "
+                         "NAME --path PATH --content backup'");
+    dump->directory = g_steal_pointer(&directory);
+    return read_retention(dump);
+}
+
+/* The numbers of this node's guests that the options choose: a new array, or NULL. */
+static json_t *choose_guests(Tool *tool, const char *node)
+{
+    g_autoptr(json_t) named = split_list(tool, "vmid"), except = split_list(tool, "exclude");
+    g_autoptr(json_t) pools = split_list(tool, "pool");
+    g_autoptr(json_t) all =
+        tool_call(tool, "GET", "/cluster/resources", json_pack("{s:s}", "type", "vm"));
+    g_autoptr(json_t) sorted = tool_sorted(all, "vmid"), chosen = json_array();
+    g_autoptr(json_t) known = json_array();
+    JSON_EACH (guest, sorted) {
+        g_autofree char *vmid = tool_text(guest, "vmid");
+        json_array_append_new(known, json_string(vmid));
+        if (g_str_equal(wire_get_string(guest, "node", ""), node) &&
+            !wire_array_has(except, vmid) &&
+            (tool_switch(tool, "all", FALSE) || wire_array_has(named, vmid) ||
+             wire_array_has(pools, wire_get_string(guest, "pool", ""))))
+            json_array_append_new(chosen, json_string(vmid));
+    }
+    JSON_EACH (vmid, all ? named : NULL)
+        if (!wire_array_has(known, json_string_value(vmid))) {
+            (void)tool_fail("unable to find VM '%s'", json_string_value(vmid));
+            return NULL;
+        }
+    return all ? g_steal_pointer(&chosen) : NULL;
+}
+
+/* ---- an archive's files ---- */
+
+/* The caller frees it. */
+static char *log_of(const char *archive)
+{
+    const char *base = strrchr(archive, '/');
+    return g_strdup_printf("%.*s.log", (int)(base + strcspn(base, ".") - archive), archive);
+}
+
+static int remove_archive(const char *archive)
+{
+    g_autofree char *log = log_of(archive), *notes = g_strconcat(archive, ".notes", NULL);
+    if (unlink(archive) != 0)
+        return tool_fail("%s cannot be removed: %s", archive, g_strerror(errno));
+    (void)unlink(log);
+    (void)unlink(notes);
+    return 0;
+}
+
+static int write_packed(const Packer *packer, const char *archive, int output)
+{
+    return tool_spawn(packer->program
+                          ? json_pack("[s,s,s,s,s,s]", "bash", "-c",
+                                      "set -o pipefail; zstd -dcq -- \"$1\" | \"$2\"", "vzdump",
+                                      archive, packer->program)
+                          : json_pack("[s,s,s]", "cat", "--", archive),
+                      TOOL_NO_INPUT, output);
+}
+
+/* A rename lasts only once its directory is written. Some file systems cannot be asked. */
+static gboolean sync_folder(const char *file)
+{
+    g_autofree char *folder = g_path_get_dirname(file);
+    int directory = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    gboolean good = directory < 0 || fsync(directory) == 0 || errno == EINVAL;
+    if (directory >= 0)
+        (void)close(directory);
+    return good;
+}
+
+/* The new file gets its name, and the old one goes, only when it is whole and on the disk: a
+ * part would count as a backup, and push a good one out. */
+static int copy_packed(const Packer *packer, const char *archive, const char *target)
+{
+    g_autofree char *folder = g_path_get_dirname(target);
+    g_autofree char *part = g_build_filename(folder, ".vzdump-XXXXXX", NULL);
+    struct stat status = {.st_mode = 0600};
+    (void)stat(archive, &status);
+    int output = g_mkstemp_full(part, O_WRONLY | O_CLOEXEC, (int)(status.st_mode & 0666));
+    if (output < 0)
+        return tool_fail("%s: %s", target, g_strerror(errno));
+    gboolean good = write_packed(packer, archive, output) == 0 && fsync(output) == 0;
+    if (close(output) == 0 && good && rename(part, target) == 0 && sync_folder(target))
+        return unlink(archive) == 0 ? 0 : tool_fail("%s: %s", archive, g_strerror(errno));
+    (void)unlink(part);
+    return tool_fail("%s cannot be written", target);
+}
+
+static int move_file(const char *from, const char *to)
+{
+    if (g_str_equal(from, to))
+        return 0;
+    if (rename(from, to) == 0)
+        return sync_folder(to) ? 0 : tool_fail("%s cannot be written", to);
+    return errno == EXDEV ? copy_packed(&packers[0], from, to)
+                          : tool_fail("%s: %s", to, g_strerror(errno));
+}
+
+static int move_if_there(const char *from, const char *to)
+{
+    return g_file_test(from, G_FILE_TEST_EXISTS) ? move_file(from, to) : 0;
+}
+
+static int move_archive(const Packer *packer, const char *archive, const char *target)
+{
+    static const char *const companions[] = {".notes", ".protected"};
+    g_autofree char *log = log_of(archive), *new_log = log_of(target);
+    if (packer->program ? copy_packed(packer, archive, target) : move_file(archive, target))
+        return tool_fail("the archive stays in %s", archive);
+    int status = move_if_there(log, new_log);
+    for (size_t i = 0; i < G_N_ELEMENTS(companions); i++) {
+        g_autofree char *from = g_strconcat(archive, companions[i], NULL);
+        g_autofree char *to = g_strconcat(target, companions[i], NULL);
+        status |= move_if_there(from, to);
+    }
+    return status ? TOOL_FAILED : 0;
+}
+
+static gint newest_first(gconstpointer one, gconstpointer other)
+{
+    return strcmp(*(char *const *)other, *(char *const *)one);
+}
+
+/* The guest's archives in the directory that are older than the new one, and not protected. */
+static int prune(const Dump *dump, const char *fresh)
+{
+    const char *name = strrchr(fresh, '/') + 1;
+    g_auto(GStrv) parts = g_strsplit(name, "-", 4); /* vzdump, the kind, the number, the time */
+    g_autoptr(GPtrArray) older = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(GDir) directory =
+        g_strv_length(parts) == 4 ? g_dir_open(dump->directory, 0, NULL) : NULL;
+    if (!directory)
+        return tool_fail("%s cannot be pruned", dump->directory);
+    g_autofree char *pattern = g_strdup_printf(
+        "^vzdump-%s-%s-\\d{4}(_\\d\\d){2}-\\d\\d(_\\d\\d){2}\\.(vma|tar)(\\.(zst|gz|lzo))?\\z",
+        parts[1], parts[2]);
+    for (const char *each; (each = g_dir_read_name(directory));) {
+        g_autofree char *mark = g_strconcat(dump->directory, "/", each, ".protected", NULL);
+        if (g_regex_match_simple(pattern, each, G_REGEX_RAW, 0) && strcmp(each, name) < 0 &&
+            !g_file_test(mark, G_FILE_TEST_EXISTS))
+            g_ptr_array_add(older, g_build_filename(dump->directory, each, NULL));
+    }
+    g_ptr_array_sort(older, newest_first);
+    int status = 0;
+    for (guint64 i = dump->keep - 1; i < older->len; i++) {
+        if (!dump->tool->command.quiet)
+            (void)printf("INFO: delete old backup '%s'\n", (char *)older->pdata[i]);
+        status = remove_archive(older->pdata[i]) ? TOOL_FAILED : status;
+    }
+    return status;
+}
+
+/* Takes a new archive to where it was asked for. Scripts find its path in these lines. */
+static int deliver(const Dump *dump, const char *archive, const char *vmid)
+{
+    if (dump->piped) {
+        int status = write_packed(dump->packer, archive, -1);
+        return remove_archive(archive) || status ? TOOL_FAILED : 0;
+    }
+    const char *base = strrchr(archive, '/');
+    g_autofree char *folder = g_path_get_dirname(archive);
+    const Packer *packer = dump->packer;
+    if (packer->program && !dump->directory && access(folder, W_OK) != 0) {
+        (void)fputs(STAYS_ZSTD, stderr);
+        packer = &packers[0];
+    }
+    g_autofree char *target =
+        g_strdup_printf("%s%.*s%s", dump->directory ? dump->directory : folder,
+                        (int)(strlen(base) - strlen(ZSTD)), base, packer->ending);
+    if (!g_str_equal(archive, target) && g_file_test(target, G_FILE_TEST_EXISTS))
+        return tool_fail("%s is there already: the archive stays in %s", target, archive);
+    if (move_archive(packer, archive, target))
+        return TOOL_FAILED;
+    if (!dump->tool->command.quiet)
+        (void)printf("INFO: creating vzdump archive '%s'\nINFO: Finished Backup of VM %s\n",
+                     target, vmid);
+    /* A name has the second of the backup, and the storage no longer knows that this one is
+     * taken. */
+    if (!g_str_equal(archive, target))
+        g_usleep((gulong)(G_USEC_PER_SEC - g_get_real_time() % G_USEC_PER_SEC));
+    return dump->keep ? prune(dump, target) : 0;
+}
+
+/* ---- the backups ---- */
+
+/* The path of this node's archive of that name, which the caller frees; or NULL. */
+static char *find_archive(Tool *tool, const char *archive)
+{
+    g_autoptr(json_t) storages = tool_peek(tool, "/storage");
+    g_autoptr(json_t) states = tool_peek(tool, "storage"); /* a dead share would hang */
+    JSON_EACH (storage, storages) {
+        const char *top = wire_get_string(storage, "path", "");
+        const char *name = wire_get_string(storage, "storage", "");
+        const char *asked = tool_option(tool, "storage", NULL);
+        if (*top != '/' ||
+            (asked ? !g_str_equal(asked, name)
+                   : !wire_get_integer(wire_array_find(states, "storage", name), "active", 0)))
+            continue;
+        g_autofree char *path = g_build_filename(top, "dump", archive, NULL);
+        if (g_file_test(path, G_FILE_TEST_IS_REGULAR))
+            return g_steal_pointer(&path);
+    }
+    return NULL;
+}
+
+/* The caller frees it. */
+static char *read_log(Tool *tool, const char *task)
+{
+    GString *log = g_string_new(NULL);
+    for (json_int_t offset = 0;;) {
+        g_autoptr(json_t) piece =
+            tool_ask(tool, "task.log", json_pack("{s:s,s:I}", "task", task, "offset", offset));
+        if (wire_get_integer(piece, "offset", 0) <= offset)
+            return g_string_free(log, FALSE);
+        g_string_append(log, wire_get_string(piece, "text", ""));
+        offset = wire_get_integer(piece, "offset", 0);
+    }
+}
+
+/* The names of the archives that this task has had made: a new array. A job may save the same
+ * guest into the same storage meanwhile, so what is new there tells nothing. */
+static json_t *archives_of(Tool *tool, const char *upid)
+{
+    g_auto(ProxmoxTask) all = {0};
+    g_autofree char *log =
+        proxmox_upid_parse(upid, &all, NULL) ? read_log(tool, all.task) : g_strdup("");
+    g_autoptr(GRegex) line =
+        g_regex_new(" is saved by the task (\\S+)$", G_REGEX_MULTILINE | G_REGEX_RAW, 0, NULL);
+    g_autoptr(GMatchInfo) match = NULL;
+    json_t *names = json_array();
+    for (gboolean more = g_regex_match(line, log, 0, &match); more;
+         more = g_match_info_next(match, NULL)) {
+        g_autofree char *id = g_match_info_fetch(match, 1);
+        g_autoptr(json_t) task = tool_ask(tool, "task.show", json_pack("{s:s}", "task", id));
+        const char *name = wire_get_string(json_object_get(task, "result"), "backup", "");
+        if (g_regex_match_simple("^vzdump-\\w+-\\d+-[\\w.-]+\\" ZSTD "\\z", name, 0, 0))
+            json_array_append_new(names, json_string(name));
+    }
+    return names;
+}
+
+/* Saves what the options say, and delivers the archives, also if some guests have failed. */
+static int save(const Dump *dump)
+{
+    Tool *tool = dump->tool;
+    g_auto(ProxmoxAnswer) answer = {0};
+    if (!api_command_call(&tool->command, "POST", "/nodes/localhost/vzdump", tool->options,
+                          &answer)) {
+        api_command_complain(&answer);
+        return TOOL_FAILED;
+    }
+    const char *upid = json_is_string(answer.data) ? json_string_value(answer.data) : "";
+    int status = g_str_has_prefix(upid, "UPID:") ? api_command_follow(&tool->command, upid) : 0;
+    g_autoptr(json_t) names = archives_of(tool, upid);
+    gboolean delivered = FALSE;
+    JSON_EACH (name, names) {
+        g_autofree char *archive = find_archive(tool, json_string_value(name));
+        g_auto(GStrv) parts = g_strsplit(json_string_value(name), "-", 4);
+        delivered |= archive != NULL;
+        status = archive && deliver(dump, archive, parts[2]) ? TOOL_FAILED : status;
+    }
+    if (!status && !delivered && (dump->directory || dump->piped))
+        return tool_fail(
+            "no new archive can be read in the storage local: see 'gantry backup ls'");
+    if (!status && !delivered && dump->packer->program && g_str_has_prefix(upid, "UPID:"))
+        (void)fputs(STAYS_ZSTD, stderr);
+    return status;
+}
+
+/* The storage local needs room for one archive only. */
+static int save_each(const Dump *dump, const json_t *guests)
+{
+    static const char *const spent[] = {"dumpdir", "all",      "pool",
+                                        "exclude", "maxfiles", "prune-backups"};
+    json_t *options = dump->tool->options;
+    int status = 0;
+    for (size_t i = 0; i < G_N_ELEMENTS(spent); i++)
+        (void)json_object_del(options, spent[i]);
+    wire_set_text(options, "storage", "local");
+    wire_set_text(options, "remove", "0");
+    JSON_EACH (guest, guests) {
+        g_autoptr(json_t) one = json_pack("[O]", guest);
+        (void)json_object_set(options, "vmid", one);
+        status = save(dump) ? TOOL_FAILED : status;
+    }
+    return status;
+}
+
+static int back_up(Tool *tool)
+{
+    g_auto(Dump) dump = {.tool = tool, .packer = &packers[0]};
+    g_autofree char *node = tool_node(tool);
+    complete_options(tool);
+    if (!node || read_options(&dump))
+        return TOOL_FAILED;
+    /* The same line stands in the crontab of each node. */
+    if (!g_str_equal(tool_option(tool, "node", node), "localhost") &&
+        !g_str_equal(tool_option(tool, "node", node), node))
+        return 0;
+    (void)json_object_del(tool->options, "node");
+    if (g_str_equal(tool_option(tool, "notification-mode", ""), "legacy-sendmail")) {
+        (void)fputs("WARN: vzdump sends no mail itself: see 'gantry help notify'\n", stderr);
+        (void)json_object_del(tool->options, "notification-mode");
+    }
+    if (tool_option(tool, "exclude", NULL) && !json_object_get(tool->options, "vmid") &&
+        !tool_option(tool, "pool", NULL))
+        wire_set_text(tool->options, "all", "1");
+    g_autoptr(json_t) guests = choose_guests(tool, node);
+    g_autoptr(json_t) storage =
+        tool_option(tool, "storage", NULL) ? tool_peek(tool, "/storage/{storage}") : NULL;
+    if (!guests)
+        return TOOL_FAILED;
+    /* Scripts go on with the archive's file, which only a backup server does not have. */
+    if (!g_str_equal(wire_get_string(storage, "type", ""), "pbs"))
+        (void)json_object_update_missing_new(tool->options,
+                                             json_pack("{s:s}", "format", "vzdump"));
+    if (dump.piped && json_array_size(guests) != 1)
+        return tool_fail("you can only backup a single VM with option --stdout");
+    if (dump.directory && json_array_size(guests) == 0 && !tool_switch(tool, "all", FALSE))
+        return tool_fail("none of this node's guests is named: give their numbers, or --all");
+    tool->command.quiet |= dump.piped;
+    int status = dump.directory || dump.piped ? save_each(&dump, guests) : save(&dump);
+    if (!tool->command.quiet)
+        (void)printf("INFO: Backup job finished %s\n", status ? "with errors" : "successfully");
+    return status;
+}
+
+const Subcommand tool_rows_dump[] = {
+    {"vzdump", "", "[vmid...]", .run = back_up, .logs = TRUE},
+    {NULL},
+};

@@ -1,0 +1,280 @@
+/* The subcommands that qm and pct share. */
+#include "agent/proxmox/tools/tool.h"
+#include "backend/formats/pveconf/config.h"
+
+#include <string.h>
+
+enum {
+    SNAPSHOT_COLUMN = 30, /* where a snapshot's time begins */
+    STATIC_SECONDS = 10,  /* for a system to set the address that it was given */
+    DHCP_SECONDS = 2      /* there may be no server */
+};
+
+#define SNAPSHOT TOOL_GUEST "/snapshot"
+
+static gboolean is_vm(const Tool *tool)
+{
+    return g_str_has_prefix(tool->program, "qm");
+}
+
+/* ---- what is printed ---- */
+
+/* Sorted, with LXC's own settings last. */
+static void print_config(const json_t *data)
+{
+    g_auto(GStrv) keys = proxmox_sorted_keys(data);
+    g_autoptr(json_t) sorted = json_object();
+    for (char **key = keys; *key; key++)
+        if (!g_str_equal(*key, "lxc"))
+            (void)json_object_set(sorted, *key, json_object_get(data, *key));
+    (void)json_object_set(sorted, "lxc", json_object_get(data, "lxc"));
+    g_autofree char *text = proxmox_config_lines(sorted);
+    (void)fputs(text, stdout);
+}
+
+static void print_members(const json_t *object, int depth)
+{
+    g_auto(GStrv) keys = proxmox_sorted_keys(object);
+    for (char **key = keys; *key; key++) {
+        const json_t *value = json_object_get(object, *key);
+        g_autofree char *text = json_is_object(value) ? NULL : tool_text(object, *key);
+        (void)printf("%.*s%s:%s%s\n", depth, "\t\t\t\t", *key, text ? " " : "",
+                     text ? text : "");
+        if (!text)
+            print_members(value, depth + 1);
+    }
+}
+
+static int show_status(Tool *tool)
+{
+    g_autoptr(json_t) data = tool_call(tool, "GET", TOOL_GUEST "/status/current", NULL);
+    if (!data)
+        return TOOL_FAILED;
+    if (tool_switch(tool, "verbose", FALSE))
+        print_members(data, 0);
+    else
+        (void)printf("status: %s\n",
+                     wire_get_string(data, is_vm(tool) ? "qmpstatus" : "status", "unknown"));
+    return 0;
+}
+
+/* The snapshots that stand on parent, or with NULL on none. The list is in the order of time.
+ */
+static void print_branch(const json_t *all, const char *parent, int indent)
+{
+    JSON_EACH (snapshot, all) {
+        const char *name = wire_get_string(snapshot, "name", "");
+        const char *below = wire_get_string(snapshot, "parent", NULL);
+        if (g_strcmp0(below && wire_array_find(all, "name", below) ? below : NULL, parent) != 0)
+            continue;
+        gint64 seconds = wire_get_integer(snapshot, "snaptime", 0);
+        g_autoptr(GDateTime) time = seconds ? g_date_time_new_from_unix_local(seconds) : NULL;
+        g_autofree char *when = time ? g_date_time_format(time, "%F %T") : g_strdup("");
+        const char *description = wire_get_string(snapshot, "description", "");
+        description = *description ? description : "no-description";
+        (void)printf("%*s`-> %-*s %-23s %.*s\n", indent, "",
+                     MAX(0, SNAPSHOT_COLUMN - indent - (int)strlen("`->")), name, when,
+                     (int)strcspn(description, "\n"), description);
+        /* The present has no time, and a snapshot may have its name. */
+        if (seconds)
+            print_branch(all, name, indent + 1);
+    }
+}
+
+static void print_snapshots(const json_t *data)
+{
+    print_branch(data, NULL, 0);
+}
+
+/* ---- subcommands that are more than one call ---- */
+
+static int open_console(Tool *tool)
+{
+    if (!g_str_equal(tool_option(tool, "iface", "serial0"), "serial0"))
+        return tool_fail("iface: serial0 is the only one that can be opened");
+    int status = tool_do(tool, "GET", TOOL_GUEST "/status/current", NULL);
+    return status ? status
+                  : tool_spawn(json_pack("[s,s,s,s]", "gantry", "guest", "console",
+                                         tool_option(tool, "vmid", "")),
+                               -1, -1);
+}
+
+/* A guest that ran runs again, which scripts of 0.1.0 count on. With --start 0 it stays off as
+ * in Proxmox, unless the snapshot has its memory or high availability wants it to run. It is
+ * not stopped for a rollback that is going to be refused. */
+static int stop_for_rollback(Tool *tool)
+{
+    g_autoptr(json_t) snapshot = tool_call(tool, "GET", SNAPSHOT "/{snapname}/config", NULL);
+    g_autoptr(json_t) status =
+        snapshot ? tool_call(tool, "GET", TOOL_GUEST "/status/current", NULL) : NULL;
+    if (!status)
+        return TOOL_FAILED;
+    if (!g_str_equal(wire_get_string(status, "status", ""), "running") ||
+        wire_get_integer(snapshot, "vmstate", 0) ||
+        wire_get_integer(json_object_get(status, "ha"), "managed", 0))
+        return 0;
+    g_autoptr(json_t) plan =
+        tool_ask(tool, "guest.rollback_plan",
+                 json_pack("{s:s,s:s}", "guest", tool_option(tool, "vmid", ""), "snapshot",
+                           tool_option(tool, "snapname", "")));
+    if (!plan)
+        return TOOL_FAILED;
+    return json_array_size(json_object_get(plan, "discards")) > 0
+               ? 0
+               : tool_do(tool, "POST", TOOL_GUEST "/status/stop", NULL);
+}
+
+static int roll_back(Tool *tool)
+{
+    if (!tool_switch(tool, "start", TRUE) && stop_for_rollback(tool))
+        return TOOL_FAILED;
+    return tool_do(tool, "POST", SNAPSHOT "/{snapname}/rollback", json_copy(tool->options));
+}
+
+static gboolean runs_since_rollback(Tool *tool)
+{
+    g_autoptr(json_t) status = tool_peek(tool, TOOL_GUEST "/status/current");
+    if (!g_str_equal(wire_get_string(status, "status", ""), "running"))
+        return FALSE;
+    g_autoptr(json_t) last =
+        tool_call(tool, "GET", "tasks",
+                  json_pack("{s:s,s:s,s:s}", "vmid", tool_option(tool, "vmid", ""), "source",
+                            "all", "limit", "1"));
+    return g_str_has_suffix(wire_get_string(json_array_get(last, 0), "type", ""), "rollback");
+}
+
+/* How long after the start the addresses that are still missing are waited for. */
+static int seconds_for_addresses(const json_t *config, const json_t *interfaces)
+{
+    int seconds = 0;
+    JSON_MEMBERS (key, text, config) {
+        g_autoptr(json_t) nic =
+            g_str_has_prefix(key, "net") && json_is_string(text)
+                ? proxmox_property_parse(json_string_value(text), NULL, NULL)
+                : NULL;
+        const char *address = wire_get_string(nic, "ip", "manual");
+        const json_t *inside =
+            wire_array_find(interfaces, "name", wire_get_string(nic, "name", ""));
+        if (inside && !g_str_equal(address, "manual") && !json_object_get(inside, "inet") &&
+            !g_str_equal(wire_get_string(nic, "link_down", "0"), "1"))
+            seconds =
+                MAX(seconds, g_str_equal(address, "dhcp") ? DHCP_SECONDS : STATIC_SECONDS);
+    }
+    return seconds;
+}
+
+void tool_await_addresses(Tool *tool)
+{
+    gint64 started = g_get_monotonic_time();
+    g_autoptr(json_t) config = tool_peek(tool, TOOL_GUEST "/config");
+    for (;; g_usleep(G_USEC_PER_SEC / 10)) {
+        g_autoptr(json_t) interfaces = tool_peek(tool, TOOL_GUEST "/interfaces");
+        if (g_get_monotonic_time() - started >=
+            (gint64)seconds_for_addresses(config, interfaces) * G_USEC_PER_SEC)
+            return;
+    }
+}
+
+static int bring_up(Tool *tool, const char *path)
+{
+    int status = tool_do(tool, "POST", path, json_copy(tool->options));
+    if (!status && !is_vm(tool))
+        tool_await_addresses(tool);
+    return status;
+}
+
+/* Scripts for Proxmox start a guest after its rollback, where it runs again already. */
+static int start(Tool *tool)
+{
+    return runs_since_rollback(tool) ? 0 : bring_up(tool, TOOL_GUEST "/status/start");
+}
+
+static int reboot_guest(Tool *tool)
+{
+    return bring_up(tool, TOOL_GUEST "/status/reboot");
+}
+
+/* It also wakes a VM that was suspended to disk. */
+static int resume(Tool *tool)
+{
+    g_autoptr(json_t) status = tool_peek(tool, TOOL_GUEST "/status/current");
+    return g_str_equal(wire_get_string(status, "lock", ""), "suspended")
+               ? tool_do(tool, "POST", TOOL_GUEST "/status/start", NULL)
+               : tool_do(tool, "POST", TOOL_GUEST "/status/resume", json_copy(tool->options));
+}
+
+/* Sizes are always read from the storages, so only volumes without a key are left to find. */
+static int rescan_guest(Tool *tool, const char *vmid)
+{
+    g_autoptr(json_t) found = tool_ask(
+        tool, "guest.disks",
+        json_pack("{s:o}", "guest", json_sprintf("%s/%s", is_vm(tool) ? "vm" : "ct", vmid)));
+    int status = found ? 0 : TOOL_FAILED;
+    JSON_EACH (disk, json_object_get(found, "disks")) {
+        if (status || !g_str_equal(wire_get_string(disk, "kind", ""), "unused") ||
+            wire_get_string(disk, "disk", NULL))
+            continue;
+        g_autofree char *volume = proxmox_volume_id(wire_get_string(disk, "volume", ""), TRUE);
+        if (!is_vm(tool)) {
+            (void)printf("CT %s: unreferenced volume '%s'; 'pct set %s --mpN' attaches it\n",
+                         vmid, volume, vmid);
+            continue;
+        }
+        (void)printf("VM %s add unreferenced volume '%s' as unused to config\n", vmid, volume);
+        if (!tool_switch(tool, "dryrun", FALSE))
+            status = tool_add_disk(tool, NULL, volume);
+    }
+    return status;
+}
+
+static int rescan(Tool *tool)
+{
+    g_autofree char *only = g_strdup(tool_option(tool, "vmid", NULL));
+    (void)printf("rescan volumes...\n");
+    if (only)
+        return rescan_guest(tool, only);
+    g_autoptr(json_t) guests = tool_call(tool, "GET", "{kind}", NULL);
+    int status = guests ? 0 : TOOL_FAILED;
+    JSON_EACH (guest, guests) {
+        g_autofree char *vmid = tool_text(guest, "vmid");
+        json_object_set_new(tool->options, "vmid", json_string(vmid));
+        status = rescan_guest(tool, vmid) ? TOOL_FAILED : status;
+    }
+    return status;
+}
+
+/* ---- the subcommands ---- */
+
+#define BOTH        "qm|pct"
+#define POWER(name) BOTH, name, "vmid", "POST", TOOL_GUEST "/status/" name
+
+const Subcommand tool_rows_guest[] = {
+    {"qm", "create", "vmid", "POST", "qemu", .logs = TRUE},
+    {BOTH, "destroy", "vmid", "DELETE", TOOL_GUEST, .moves = TRUE},
+    {BOTH, "clone", "vmid newid", "POST", TOOL_GUEST "/clone", .logs = TRUE},
+    {BOTH, "template", "vmid", "POST", TOOL_GUEST "/template"},
+    {BOTH, "migrate", "vmid target", "POST", TOOL_GUEST "/migrate", .logs = TRUE,
+     .moves = TRUE},
+    {BOTH, "start", "vmid", .run = start},
+    {POWER("stop")},
+    {POWER("shutdown")},
+    {BOTH, "reboot", "vmid", .run = reboot_guest},
+    {POWER("suspend")},
+    {BOTH, "resume", "vmid", .run = resume},
+    {BOTH, "status", "vmid", .run = show_status, .options = "verbose"},
+    {BOTH, "config", "vmid", "GET", TOOL_GUEST "/config", print_config},
+    {BOTH, "pending", "vmid", "GET", TOOL_GUEST "/pending", tool_print_pending},
+    /* A lock ends with its task, so none is ever left to remove. */
+    {BOTH, "unlock", "vmid", "GET", TOOL_GUEST "/status/current"},
+    {BOTH, "snapshot", "vmid snapname", "POST", SNAPSHOT},
+    {BOTH, "listsnapshot", "vmid", "GET", SNAPSHOT, print_snapshots},
+    {BOTH, "rollback", "vmid snapname", .run = roll_back, .options = "start", .moves = TRUE},
+    {BOTH, "delsnapshot", "vmid snapname", "DELETE", SNAPSHOT "/{snapname}"},
+    {"qm", "terminal|console", "vmid", .run = open_console, .options = "iface"},
+    {"pct", "console|terminal", "vmid", .run = open_console, .options = ""},
+    {"qm", "disk rescan|rescan", "", .run = rescan, .options = "vmid|dryrun"},
+    {"pct", "rescan", "", .run = rescan, .options = "vmid|dryrun"},
+    {BOTH, "remote-migrate",
+     .instead = "back the guest up to a storage that both clusters have, and restore it there"},
+    {NULL},
+};

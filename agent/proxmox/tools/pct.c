@@ -1,0 +1,461 @@
+/* The subcommands that only pct has. Streams are the client's work, so gantry runs for them. */
+#include "agent/proxmox/tools/tool.h"
+#include "backend/wire/compat.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#define MOUNTS "/var/lib/lxc" /* VMID/rootfs is where scripts look for a container's files */
+#define MARK   "mounted"      /* beside that rootfs, if it is pct's own mount */
+#define PATH   "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+static int fail_on(const char *file)
+{
+    return tool_fail("%s: %s", file, g_strerror(errno));
+}
+
+static void print_list(const json_t *data)
+{
+    g_autoptr(json_t) sorted = tool_sorted(data, "vmid");
+    if (json_array_size(sorted) > 0)
+        (void)printf("%-10s %-10s %-12s %-20s\n", "VMID", "Status", "Lock", "Name");
+    JSON_EACH (container, sorted)
+        (void)printf("%-10d %-10s %-12s %-20s\n", (int)wire_get_integer(container, "vmid", 0),
+                     wire_get_string(container, "status", ""),
+                     wire_get_string(container, "lock", ""),
+                     wire_get_string(container, "name", ""));
+}
+
+/* ---- programs in a container ---- */
+
+static int check_running(Tool *tool)
+{
+    g_autoptr(json_t) status = tool_call(tool, "GET", TOOL_GUEST "/status/current", NULL);
+    if (!status)
+        return TOOL_FAILED;
+    return g_str_equal(wire_get_string(status, "status", ""), "running")
+               ? 0
+               : tool_fail("container '%s' not running!", tool_option(tool, "vmid", ""));
+}
+
+/* As tool_spawn(), in the container. */
+static int run_inside(const Tool *tool, json_t *argv, int input, int output)
+{
+    json_t *whole = json_pack("[s,s,s,s,s,s,s]", "gantry", "guest", "exec", "--timeout",
+                              "86400", tool_option(tool, "vmid", ""), "--");
+    (void)json_array_extend(whole, argv);
+    json_decref(argv);
+    return tool_spawn(whole, input, output);
+}
+
+/* Scripts export variables for the program, and call it in loops that read standard input. So
+ * root's gets the caller's own environment and descriptors, which a stream cannot give; but not
+ * its PATH, which under cron has no sbin. Nothing runs before the agent has been told of it. */
+static int run_attached(Tool *tool, const json_t *argv)
+{
+    g_autoptr(json_t) found =
+        tool_ask(tool, "guest.attach",
+                 json_pack("{s:s,s:[O]}", "guest", tool_option(tool, "vmid", ""), "command",
+                           json_array_get(argv, 0)));
+    if (!found)
+        return TOOL_FAILED;
+    g_autofree char *top = g_path_get_dirname(wire_get_string(found, "native", "")),
+                    *name = g_path_get_basename(wire_get_string(found, "native", ""));
+    json_t *whole =
+        json_pack("[s,s,s,s,s,s,s,s,s]", "lxc-attach", "-P", top, "-n", name,
+                  tool_switch(tool, "keep-env", TRUE) ? "--keep-env" : "--clear-env",
+                  "--set-var", PATH, "--");
+    (void)json_array_extend(whole, (json_t *)(gintptr)argv);
+    return tool_spawn(whole, -1, -1);
+}
+
+/* 0.1.0 took what gantry takes: also a guest's name, and a guest of another node. */
+static gboolean is_for_gantry(Tool *tool)
+{
+    const char *asked = tool_option(tool, "vmid", "");
+    if (asked[strspn(asked, G_CSET_DIGITS)])
+        return TRUE;
+    g_autoptr(json_t) here = tool_peek(tool, TOOL_GUEST "/status/current");
+    g_autoptr(json_t) all = here ? NULL : tool_peek(tool, "/cluster/resources");
+    g_autofree char *id = g_strconcat("lxc/", asked, NULL);
+    return wire_array_find(all, "id", id) != NULL;
+}
+
+static int run_program(Tool *tool, json_t *argv)
+{
+    g_autoptr(json_t) words = argv;
+    gboolean streams = is_for_gantry(tool);
+    if (!streams && check_running(tool))
+        return TOOL_FAILED;
+    if (!streams && geteuid() == 0 &&
+        (!compat_keeps(COMPAT_EXEC_ENVIRONMENT) || tool_switch(tool, "keep-env", FALSE)))
+        return run_attached(tool, words);
+    return tool_switch(tool, "keep-env", FALSE)
+               ? tool_fail(
+                     "keep-env: only root's environment is passed on, to a container of "
+                     "this node by its number: run 'env NAME=VALUE PROGRAM' in the container")
+               : run_inside(tool, json_incref(words), -1, -1);
+}
+
+static int exec(Tool *tool)
+{
+    return run_program(tool, json_incref(json_object_get(tool->options, "command")));
+}
+
+/* Without a terminal the shell reads its commands from standard input. */
+static int enter(Tool *tool)
+{
+    if (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO))
+        return run_program(tool, json_pack("[s,s,s]", "/bin/sh", "-c",
+                                           "[ -x /bin/bash ] && exec /bin/bash; exec /bin/sh"));
+    if (!is_for_gantry(tool) && check_running(tool))
+        return TOOL_FAILED;
+    return tool_spawn(
+        json_pack("[s,s,s,s]", "gantry", "guest", "shell", tool_option(tool, "vmid", "")), -1,
+        -1);
+}
+
+/* ---- files ---- */
+
+/* --user, --group and --perms, of a file in the container or on the node. */
+static int set_attributes(const Tool *tool, const char *file, gboolean inside)
+{
+    static const char *const programs[][2] = {
+        {"user", "chown"}, {"group", "chgrp"}, {"perms", "chmod"}};
+    for (size_t i = 0; i < G_N_ELEMENTS(programs); i++) {
+        const char *value = tool_option(tool, programs[i][0], NULL);
+        json_t *argv = value ? json_pack("[s,s,s,s]", programs[i][1], "--", value, file) : NULL;
+        if (argv &&
+            (inside ? run_inside(tool, argv, TOOL_NO_INPUT, -1) : tool_spawn(argv, -1, -1)))
+            return TOOL_FAILED;
+    }
+    return 0;
+}
+
+/* With --perms nobody else can read the file before it has them. */
+static int push(Tool *tool)
+{
+    const char *file = tool_option(tool, "file", "");
+    const char *destination = tool_option(tool, "destination", "");
+    int status = check_running(tool);
+    if (status)
+        return status;
+    if (g_file_test(file, G_FILE_TEST_IS_DIR))
+        return tool_fail("%s is a directory: push an archive of it", file);
+    int input = open(file, O_RDONLY | O_CLOEXEC);
+    if (input < 0)
+        return fail_on(file);
+    status = run_inside(tool,
+                        json_pack("[s,s,s,s,s,s]", "/bin/sh", "-c", "umask $1 && cat >\"$2\"",
+                                  "pct push", tool_option(tool, "perms", NULL) ? "077" : "022",
+                                  destination),
+                        input, -1);
+    (void)close(input);
+    return status ? tool_fail("%s cannot be written in the container", destination)
+                  : set_attributes(tool, destination, TRUE);
+}
+
+static int read_out(const Tool *tool, int output)
+{
+    const char *path = tool_option(tool, "path", "");
+    return run_inside(tool, json_pack("[s,s,s]", "cat", "--", path), TOOL_NO_INPUT, output)
+               ? tool_fail("%s cannot be read in the container", path)
+               : 0;
+}
+
+/* A file is replaced only by a whole copy. /dev/stdout and the like are written to. */
+static int pull(Tool *tool)
+{
+    const char *destination = tool_option(tool, "destination", "");
+    gboolean special = g_file_test(destination, G_FILE_TEST_IS_SYMLINK) ||
+                       (g_file_test(destination, G_FILE_TEST_EXISTS) &&
+                        !g_file_test(destination, G_FILE_TEST_IS_REGULAR));
+    g_autofree char *file = g_strconcat(destination, special ? "" : ".XXXXXX", NULL);
+    int status = check_running(tool);
+    if (status)
+        return status;
+    int output = special
+                     ? open(file, O_WRONLY | O_CLOEXEC |
+                                      (g_str_has_prefix(file, "/dev/") ? O_APPEND : O_TRUNC))
+                     : g_mkstemp_full(file, O_WRONLY | O_CLOEXEC,
+                                      tool_option(tool, "perms", NULL) ? 0600 : 0644);
+    if (output < 0)
+        return fail_on(destination);
+    status = read_out(tool, output);
+    if (close(output) != 0 && !status)
+        status = fail_on(destination);
+    status = status ? status : set_attributes(tool, file, FALSE);
+    if (!special && !status && rename(file, destination) != 0)
+        status = fail_on(destination);
+    if (!special && status)
+        (void)unlink(file);
+    return status;
+}
+
+/* ---- volumes, which are directories of the node ---- */
+
+/* Objects with key, volume, path (inside), where (on the node) and ro, the root first: a new
+ * array, or NULL. */
+static json_t *find_volumes(Tool *tool)
+{
+    g_autoptr(json_t) config = tool_call(tool, "GET", TOOL_GUEST "/config", NULL);
+    g_autoptr(json_t) found =
+        config ? tool_ask(tool, "guest.disks",
+                          json_pack("{s:o}", "guest",
+                                    json_sprintf("ct/%s", tool_option(tool, "vmid", ""))))
+               : NULL;
+    json_t *volumes = found ? json_array() : NULL;
+    JSON_MEMBERS (key, value, found ? config : NULL) {
+        gboolean root = g_str_equal(key, "rootfs");
+        if (!root && !proxmox_name_fits("mp[n]", key))
+            continue;
+        g_autoptr(json_t) parts =
+            proxmox_property_parse(json_string_value(value), "volume", NULL);
+        const char *path = wire_get_string(parts, "mp", "/");
+        const char *volume = wire_get_string(parts, "volume", "");
+        gboolean readonly = FALSE;
+        (void)proxmox_boolean_parse(wire_get_string(parts, "ro", "0"), &readonly);
+        const json_t *disk = wire_array_find(json_object_get(found, "disks"), "disk", path);
+        (void)json_array_insert_new(volumes, root ? 0 : json_array_size(volumes),
+                                    json_pack("{s:b,s:s,s:s,s:s,s:s}", "ro", readonly, "key",
+                                              key, "volume", volume, "path", path, "where",
+                                              wire_get_string(disk, "where", volume)));
+    }
+    return volumes;
+}
+
+static char *size_text(double bytes)
+{
+    static const char units[] = "KMGT";
+    int unit = -1;
+    for (; bytes >= 1024 && units[unit + 1]; unit++)
+        bytes /= 1024;
+    return unit < 0
+               ? g_strdup_printf("%d", (int)bytes)
+               : g_strdup_printf("%d.%d%c", (int)bytes, (int)(bytes * 10) % 10, units[unit]);
+}
+
+static int show_usage(Tool *tool)
+{
+    g_autoptr(json_t) volumes = find_volumes(tool);
+    int width = (int)strlen("Volume");
+    if (!volumes)
+        return TOOL_FAILED;
+    JSON_EACH (volume, volumes)
+        width = MAX(width, (int)strlen(wire_get_string(volume, "volume", "")));
+    (void)printf("%-6s %-*s %7s %7s %7s %5s %s\n", "MP", width, "Volume", "Size", "Used",
+                 "Avail", "Use%", "Path");
+    JSON_EACH (volume, volumes) {
+        struct statvfs space;
+        if (statvfs(wire_get_string(volume, "where", ""), &space) != 0)
+            return fail_on(wire_get_string(volume, "where", ""));
+        double block = (double)space.f_frsize;
+        guint64 used = space.f_blocks - space.f_bfree;
+        int permille = (int)(used * 1000 / MAX(space.f_blocks, 1));
+        g_autofree char *total = size_text(block * (double)space.f_blocks);
+        g_autofree char *taken = size_text(block * (double)used);
+        g_autofree char *left = size_text(block * (double)space.f_bavail);
+        (void)printf("%-6s %-*s %7s %7s %7s %3d.%d %s\n", wire_get_string(volume, "key", ""),
+                     width, wire_get_string(volume, "volume", ""), total, taken, left,
+                     permille / 10, permille % 10, wire_get_string(volume, "path", ""));
+    }
+    return 0;
+}
+
+/* ---- pct mount ---- */
+
+/* The caller frees it. */
+static char *mount_file(const Tool *tool, const char *name)
+{
+    return g_build_filename(MOUNTS, tool_option(tool, "vmid", ""), name, NULL);
+}
+
+/* A reboot leaves the mark, and an empty directory. */
+int tool_check_unmounted(const Tool *tool)
+{
+    g_autofree char *mark = mount_file(tool, MARK), *path = mount_file(tool, "rootfs");
+    struct statx status;
+    if (access(mark, F_OK) != 0 ||
+        statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, 0, &status) != 0 ||
+        !(status.stx_attributes & STATX_ATTR_MOUNT_ROOT))
+        return 0;
+    return tool_fail("CT is locked (mounted): run 'pct unmount %s' first",
+                     tool_option(tool, "vmid", ""));
+}
+
+static int release_mounts(const Tool *tool)
+{
+    g_autofree char *mark = mount_file(tool, MARK), *path = mount_file(tool, "rootfs");
+    if (access(mark, F_OK) != 0)
+        return 0;
+    (void)umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW);
+    if (rmdir(path) != 0 && errno != ENOENT)
+        return fail_on(path);
+    return unlink(mark) == 0 ? 0 : fail_on(mark);
+}
+
+/* A directory below top, made for the owner of its parent where it is missing; or -1. No link
+ * is followed: the container's could lead anywhere on the node. */
+static int open_below(const char *top, const char *path)
+{
+    g_autofree char *plain = g_canonicalize_filename(path, "/");
+    g_auto(GStrv) names = g_strsplit(plain + strspn(plain, "/"), "/", -1);
+    const int flags = O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC;
+    int directory = open(top, flags);
+    for (char **name = names; *name && directory >= 0; name++) {
+        struct stat above;
+        if (fstat(directory, &above) == 0 && mkdirat(directory, *name, 0755) == 0)
+            (void)!fchownat(directory, *name, above.st_uid, above.st_gid, AT_SYMLINK_NOFOLLOW);
+        int next = openat(directory, *name, flags), problem = errno;
+        (void)close(directory);
+        directory = next;
+        errno = problem;
+    }
+    return directory;
+}
+
+static gboolean mount_below(const char *top, const char *path, const char *source,
+                            unsigned long flags)
+{
+    int directory = open_below(top, path);
+    if (directory < 0)
+        return FALSE;
+    g_autofree char *target = g_strdup_printf("/proc/self/fd/%d", directory);
+    int result = mount(source, target, NULL, flags, NULL), problem = errno;
+    (void)close(directory);
+    errno = problem;
+    return result == 0;
+}
+
+/* Each mount is made private at once, or the next would appear in the volume itself too. */
+static int mount_volumes(const char *top, const json_t *volumes)
+{
+    g_autoptr(json_t) sorted = tool_sorted(volumes, "path");
+    JSON_EACH (volume, sorted) {
+        const char *path = wire_get_string(volume, "path", "");
+        const char *where = wire_get_string(volume, "where", "");
+        if (g_file_test(where, G_FILE_TEST_EXISTS) && !g_file_test(where, G_FILE_TEST_IS_DIR))
+            (void)fprintf(stderr, "WARN: %s is not mounted: %s is no directory\n", path, where);
+        else if (!mount_below(top, path, where, MS_BIND) ||
+                 !mount_below(top, path, NULL, MS_PRIVATE) ||
+                 (wire_get_boolean(volume, "ro", FALSE) &&
+                  !mount_below(top, path, NULL, MS_BIND | MS_REMOUNT | MS_RDONLY)))
+            return tool_fail("%s cannot be mounted at %s: %s", where, path, g_strerror(errno));
+    }
+    return 0;
+}
+
+static int mount_tree(const Tool *tool, const char *path, const json_t *volumes)
+{
+    g_autofree char *mark = mount_file(tool, MARK);
+    if (!g_file_set_contents(mark, "", 0, NULL))
+        return tool_fail("%s cannot be written", mark);
+    int status = mkdir(path, 0700) == 0 ? mount_volumes(path, volumes) : fail_on(path);
+    if (status)
+        (void)release_mounts(tool);
+    return status;
+}
+
+/* The files are always there. Without mount points a link leads to them, which keeps no storage
+ * busy if a script forgets it. */
+static int mount_root(Tool *tool)
+{
+    g_autoptr(json_t) volumes = find_volumes(tool);
+    const char *vmid = tool_option(tool, "vmid", "");
+    const char *where = wire_get_string(json_array_get(volumes, 0), "where", "");
+    if (!volumes || release_mounts(tool))
+        return TOOL_FAILED;
+    if (!g_file_test(where, G_FILE_TEST_IS_DIR))
+        return tool_fail("the root of CT %s, '%s', is no directory that you can open", vmid,
+                         where);
+    g_autofree char *folder = mount_file(tool, NULL), *path = mount_file(tool, "rootfs");
+    if (g_file_test(path, G_FILE_TEST_IS_SYMLINK) && !g_str_equal(path, where))
+        (void)unlink(path);
+    gboolean taken = g_file_test(path, G_FILE_TEST_EXISTS),
+             alone = json_array_size(volumes) == 1;
+    if (!taken &&
+        (g_mkdir_with_parents(folder, 0700) != 0 || (alone && symlink(where, path) != 0)))
+        return fail_on(path);
+    if (!taken && !alone && mount_tree(tool, path, volumes))
+        return TOOL_FAILED;
+    (void)printf("mounted CT %s in '%s'\n", vmid, taken ? where : path);
+    for (size_t i = 1; taken && i < json_array_size(volumes); i++)
+        (void)fprintf(stderr, "%s is not below it, but in %s\n",
+                      wire_get_string(json_array_get(volumes, i), "path", ""),
+                      wire_get_string(json_array_get(volumes, i), "where", ""));
+    return 0;
+}
+
+/* Mounts are released also when their container has gone. */
+static int unmount_root(Tool *tool)
+{
+    const char *vmid = tool_option(tool, "vmid", "");
+    if (!vmid[strspn(vmid, G_CSET_DIGITS)] && release_mounts(tool))
+        return TOOL_FAILED;
+    g_autoptr(json_t) volumes = find_volumes(tool);
+    if (!volumes)
+        return TOOL_FAILED;
+    g_autofree char *folder = mount_file(tool, NULL), *path = mount_file(tool, "rootfs");
+    g_autofree char *target = g_file_read_link(path, NULL);
+    if (g_strcmp0(target, wire_get_string(json_array_get(volumes, 0), "where", "")) == 0 &&
+        unlink(path) != 0)
+        return fail_on(path);
+    (void)rmdir(folder);
+    return 0;
+}
+
+static int trim(Tool *tool)
+{
+    int status = tool_do(tool, "GET", TOOL_GUEST "/status/current", NULL);
+    if (!status)
+        (void)printf("nothing to trim: the volumes of CT %s are directories, and the node's "
+                     "fstrim covers them\n",
+                     tool_option(tool, "vmid", ""));
+    return status;
+}
+
+/* Proxmox plugs a NIC in at once, so a script has no reason to look for pending ones. */
+static int set_keys(Tool *tool)
+{
+    int status = tool_do(tool, "PUT", TOOL_GUEST "/config", json_copy(tool->options));
+    g_autoptr(json_t) entries = status ? NULL : tool_peek(tool, TOOL_GUEST "/pending");
+    JSON_EACH (entry, entries) {
+        const char *key = wire_get_string(entry, "key", "");
+        if (g_str_has_prefix(key, "net") && json_object_get(tool->options, key) &&
+            json_object_get(entry, "pending"))
+            (void)fprintf(stderr, "WARN: the container runs: %s holds from its next start on\n",
+                          key);
+    }
+    return status;
+}
+
+/* ---- the subcommands ---- */
+
+#define ATTRIBUTES "user|group|perms"
+
+const Subcommand tool_rows_pct[] = {
+    {"pct", "list", "", "GET", "lxc", print_list},
+    {"pct", "set", "vmid", .run = set_keys},
+    {"pct", "resize|disk resize", "vmid disk size", "PUT", TOOL_GUEST "/resize"},
+    {"pct", "move-volume|move_volume", "vmid volume [storage] [target-vmid] [target-volume]",
+     "POST", TOOL_GUEST "/move_volume", .logs = TRUE, .moves = TRUE},
+    {"pct", "enter", "vmid", .run = enter, .options = "keep-env"},
+    {"pct", "exec", "vmid command...", .run = exec, .options = "keep-env", .wraps = TRUE},
+    {"pct", "push", "vmid file destination", .run = push, .options = ATTRIBUTES},
+    {"pct", "pull", "vmid path destination", .run = pull, .options = ATTRIBUTES},
+    {"pct", "df", "vmid", .run = show_usage, .options = ""},
+    {"pct", "mount", "vmid", .run = mount_root, .options = ""},
+    {"pct", "unmount", "vmid", .run = unmount_root, .options = ""},
+    {"pct", "fstrim", "vmid", .run = trim, .options = "ignore-mountpoints"},
+    {"pct", "fsck",
+     .instead =
+         "a container's volumes are directories: check the file system of their storage"},
+    {"pct", "cpusets",
+     .instead = "'pct exec VMID taskset -cp 1' tells a container's processors"},
+    {NULL},
+};

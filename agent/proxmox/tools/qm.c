@@ -1,0 +1,383 @@
+/* The subcommands that only qm has. */
+#include "agent/proxmox/tools/tool.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { POLL_MICROSECONDS = 250000, INPUT_MAX = 1 << 16 /* bytes for a program in a VM */ };
+
+#define CLOUD_CONFIG "#cloud-config\n"
+#define AGENT        TOOL_GUEST "/agent/"
+#define CONTENT      "storage/{storage}/content"
+
+/* ---- what is printed ---- */
+
+static void print_list(const json_t *data)
+{
+    g_autoptr(json_t) sorted = tool_sorted(data, "vmid");
+    if (json_array_size(sorted) > 0)
+        (void)printf("%10s %-20s %-10s %-10s %12s %-10s\n", "VMID", "NAME", "STATUS", "MEM(MB)",
+                     "BOOTDISK(GB)", "PID");
+    JSON_EACH (vm, sorted)
+        (void)printf("%10d %-20s %-10s %-10d %12.2f %-10d\n",
+                     (int)wire_get_integer(vm, "vmid", 0), wire_get_string(vm, "name", ""),
+                     wire_get_string(vm, "qmpstatus", ""),
+                     (int)(wire_get_integer(vm, "maxmem", 0) >> 20),
+                     (double)wire_get_integer(vm, "maxdisk", 0) / (1 << 30),
+                     (int)wire_get_integer(vm, "pid", 0));
+}
+
+/* Gantry writes a seed's files as JSON, which is YAML too. But recipes append lines to this. */
+static void print_seed(const json_t *data)
+{
+    const char *text = json_is_string(data) ? json_string_value(data) : "";
+    int head = g_str_has_prefix(text, CLOUD_CONFIG) ? (int)strlen(CLOUD_CONFIG) : 0;
+    g_autoptr(json_t) parsed = json_loads(text + head, 0, NULL);
+    g_autofree char *yaml = api_text(parsed, API_YAML);
+    (void)printf("%.*s%s\n", head, text,
+                 g_str_has_prefix(yaml, "---\n") ? yaml + strlen("---\n") : text + head);
+}
+
+/* What the guest agent has returned; nothing if that is empty. */
+static void print_result(const json_t *data)
+{
+    const json_t *result = json_object_get(data, "result");
+    result = result ? result : data;
+    g_autofree char *text =
+        api_text(result, json_is_string(result) ? API_TEXT : API_JSON_PRETTY);
+    if (!g_str_equal(text, "{}\n"))
+        (void)fputs(text, stdout);
+}
+
+/* ---- settings ---- */
+
+static int set(Tool *tool)
+{
+    g_auto(GStrv) names = proxmox_sorted_keys(tool->options);
+    g_autoptr(GString) line = g_string_new(NULL);
+    for (char **name = names; *name; name++)
+        if (!g_str_equal(*name, "vmid"))
+            g_string_append_printf(line, " -%s %s", *name,
+                                   g_ascii_strncasecmp(*name, "cip", strlen("cip")) ==
+                                           0 /* cipassword */
+                                       ? "<hidden>"
+                                       : tool_option(tool, *name, ""));
+    if (!line->len)
+        return tool_fail("no options specified");
+    (void)printf("update VM %s:%s\n", tool_option(tool, "vmid", ""), line->str);
+    return tool_do(tool, "POST", TOOL_GUEST "/config", json_copy(tool->options));
+}
+
+/* ---- waiting ---- */
+
+/* The end of --timeout, in monotonic microseconds. */
+static gint64 deadline(const Tool *tool, const char *fallback)
+{
+    gint64 seconds = g_ascii_strtoll(tool_option(tool, "timeout", fallback), NULL, 10);
+    return seconds > 0 ? g_get_monotonic_time() + seconds * G_USEC_PER_SEC : G_MAXINT64;
+}
+
+static int wait_for_stop(Tool *tool)
+{
+    for (gint64 end = deadline(tool, "0"); g_get_monotonic_time() < end;
+         g_usleep(POLL_MICROSECONDS)) {
+        g_autoptr(json_t) status = tool_call(tool, "GET", TOOL_GUEST "/status/current", NULL);
+        if (!status || g_str_equal(wire_get_string(status, "status", ""), "stopped"))
+            return status ? 0 : TOOL_FAILED;
+    }
+    return tool_fail("wait failed - got timeout");
+}
+
+/* ---- the guest agent ---- */
+
+static int add_input(json_t *params)
+{
+    g_autofree char *input = g_malloc(INPUT_MAX + 1);
+    size_t length = fread(input, 1, INPUT_MAX + 1, stdin);
+    if (length > INPUT_MAX || !g_utf8_validate(input, (gssize)length, NULL))
+        return tool_fail("pass-stdin: the input must be UTF-8 text of at most %d KiB",
+                         INPUT_MAX >> 10);
+    return json_object_set_new(params, "input-data", json_stringn(input, length)) ? TOOL_FAILED
+                                                                                  : 0;
+}
+
+/* A program that outlasts the timeout goes on, and its pid is printed. */
+static int exec(Tool *tool)
+{
+    g_autoptr(json_t) params =
+        json_pack("{s:O}", "command", json_object_get(tool->options, "command"));
+    if (tool_switch(tool, "pass-stdin", FALSE) && add_input(params) != 0)
+        return TOOL_FAILED;
+    g_autoptr(json_t) started = tool_call(tool, "POST", AGENT "exec", json_incref(params));
+    if (!started)
+        return TOOL_FAILED;
+    gboolean waits = tool_switch(tool, "synchronous", TRUE);
+    for (gint64 end = deadline(tool, "30"); waits && g_get_monotonic_time() < end;
+         g_usleep(POLL_MICROSECONDS)) {
+        g_autoptr(json_t) status =
+            tool_call(tool, "GET", AGENT "exec-status", json_copy(started));
+        if (status && !wire_get_integer(status, "exited", 0))
+            continue;
+        print_result(status);
+        return status ? 0 : TOOL_FAILED;
+    }
+    if (waits)
+        (void)fputs("timeout reached, returning pid\n", stderr);
+    print_result(started);
+    return 0;
+}
+
+static int ask_agent(Tool *tool)
+{
+    const char *verb = tool_has_call(tool, "GET", AGENT "{command}") ? "GET" : "POST";
+    if (!tool_has_call(tool, verb, AGENT "{command}"))
+        return tool_fail("unknown guest agent command '%s': 'pvesh ls /nodes/localhost/qemu/%s/"
+                         "agent' lists them",
+                         tool_option(tool, "command", ""), tool_option(tool, "vmid", ""));
+    g_autoptr(json_t) answer = tool_call(tool, verb, AGENT "{command}", NULL);
+    print_result(answer);
+    return answer ? 0 : TOOL_FAILED;
+}
+
+static int set_password(Tool *tool)
+{
+    if (!tool_option(tool, "password", NULL)) {
+        g_autofree char *password = api_command_read_password();
+        wire_set_text(tool->options, "password", password);
+    }
+    return tool_do(tool, "POST", AGENT "set-user-password", json_copy(tool->options));
+}
+
+/* ---- QEMU itself, for those whom libvirt lets in ---- */
+
+#define VIRSH "virsh", "--quiet", "--connect", "qemu:///system"
+
+static int show_command(Tool *tool)
+{
+    g_autofree char *uuid = tool_native(tool), *line = NULL;
+    g_autoptr(GError) error = NULL;
+    int status;
+    if (!uuid)
+        return TOOL_FAILED;
+    const char *argv[] = {VIRSH, "domxml-to-native", "qemu-argv", "--domain", uuid, NULL};
+    if (!g_spawn_sync(NULL, (char **)(gintptr)argv, NULL, G_SPAWN_SEARCH_PATH, NULL, NULL,
+                      &line, NULL, &status, &error) ||
+        !g_spawn_check_wait_status(status, &error))
+        return tool_fail("virsh: %s", error->message);
+    /* A word ends at a blank outside of quotes. The environment stands before the program. */
+    g_autoptr(GRegex) word = g_regex_new("(?:'[^']*+'|\\\\.|[^\\s'])++", G_REGEX_RAW, 0, NULL);
+    g_autoptr(GMatchInfo) match = NULL;
+    const char *gap = tool_switch(tool, "pretty", FALSE) ? " \\\n  " : " ";
+    gboolean begun = FALSE;
+    for (gboolean more = g_regex_match(word, line, 0, &match); more;
+         more = g_match_info_next(match, NULL)) {
+        g_autofree char *text = g_match_info_fetch(match, 0);
+        if (begun || *text == '/')
+            (void)printf("%s%s", !begun ? "" : *text == '-' ? gap : " ", text);
+        begun |= *text == '/';
+    }
+    (void)putchar('\n');
+    return 0;
+}
+
+static int monitor(Tool *tool)
+{
+    g_autofree char *uuid = tool_native(tool);
+    char *line = NULL;
+    size_t size = 0;
+    int status = 0;
+    if (!uuid)
+        return TOOL_FAILED;
+    (void)puts("Entering QEMU Monitor for VM - type 'help' for help");
+    for (;;) {
+        if (isatty(STDIN_FILENO))
+            (void)fputs("qm> ", stderr);
+        /* QEMU's own quit would end the VM. */
+        if (getline(&line, &size, stdin) < 0 ||
+            g_regex_match_simple("^q(uit)?(\\s|$)", g_strstrip(line), G_REGEX_RAW, 0))
+            break;
+        if (*line && tool_spawn(json_pack("[s,s,s,s,s,s,s,s,s]", VIRSH, "qemu-monitor-command",
+                                          "--hmp", uuid, "--", line),
+                                TOOL_NO_INPUT, -1))
+            status = TOOL_FAILED;
+    }
+    free(line);
+    return status;
+}
+
+/* ---- imports ---- */
+
+/* Recipes count on raw, which decides the volume's name, and ask for qcow2 whatever the
+ * storage: one of block devices takes the disk all the same. NULL: the storage is not there. */
+static const char *choose_format(Tool *tool)
+{
+    g_autoptr(json_t) storage = tool_call(tool, "GET", "/storage/{storage}", NULL);
+    const char *format = tool_option(tool, "format", "raw");
+    if (!storage)
+        return NULL;
+    if (g_str_equal(format, "raw") ||
+        !proxmox_is_one_of(wire_get_string(storage, "type", ""), "lvm|lvmthin|zfspool|rbd"))
+        return format;
+    (void)printf("format '%s' is not supported by the target storage - using 'raw' instead\n",
+                 format);
+    return "raw";
+}
+
+/* How many of efidisk0 and tpmstate0 were asked for as new volumes of the storage. */
+static int count_states(const Tool *tool, const json_t *config)
+{
+    static const char *const keys[] = {"efidisk0", "tpmstate0"};
+    g_autofree char *prefix = g_strconcat(tool_option(tool, "storage", ""), ":", NULL);
+    int count = 0;
+    for (size_t i = 0; i < G_N_ELEMENTS(keys); i++) {
+        g_autoptr(json_t) parts =
+            proxmox_property_parse(wire_get_string(config, keys[i], ""), "file", NULL);
+        const char *file = wire_get_string(parts, "file", "");
+        double unused;
+        count += g_str_has_prefix(file, prefix) && proxmox_volume_is_new(file, &unused);
+    }
+    return count;
+}
+
+/* Recipes compute the number in the new volume's name. In Proxmox efidisk0 and tpmstate0 take
+ * one each, and so does a volume of another format; here they do not. So small volumes hold
+ * those numbers during the import: a new array of them. */
+static json_t *hold_numbers(Tool *tool, const json_t *config, const char *format)
+{
+    g_autoptr(json_t) volumes = tool_peek(tool, CONTENT);
+    const char *vmid = tool_option(tool, "vmid", "");
+    json_t *held = json_array();
+    for (int number = 0, states = count_states(tool, config);; number++) {
+        g_autofree char *name = g_strdup_printf("vm-%s-disk-%d", vmid, number);
+        if (!tool_find_volume(volumes, name, NULL) && states-- == 0)
+            return held;
+        if (!tool_find_volume(volumes, name, format))
+            json_array_append_new(
+                held, tool_call(tool, "POST", CONTENT,
+                                json_pack("{s:s,s:s,s:s,s:s}", "vmid", vmid, "filename", name,
+                                          "size", "1M", "format", format)));
+    }
+}
+
+static void release_numbers(Tool *tool, const json_t *held)
+{
+    gboolean quiet = tool->command.quiet;
+    tool->command.quiet = TRUE;
+    JSON_EACH (volume, held) {
+        json_object_set(tool->options, "volume", volume);
+        (void)tool_do(tool, "DELETE", CONTENT "/{volume}", NULL);
+    }
+    tool->command.quiet = quiet;
+}
+
+static int import_disk(Tool *tool)
+{
+    const char *given = tool_option(tool, "source", "");
+    const char *target = tool_option(tool, "target-disk", "unused");
+    g_autofree char *source = g_canonicalize_filename(given, NULL);
+    if (!g_file_test(source, G_FILE_TEST_IS_REGULAR))
+        return tool_fail("%s: non-existent or non-regular file", given);
+    if (strchr(source, ','))
+        return tool_fail("%s: a comma cannot be in an image's path: rename it", source);
+    g_autoptr(json_t) before = tool_call(tool, "GET", TOOL_GUEST "/config", NULL);
+    const char *format = before ? choose_format(tool) : NULL;
+    if (!format)
+        return TOOL_FAILED;
+    (void)printf("importing disk '%s' to VM %s ...\n", given, tool_option(tool, "vmid", ""));
+    g_autofree char *disk = g_strdup_printf("%s:0,import-from=%s,format=%s",
+                                            tool_option(tool, "storage", ""), source, format);
+    gboolean unused = g_str_has_prefix(target, "unused");
+    g_autoptr(json_t) held = hold_numbers(tool, before, format);
+    int status = tool_add_disk(tool, unused ? NULL : target, disk);
+    release_numbers(tool, held);
+    g_autoptr(json_t) after =
+        status ? NULL : tool_call(tool, "GET", TOOL_GUEST "/config", NULL);
+    JSON_MEMBERS (name, value, after)
+        if (g_str_has_prefix(name, unused ? "unused" : target) &&
+            !json_object_get(before, name))
+            (void)printf("%s: successfully imported disk '%s'\n", name,
+                         json_string_value(value));
+    return status || after ? status : TOOL_FAILED;
+}
+
+/* As with the original the VM has no network cards, for recipes add their own; and its disks
+ * have the format, if one was asked for. */
+static int adjust_imported(Tool *tool, const char *format)
+{
+    g_autoptr(json_t) config = tool_call(tool, "GET", TOOL_GUEST "/config", NULL);
+    int status = config ? 0 : TOOL_FAILED;
+    JSON_MEMBERS (key, value, status ? NULL : config) {
+        g_auto(GStrv) ending = g_regex_split_simple("^[^,]*-disk-[0-9]+\\.(\\w+)",
+                                                    wire_get_string(config, key, ""), 0, 0);
+        if (!status && proxmox_name_fits("net[n]", key)) {
+            status =
+                tool_do(tool, "POST", TOOL_GUEST "/config", json_pack("{s:s}", "delete", key));
+            if (!status) /* the plan that was printed has the card */
+                (void)printf("%s is left out, as in Proxmox VE: add it with 'qm set %s --%s'\n",
+                             key, tool_option(tool, "vmid", ""), key);
+        } else if (!status && format && g_strv_length(ending) > 1 &&
+                   !g_str_equal(ending[1], format))
+            status = tool_do(tool, "POST", TOOL_GUEST "/move_disk",
+                             json_pack("{s:s,s:s,s:s,s:b}", "disk", key, "storage",
+                                       tool_option(tool, "storage", ""), "format", format,
+                                       "delete", TRUE));
+    }
+    return status;
+}
+
+static int import_ovf(Tool *tool)
+{
+    g_autofree char *manifest =
+        g_canonicalize_filename(tool_option(tool, "manifest", ""), NULL);
+    const char *format = tool_option(tool, "format", NULL);
+    gboolean dry = tool_switch(tool, "dryrun", FALSE);
+    if (format && !proxmox_is_one_of(format, "raw|qcow2"))
+        return tool_fail("format: it must be raw or qcow2, not '%s'", format);
+    if (dry)
+        return tool_spawn(json_pack("[s,s,s,s,s]", "gantry", "import", manifest, "--on-node",
+                                    "--plan"),
+                          TOOL_NO_INPUT, -1)
+                   ? TOOL_FAILED
+                   : 0;
+    int status = tool_import(tool, manifest);
+    return status ? status : adjust_imported(tool, format);
+}
+
+/* ---- the subcommands ---- */
+
+#define INTERNAL .instead = "it is for Proxmox's own programs, and nothing here needs it"
+
+const Subcommand tool_rows_qm[] = {
+    {"qm", "list", "", "GET", "qemu", print_list, "full=1"},
+    {"qm", "set", "vmid", .run = set},
+    {"qm", "reset", "vmid", "POST", TOOL_GUEST "/status/reset"},
+    {"qm", "wait", "vmid", .run = wait_for_stop, .options = "timeout"},
+    {"qm", "sendkey", "vmid key", "PUT", TOOL_GUEST "/sendkey"},
+    {"qm", "cloudinit dump", "vmid type", "GET", TOOL_GUEST "/cloudinit/dump", print_seed},
+    {"qm", "cloudinit pending", "vmid", "GET", TOOL_GUEST "/cloudinit", tool_print_pending},
+    {"qm", "cloudinit update", "vmid", "PUT", TOOL_GUEST "/cloudinit"},
+    {"qm", "disk import|importdisk", "vmid source storage", .run = import_disk,
+     .options = "format|target-disk"},
+    {"qm", "disk move|move-disk|move_disk", "vmid disk [storage]", "POST",
+     TOOL_GUEST "/move_disk", .logs = TRUE},
+    {"qm", "disk resize|resize", "vmid disk size", "PUT", TOOL_GUEST "/resize"},
+    {"qm", "disk unlink|unlink", "vmid", "PUT", TOOL_GUEST "/unlink"},
+    {"qm", "guest cmd|agent", "vmid command", .run = ask_agent, .options = ""},
+    {"qm", "guest exec", "vmid command...", .run = exec,
+     .options = "timeout|synchronous|pass-stdin"},
+    {"qm", "guest exec-status", "vmid pid", "GET", AGENT "exec-status", print_result},
+    {"qm", "guest passwd", "vmid username", .run = set_password},
+    {"qm", "importovf", "vmid manifest storage", .run = import_ovf, .options = "format|dryrun"},
+    {"qm", "showcmd", "vmid", .run = show_command, .options = "pretty"},
+    {"qm", "monitor", "vmid", .run = monitor, .options = ""},
+    {"qm", "import", .instead = "'gantry import' takes a file, or the guests of an ESXi host"},
+    {"qm", "vncproxy", .instead = "'gantry guest display' opens the screen"},
+    {"qm", "enroll-efi-keys",
+     .instead =
+         "the keys are those of the node's package ovmf; enroll newer ones in the guest"},
+    {"qm", "cleanup", INTERNAL},
+    {"qm", "mtunnel", INTERNAL},
+    {"qm", "nbdstop", INTERNAL},
+    {NULL},
+};

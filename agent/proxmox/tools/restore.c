@@ -1,0 +1,267 @@
+/* Guests from archives: qmrestore, pct restore and pct create. */
+#include "agent/proxmox/tools/tool.h"
+#include "backend/formats/pveconf/schema.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+static gboolean is_vm(const Tool *tool)
+{
+    return g_str_equal(tool->program, "qmrestore");
+}
+
+/* Whether the operand is a file, and no volume. Its folder becomes the real one then. */
+static gboolean is_file(const Tool *tool, const char *operand)
+{
+    const char *name = tool_option(tool, operand, "");
+    if (!g_file_test(name, G_FILE_TEST_IS_REGULAR))
+        return FALSE;
+    g_autofree char *folder = g_path_get_dirname(name), *base = g_path_get_basename(name);
+    g_autofree char *real = tool_real_directory(folder),
+                    *path = g_build_filename(real, base, NULL);
+    return json_object_set_new(tool->options, operand, wire_string(path)) == 0;
+}
+
+/* Whether the operand's file is a backup in a storage. It gets the storage's path then. */
+static gboolean is_in_storage(Tool *tool, const char *operand)
+{
+    const char *file = tool_option(tool, operand, "");
+    g_autofree char *folder = g_path_get_dirname(file), *base = g_path_get_basename(file);
+    g_autofree char *dumps = tool_find_dumps(tool, folder);
+    g_autofree char *path = dumps ? g_build_filename(dumps, base, NULL) : NULL;
+    wire_set_text(tool->options, operand, path);
+    return path != NULL;
+}
+
+/* The API restores only what a storage has. So the file, or with "-" standard input, is in the
+ * storage local meanwhile. Its first bytes tell how it is packed, whatever the name says; and
+ * as the oldest backup it pushes no other out of a retention. */
+static int restore_through_local(Tool *tool, const char *operand)
+{
+    g_autofree char *file = g_strdup(tool_option(tool, operand, ""));
+    g_autofree char *dumps = tool_dumps_of(tool, "local");
+    guint64 vmid;
+    if (!dumps)
+        return TOOL_FAILED;
+    if (!g_ascii_string_to_unsigned(tool_option(tool, "vmid", ""), 10, 1, G_MAXINT, &vmid,
+                                    NULL))
+        return tool_fail("vmid: '%s' is no number of a guest", tool_option(tool, "vmid", ""));
+    g_autofree char *staged = g_strdup_printf(
+        "%s/vzdump-%s-%d-2000_01_01-%02d_%02d_%02d.%s", dumps, is_vm(tool) ? "qemu" : "lxc",
+        (int)vmid, g_random_int_range(0, 24), g_random_int_range(0, 60),
+        g_random_int_range(0, 60), is_vm(tool) ? "vma" : "tar");
+    gboolean piped = g_str_equal(file, "-");
+    int status = 0;
+    (void)g_mkdir_with_parents(dumps, 0755);
+    if (piped || linkat(AT_FDCWD, file, AT_FDCWD, staged, AT_SYMLINK_FOLLOW) != 0) {
+        int output = open(staged, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        if (output < 0)
+            return tool_fail("%s: %s", staged, g_strerror(errno));
+        status = tool_spawn(json_pack("[s,s,s]", "cat", "--", file), piped ? -1 : TOOL_NO_INPUT,
+                            output);
+        status = close(output) != 0 || status ? tool_fail("%s cannot be written", staged) : 0;
+    }
+    wire_set_text(tool->options, operand, staged);
+    status = status ? status : tool_do(tool, "POST", "{kind}", json_copy(tool->options));
+    (void)unlink(staged);
+    return status;
+}
+
+/* An import needs no copy of the archive, but takes few options. Of the others only these two
+ * ask for nothing when they are off. */
+static gboolean can_import(const Tool *tool, const char *operand)
+{
+    JSON_MEMBERS (name, value, tool->options)
+        if (!g_str_equal(name, operand) &&
+            !proxmox_is_one_of(name,
+                               "vmid|storage|hostname|start|restore|ignore-unpack-errors") &&
+            (!proxmox_is_one_of(name, "force|unique") || tool_switch(tool, name, TRUE)))
+            return FALSE;
+    return TRUE;
+}
+
+static int restore(Tool *tool)
+{
+    const char *operand = is_vm(tool) ? "archive" : "ostemplate";
+    if (!is_vm(tool))
+        json_object_set_new(tool->options, "restore", json_string("1"));
+    if (g_str_equal(tool_option(tool, operand, ""), "-"))
+        return restore_through_local(tool, operand);
+    if (!is_file(tool, operand) || is_in_storage(tool, operand))
+        return tool_do(tool, "POST", "{kind}", json_copy(tool->options));
+    return can_import(tool, operand) ? tool_import(tool, tool_option(tool, operand, ""))
+                                     : restore_through_local(tool, operand);
+}
+
+#define FOR_RESTORE                                                                            \
+    "vmid|ostemplate|storage|force|unique|pool|hostname|tags|description|bwlimit|ha-managed|"  \
+    "ignore-unpack-errors|unprivileged"
+#define FOR_CREATION "password|ssh-public-keys"
+
+/* The whole name of an option of pct restore, which may be cut short. NULL: there is none, or
+ * several. The caller frees it. */
+static char *complete_option(const char *word)
+{
+    g_auto(GStrv) own = g_strsplit(FOR_RESTORE "|" FOR_CREATION "|start|restore", "|", -1);
+    g_autoptr(GHashTable) found = g_hash_table_new(g_str_hash, g_str_equal);
+    const char *last = "";
+    if (g_strv_contains((const char *const *)own, word))
+        return g_strdup(word);
+    for (char **name = own; *name; name++)
+        if (g_str_has_prefix(*name, word))
+            (void)g_hash_table_add(found, (gpointer)(gintptr)(last = *name));
+    for (const ProxmoxKey *key = proxmox_schema(GUEST_KIND_CT); key->name; key++) {
+        if (key->role & PROXMOX_KEY_OPTION)
+            continue;
+        if (proxmox_name_fits(key->name, word))
+            return g_strdup(word);
+        if (g_str_has_prefix(key->name, word))
+            (void)g_hash_table_add(found, (gpointer)(gintptr)(last = key->name));
+    }
+    return g_hash_table_size(found) == 1 && !strchr(last, '[') ? g_strdup(last) : NULL;
+}
+
+/* Proxmox would unpack the backup's files into it. Here it would hide them. */
+static gboolean is_new_mount_point(const char *name, const json_t *value)
+{
+    g_autoptr(json_t) parts =
+        proxmox_name_fits("mp[n]", name)
+            ? proxmox_property_parse(json_string_value(value), "volume", NULL)
+            : NULL;
+    double gib;
+    return parts && proxmox_volume_is_new(wire_get_string(parts, "volume", ""), &gib);
+}
+
+/* Leaves the options of the restore itself, and moves the others to later. What would fail
+ * afterwards is refused now, while the container that --force replaces is as it was. */
+static int sort_options(Tool *tool, json_t *later)
+{
+    g_autoptr(json_t) given = json_copy(tool->options);
+    (void)json_object_clear(tool->options);
+    JSON_MEMBERS (word, value, given) {
+        g_autofree char *name = complete_option(word);
+        if (!name)
+            return tool_fail("400 Parameter verification failed.\n%s: unknown option", word);
+        if (is_new_mount_point(name, value))
+            return tool_fail("%s: a backup's files are not restored into a new mount point: "
+                             "leave it out, and use 'pct move-volume' or 'pct set' afterwards",
+                             name);
+        if (proxmox_is_one_of(name, FOR_CREATION))
+            (void)printf("WARN: --%s has no effect on a restore\n", name);
+        else if (!g_str_equal(name, "restore"))
+            (void)json_object_set(proxmox_is_one_of(name, FOR_RESTORE) ? tool->options : later,
+                                  name, value);
+    }
+    return 0;
+}
+
+/* --rootfs STORAGE:GIB says where the root goes, and how large it is to be. */
+static int resize_root(Tool *tool, const char *root)
+{
+    const char *size = strchr(root, ':') ? strchr(root, ':') + 1 : root;
+    return tool_do(tool, "PUT", TOOL_GUEST "/resize",
+                   json_pack("{s:s,s:o}", "disk", "rootfs", "size", json_sprintf("%sG", size)));
+}
+
+/* A backup comes back as it was, so the options that are settings are applied afterwards. */
+static int restore_container(Tool *tool)
+{
+    g_autoptr(json_t) keys = json_object();
+    if (sort_options(tool, keys) || tool_check_unmounted(tool))
+        return TOOL_FAILED;
+    g_autofree char *root = g_strdup(wire_get_string(keys, "rootfs", NULL));
+    gboolean start = FALSE;
+    double gib = 0;
+    if (!proxmox_boolean_parse(wire_get_string(keys, "start", "0"), &start))
+        return tool_fail("start: it must be 1 or 0");
+    if (root && !proxmox_volume_is_new(root, &gib))
+        return tool_fail("rootfs: for a restore it is STORAGE:GIB, not '%s'", root);
+    (void)json_object_del(keys, "rootfs");
+    (void)json_object_del(keys, "start");
+    /* An archive that is imported gives the guest that name, but not the system in it. And a
+     * guest that is replaced keeps its name until then. */
+    wire_set_text(keys, "hostname", tool_option(tool, "hostname", NULL));
+    g_autoptr(json_t) there = tool_peek(tool, TOOL_GUEST "/status/current");
+    if (there)
+        (void)json_object_del(tool->options, "hostname");
+    if (root && strchr(root, ':'))
+        json_object_set_new(tool->options, "storage", json_stringn(root, strcspn(root, ":")));
+    int status = restore(tool);
+    if (status)
+        return status;
+    if ((root && gib > 0 && resize_root(tool, root)) ||
+        (json_object_size(keys) > 0 &&
+         tool_do(tool, "PUT", TOOL_GUEST "/config", json_incref(keys))))
+        return tool_fail("CT %s is restored, but not changed as the options say",
+                         tool_option(tool, "vmid", ""));
+    return start ? tool_do(tool, "POST", TOOL_GUEST "/status/start", NULL) : 0;
+}
+
+/* In bytes; 0: there is no such volume. */
+static gint64 size_of(Tool *tool, const char *volume)
+{
+    const char *name = strrchr(volume, strchr(volume, '/') ? '/' : ':') + 1;
+    g_autofree char *storage = g_strndup(volume, strcspn(volume, ":"));
+    g_autofree char *path = g_strdup_printf("storage/%s/content", storage);
+    g_autoptr(json_t) volumes = tool_peek(tool, path);
+    const char *id = tool_find_volume(volumes, name, NULL);
+    return id ? wire_get_integer(wire_array_find(volumes, "volid", id), "size", 0) : 0;
+}
+
+/* Older scripts allocate and format a disk for the root. Here a root is a directory, so it is
+ * made beside that disk, which stays. */
+static void replace_root_disk(Tool *tool)
+{
+    g_autoptr(json_t) parts =
+        proxmox_property_parse(tool_option(tool, "rootfs", ""), "volume", NULL);
+    g_autofree char *volume = g_strdup(wire_get_string(parts, "volume", ""));
+    gint64 size = 0;
+    if (!g_regex_match_simple("^[^:/]+:([0-9]+/)?vm-[0-9]+-disk-[0-9]+", volume, 0, 0))
+        return;
+    if (!proxmox_size_parse(wire_get_string(parts, "size", ""), &size))
+        size = size_of(tool, volume);
+    if (!size)
+        return;
+    (void)printf(
+        "WARN: the root is a new directory: '%s' is not used, and 'pvesm free' removes it\n",
+        volume);
+    json_object_set_new(
+        parts, "volume",
+        json_sprintf("%.*s:%.3f", (int)strcspn(volume, ":"), volume, (double)size / (1 << 30)));
+    (void)json_object_del(parts, "size");
+    g_autofree char *text = proxmox_property_print(parts, "volume");
+    wire_set_text(tool->options, "rootfs", text);
+}
+
+/* Proxmox writes this default into the configuration, where scripts read it. The option may
+ * have been cut short. */
+static void add_default(Tool *tool, const char *name, const char *value)
+{
+    JSON_MEMBERS (given, unused, tool->options)
+        if (g_ascii_strncasecmp(name, given, strlen(given)) == 0)
+            return;
+    wire_set_text(tool->options, name, value);
+}
+
+static int create_container(Tool *tool)
+{
+    if (tool_switch(tool, "restore", FALSE))
+        return restore_container(tool);
+    (void)is_file(tool, "ostemplate");
+    replace_root_disk(tool);
+    add_default(tool, "memory", "512");
+    add_default(tool, "swap", "512");
+    int status = tool_do(tool, "POST", "lxc", json_copy(tool->options));
+    if (!status && tool_switch(tool, "start", FALSE))
+        tool_await_addresses(tool);
+    return status;
+}
+
+const Subcommand tool_rows_restore[] = {
+    {"pct", "create", "vmid ostemplate", .run = create_container, .logs = TRUE},
+    {"qmrestore", "", "archive vmid", .run = restore, .logs = TRUE},
+    {"pct", "restore", "vmid ostemplate", .run = restore_container, .logs = TRUE},
+    {NULL},
+};

@@ -1,0 +1,107 @@
+/* pvesh: Proxmox VE's API on the command line of a node.
+ *
+ *   pvesh get /cluster/resources --output-format json
+ */
+#include "agent/proxmox/tools/command.h"
+#include "agent/proxmox/tools/programs.h"
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { NO_SUCH_PATH = 1, FAILED = 2 };
+
+static const struct {
+    const char *word, *verb;
+} verbs[] = {{"get", "GET"}, {"set", "PUT"}, {"create", "POST"}, {"delete", "DELETE"}};
+
+static const char usage[] =
+    "usage: pvesh get|set|create|delete|ls|usage PATH [--KEY VALUE ...]\n"
+    "             [--output-format text|json|json-pretty|yaml] [--quiet]\n"
+    "             [--noheader]\n"
+    "Proxmox VE's API, answered by Gantry. See pvesh(1).\n";
+
+static const char *verb_of(const char *word)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(verbs); i++)
+        if (strcmp(verbs[i].word, word) == 0)
+            return verbs[i].verb;
+    return NULL;
+}
+
+static int call(ApiCommand *command, const char *word, const char *path, const json_t *params)
+{
+    g_auto(ProxmoxAnswer) answer = {0};
+    g_autofree char *usage_text = proxmox_api_usage(path, verb_of(word));
+    if (!usage_text) {
+        (void)fprintf(stderr, "No '%s' handler defined for '%s'\n", word, path);
+        if (proxmox_absence(path))
+            (void)fprintf(stderr, "%s\n", proxmox_absence(path));
+        return NO_SUCH_PATH;
+    }
+    if (api_command_call(command, verb_of(word), path, params, &answer))
+        return api_command_show(command, answer.data);
+    api_command_complain(&answer);
+    if (answer.errors)
+        (void)fputs(usage_text, stderr);
+    return FAILED;
+}
+
+static int list(const char *path)
+{
+    g_auto(GStrv) children = proxmox_api_children(path);
+    if (!children) {
+        (void)fprintf(stderr, "no such resource '%s'\n", path);
+        return NO_SUCH_PATH;
+    }
+    for (char **child = children; *child; child++)
+        (void)printf("%s\n", *child);
+    return 0;
+}
+
+static int explain(const char *path)
+{
+    g_autofree char *text = proxmox_api_usage(path, NULL);
+    if (!text) {
+        (void)fprintf(stderr, "no such resource '%s'\n", path);
+        return NO_SUCH_PATH;
+    }
+    (void)fputs(text, stdout);
+    return 0;
+}
+
+static int run(ApiCommand *command, const GPtrArray *operands, const json_t *params)
+{
+    const char *word = operands->len > 0 ? operands->pdata[0] : "";
+    gboolean lists = g_str_equal(word, "ls");
+    const char *path = operands->len > 1 ? operands->pdata[1] : lists ? "/" : NULL;
+    if (g_str_equal(word, "help") || json_object_get(params, "help"))
+        return fputs(usage, stdout) < 0 ? FAILED : 0;
+    if (*word && !verb_of(word) && !lists && !g_str_equal(word, "usage"))
+        (void)fprintf(stderr, "ERROR: unknown command 'pvesh %s'\n", word);
+    else if (operands->len > 2)
+        (void)fprintf(stderr, "400 unexpected argument: %s\n", (char *)operands->pdata[2]);
+    else if (path)
+        return verb_of(word) ? call(command, word, path, params)
+               : lists       ? list(path)
+                             : explain(path);
+    (void)fputs(usage, stderr);
+    return FAILED;
+}
+
+int api_pvesh_main(char **words)
+{
+    g_autoptr(json_t) params = json_object();
+    g_autoptr(GPtrArray) operands = g_ptr_array_new();
+    g_autoptr(GError) error = NULL;
+    ApiCommand command;
+    api_command_init(&command, "pvesh");
+    int status = FAILED;
+    if (api_command_options(&command, words, params, operands, &error))
+        status = run(&command, operands, params);
+    else
+        (void)fprintf(stderr, "400 %s: %s\n", wire_error_field(error), error->message);
+    api_command_clear(&command);
+    return status;
+}

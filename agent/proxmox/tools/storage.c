@@ -1,0 +1,420 @@
+/* pvesm, pveam and pveversion. */
+#include "agent/proxmox/tools/tool.h"
+#include "backend/wire/compat.h"
+
+#include <string.h>
+
+enum { MEASURE_POLLS = 600, POLL_MICROSECONDS = 100000 };
+
+#define CONTENT "storage/{storage}/content"
+
+/* ---- pvesm ---- */
+
+static int widest(const json_t *rows, const char *member)
+{
+    int width = 0;
+    JSON_EACH (row, rows) {
+        g_autofree char *text = tool_text(row, member);
+        width = MAX(width, (int)strlen(text));
+    }
+    return width;
+}
+
+static void print_storages(const json_t *data)
+{
+    g_autoptr(json_t) sorted = tool_sorted(data, "storage");
+    int width = widest(data, "storage") + 1;
+    const gboolean old = compat_keeps(COMPAT_TABLES);
+    (void)printf("%-*s %10s %10s %15s %15s %15s %8s\n", width, "Name", "Type", "Status",
+                 old ? "Total" : "Total (KiB)", old ? "Used" : "Used (KiB)",
+                 old ? "Available" : "Available (KiB)", "%");
+    JSON_EACH (storage, sorted)
+        (void)printf("%-*s %10s %10s %15" G_GINT64_FORMAT " %15" G_GINT64_FORMAT
+                     " %15" G_GINT64_FORMAT " %7.2f%%\n",
+                     width, wire_get_string(storage, "storage", ""),
+                     wire_get_string(storage, "type", ""),
+                     wire_get_integer(storage, "active", 0) ? "active" : "inactive",
+                     wire_get_integer(storage, "total", 0) >> 10,
+                     wire_get_integer(storage, "used", 0) >> 10,
+                     wire_get_integer(storage, "avail", 0) >> 10,
+                     wire_get_number(storage, "used_fraction", 0) * 100);
+}
+
+/* Those of guests come first. */
+static void print_volumes(const json_t *data)
+{
+    g_autoptr(json_t) sorted = tool_sorted(data, "volid");
+    int names = widest(data, "volid"), sizes = widest(data, "size");
+    (void)printf("%-*s %-7s %-9s %*s VMID\n", names, "Volid", "Format", "Type", sizes, "Size");
+    for (int owned = 1; owned >= 0; owned--)
+        JSON_EACH (volume, sorted) {
+            g_autofree char *owner = tool_text(volume, "vmid"),
+                            *size = tool_text(volume, "size");
+            if ((*owner != '\0') == owned)
+                (void)printf("%-*s %-7s %-9s %*s%s%s\n", names,
+                             wire_get_string(volume, "volid", ""),
+                             wire_get_string(volume, "format", "-"),
+                             wire_get_string(volume, "content", ""), sizes, *size ? size : "-",
+                             owned ? " " : "", owner);
+        }
+}
+
+/* Without a name the volume gets the guest's next one. */
+static int allocate(Tool *tool)
+{
+    g_autoptr(json_t) volumes =
+        *tool_option(tool, "filename", "") ? NULL : tool_peek(tool, CONTENT);
+    for (int number = 0; !*tool_option(tool, "filename", ""); number++) {
+        g_autofree char *name =
+            g_strdup_printf("vm-%s-disk-%d", tool_option(tool, "vmid", ""), number);
+        if (!tool_find_volume(volumes, name, NULL))
+            wire_set_text(tool->options, "filename", name);
+    }
+    g_autoptr(json_t) made = tool_call(tool, "POST", CONTENT, json_copy(tool->options));
+    if (made)
+        (void)printf("successfully created '%s'\n",
+                     json_is_string(made) ? json_string_value(made) : "");
+    return made ? 0 : TOOL_FAILED;
+}
+
+/* Scripts for LVM name a volume without folder and ending, also where the storage of that name
+ * is a directory. It is taken if it can mean only one. */
+static void complete_volume(Tool *tool)
+{
+    const char *name = strchr(tool_option(tool, "volume", ""), ':');
+    if (!name || !g_regex_match_simple("^:vm-[0-9]+-disk-[0-9]+$", name, 0, 0))
+        return;
+    g_autoptr(json_t) volumes = tool_peek(tool, CONTENT);
+    const char *raw = tool_find_volume(volumes, name + 1, "raw");
+    const char *qcow2 = tool_find_volume(volumes, name + 1, "qcow2");
+    if (!raw != !qcow2)
+        wire_set_text(tool->options, "volume", raw ? raw : qcow2);
+}
+
+/* It is STORAGE:NAME, or NAME beside the option storage. */
+static int check_volume(const Tool *tool)
+{
+    const char *volume = tool_option(tool, "volume", ""), *colon = strchr(volume, ':');
+    if (!colon && tool_option(tool, "storage", NULL))
+        return 0;
+    return colon && colon > volume && colon[1] && !memchr(volume, '/', (size_t)(colon - volume))
+               ? 0
+               : tool_fail("unable to parse volume ID '%s': it is STORAGE:NAME", volume);
+}
+
+static void print_text(const json_t *text)
+{
+    (void)fputs(json_is_string(text) ? json_string_value(text) : "", stdout);
+}
+
+/* Also of a file that is yet to be written there. */
+static int show_path(Tool *tool)
+{
+    if (check_volume(tool) != 0)
+        return TOOL_FAILED;
+    g_autoptr(json_t) storage = tool_call(tool, "GET", "/storage/{storage}", NULL);
+    if (!storage)
+        return TOOL_FAILED;
+    const char *name = strchr(tool_option(tool, "volume", ":"), ':') + 1, *content;
+    const char *top = wire_get_string(storage, "path", "");
+    gboolean files =
+        proxmox_is_one_of(wire_get_string(storage, "type", ""), "dir|btrfs|nfs|cifs");
+    if (files && *top != '/')
+        return tool_fail("storage '%s' is not mounted",
+                         wire_get_string(storage, "storage", ""));
+    const gboolean may_be_new = files && !compat_keeps(COMPAT_MISSING_PATH);
+    g_autoptr(json_t) volume = may_be_new ? tool_peek(tool, CONTENT "/{volume}")
+                                          : tool_call(tool, "GET", CONTENT "/{volume}", NULL);
+    const char *path = wire_get_string(volume, "path", NULL);
+    g_autofree char *ours = g_str_has_prefix(name, "backup/vzdump-")
+                                ? g_strconcat("dump/", name + strlen("backup/"), NULL)
+                                : proxmox_volume_rename(name, FALSE, &content);
+    if (path)
+        (void)printf("%s\n", path);
+    else if (may_be_new)
+        (void)printf("%s/%s\n", top, ours);
+    else
+        return volume ? tool_fail("volume '%s' has no path", tool_option(tool, "volume", ""))
+                      : TOOL_FAILED;
+    return 0;
+}
+
+static int free_volume(Tool *tool)
+{
+    int status = check_volume(tool);
+    complete_volume(tool);
+    if (!status)
+        status = tool_do(tool, "DELETE", CONTENT "/{volume}", json_copy(tool->options));
+    if (!status)
+        (void)printf("Removed volume '%s'\n", tool_option(tool, "volume", ""));
+    return status;
+}
+
+/* Ceph's key is given as a file. */
+static int define_storage(Tool *tool, const char *verb, const char *path)
+{
+    const char *file = tool_option(tool, "keyring", NULL);
+    g_autofree char *keyring = NULL;
+    g_autoptr(GError) error = NULL;
+    if (file && !g_file_get_contents(file, &keyring, NULL, &error))
+        return tool_fail("keyring: %s", error->message);
+    wire_set_text(tool->options, "keyring", keyring);
+    return tool_do(tool, verb, path, json_copy(tool->options));
+}
+
+static gboolean is_for_this_node(Tool *tool)
+{
+    g_auto(GStrv) nodes = g_strsplit_set(tool_option(tool, "nodes", ""), ",; ", -1);
+    g_autofree char *node = *nodes ? tool_node(tool) : NULL;
+    return !*nodes || (node && g_strv_contains((const char *const *)nodes, node));
+}
+
+/* A node lists a storage once it has measured it, and scripts look for it at once. */
+static int add_storage(Tool *tool)
+{
+    int status = define_storage(tool, "POST", "/storage");
+    if (status || !is_for_this_node(tool))
+        return status;
+    for (int i = 0; i < MEASURE_POLLS; i++, g_usleep(POLL_MICROSECONDS)) {
+        g_autoptr(json_t) listed = tool_peek(tool, "storage/{storage}/status");
+        if (listed)
+            return 0;
+    }
+    (void)printf("WARN: storage '%s' is added, but this node has not measured it yet\n",
+                 tool_option(tool, "storage", ""));
+    return 0;
+}
+
+static int set_storage(Tool *tool)
+{
+    return define_storage(tool, "PUT", "/storage/{storage}");
+}
+
+#define KEEPS "keep-last|keep-hourly|keep-daily|keep-weekly|keep-monthly|keep-yearly"
+
+static int prune_backups(Tool *tool)
+{
+    json_t *argv = json_pack("[s,s,s,s,s,s]", "gantry", "backup", "prune", "--storage",
+                             tool_option(tool, "storage", ""),
+                             tool_switch(tool, "dry-run", FALSE) ? "--preview" : "--yes");
+    g_autoptr(json_t) storage = tool_peek(tool, "/storage/{storage}");
+    /* Those that vzdump makes there. */
+    if (!g_str_equal(wire_get_string(storage, "type", ""), "pbs"))
+        json_array_append_new(argv, json_string("--format=vzdump"));
+    JSON_MEMBERS (name, value, tool->options)
+        if (proxmox_is_one_of(name, KEEPS "|vmid"))
+            json_array_append_new(
+                argv, json_sprintf("--%s=%s", *name == 'k' ? name + strlen("keep-") : "of",
+                                   json_string_value(value)));
+    return tool_spawn(argv, -1, -1) ? TOOL_FAILED : 0;
+}
+
+/* One of the lists that storage.scan offers, a name a line. Steals params. */
+static int scan(Tool *tool, const char *list, json_t *params)
+{
+    g_autoptr(json_t) found = tool_ask(tool, "storage.scan", params);
+    JSON_EACH (name, json_object_get(json_object_get(found, "offers"), list))
+        (void)puts(json_is_string(name) ? json_string_value(name) : "");
+    return found ? 0 : TOOL_FAILED;
+}
+
+static int scan_nfs(Tool *tool)
+{
+    return scan(
+        tool, "export",
+        json_pack("{s:s,s:s}", "kind", "nfs", "server", tool_option(tool, "server", "")));
+}
+
+static int scan_lvm(Tool *tool)
+{
+    return scan(tool, "group", json_pack("{s:s}", "kind", "lvm"));
+}
+
+static int scan_thin(Tool *tool)
+{
+    return scan(
+        tool, "pool",
+        json_pack("{s:s,s:s}", "kind", "lvmthin", "group", tool_option(tool, "vg", "")));
+}
+
+static int scan_zfs(Tool *tool)
+{
+    return scan(tool, "pool", json_pack("{s:s}", "kind", "zfs"));
+}
+
+/* The version of Proxmox's storage plugins that clients ask for before they use pvesm. */
+static int print_api_version(Tool *tool)
+{
+    (void)printf("APIVER 12\nAPIAGE 3\n");
+    return 0;
+}
+
+/* ---- pveam ---- */
+
+/* Gantry's images for containers, each with a member `template`: its file's name if that is
+ * one of Proxmox's, NAME_VERSION_amd64.tar.*, and else such a name. A new array, or NULL. */
+static json_t *find_templates(Tool *tool)
+{
+    g_autoptr(json_t) found = tool_ask(tool, "image.list", NULL);
+    g_autoptr(json_t) templates = json_array();
+    JSON_EACH (image, json_object_get(found, "images")) {
+        g_autofree char *file = g_path_get_basename(wire_get_string(image, "url", ""));
+        const char *name = wire_get_string(image, "name", ""),
+                   *ending = g_strrstr(file, ".tar.");
+        int length = (int)(strlen(name) - (g_str_has_suffix(name, "-ct") ? strlen("-ct") : 0));
+        if (!ending)
+            continue;
+        json_object_set_new(
+            image, "template",
+            g_regex_match_simple("^[^_]+_[^_]+_\\w+\\.tar\\.", file, 0, 0)
+                ? json_string(file)
+                : json_sprintf("%.*s-standard_latest_amd64%s", length, name, ending));
+        (void)json_array_append(templates, image);
+    }
+    /* Scripts take the last of a release's names, and expect Proxmox's own there. */
+    json_t *sorted = found ? tool_sorted(templates, "template") : NULL;
+    for (size_t i = json_array_size(sorted); i-- > 1;) {
+        const char *name = wire_get_string(json_array_get(sorted, i), "template", "");
+        if (strstr(name, "_latest_") &&
+            strncmp(name, wire_get_string(json_array_get(sorted, i - 1), "template", ""),
+                    strcspn(name, "_") + 1) == 0)
+            (void)json_array_remove(sorted, i);
+    }
+    return sorted;
+}
+
+/* The list comes with Gantry. */
+static int update_templates(Tool *tool)
+{
+    g_autoptr(json_t) templates = find_templates(tool);
+    if (templates)
+        (void)printf("update successful\n");
+    return templates ? 0 : TOOL_FAILED;
+}
+
+static int list_available(Tool *tool)
+{
+    const char *section = tool_option(tool, "section", "system");
+    if (!proxmox_is_one_of(section, "system|mail|turnkeylinux"))
+        return tool_fail("section: it must be system, mail or turnkeylinux, not '%s'", section);
+    g_autoptr(json_t) templates = find_templates(tool);
+    JSON_EACH (one, g_str_equal(section, "system") ? templates : NULL)
+        (void)printf("%-15s %s\n", section, wire_get_string(one, "template", ""));
+    return templates ? 0 : TOOL_FAILED;
+}
+
+/* Recipes name the build of their day, which servers drop. The listed build of the same
+ * release, NAME_*, takes its place. Borrowed, or NULL. */
+static const json_t *find_other_build(const json_t *templates, const char *name)
+{
+    size_t length = strcspn(name, "_");
+    if (!g_regex_match_simple("^[^_]+_[0-9][\\w.-]*_amd64\\.tar\\.(gz|xz|zst)$", name, 0, 0))
+        return NULL;
+    JSON_EACH (one, templates)
+        if (strncmp(wire_get_string(one, "template", ""), name, length + 1) == 0) {
+            (void)printf("WARN: %s is not listed: the file gets the contents of %s\n", name,
+                         wire_get_string(one, "template", ""));
+            return one;
+        }
+    return NULL;
+}
+
+/* The file gets the name that was asked for, since the script goes on with that. */
+static int download_template(Tool *tool)
+{
+    const char *name = tool_option(tool, "template", "");
+    g_autoptr(json_t) there = tool_peek(tool, CONTENT "/vztmpl/{template}");
+    if (there) {
+        (void)printf("%s is there already, no need to download\n", name);
+        return 0;
+    }
+    g_autoptr(json_t) templates = find_templates(tool);
+    const json_t *image = wire_array_find(templates, "template", name);
+    g_auto(GStrv) own = g_strsplit(name, ".tar.", 2); /* as the API lists it */
+    image = image ? image : wire_array_find(templates, "name", own[0]);
+    image = image ? image : find_other_build(templates, name);
+    if (!image)
+        return templates ? tool_fail("no such template '%s': 'pveam available' lists them; "
+                                     "add others to /etc/gantry/images.yaml, or download "
+                                     "them with 'gantry image get --url'",
+                                     name)
+                         : TOOL_FAILED;
+    const char *sum =
+        wire_get_string(image, "checksum", wire_get_string(image, "checksums", ""));
+    g_autoptr(json_t) done =
+        tool_ask(tool, "image.get",
+                 json_pack("{s:s,s:s,s:O,s:s}", "image", name, "storage",
+                           tool_option(tool, "storage", ""), "url",
+                           json_object_get(image, "url"), "checksum", sum));
+    return done ? 0 : TOOL_FAILED;
+}
+
+static void print_templates(const json_t *data)
+{
+    g_autoptr(json_t) sorted = tool_sorted(data, "volid");
+    (void)printf("%-60s %-6s\n", "NAME", "SIZE");
+    JSON_EACH (one, sorted)
+        (void)printf("%-60s %.2fMB\n", wire_get_string(one, "volid", ""),
+                     (double)wire_get_integer(one, "size", 0) / (1 << 20));
+}
+
+/* ---- pveversion ---- */
+
+static int show_version(Tool *tool)
+{
+    static const char *const parts[][2] = {
+        {"gantry", "agent"}, {"libvirt", "libvirt"}, {"lxc", "lxc"}, {"qemu", "qemu"}};
+    g_autoptr(json_t) status = tool_call(tool, "GET", "status", NULL);
+    const char *version = wire_get_string(status, "pveversion", "/");
+    const char *kernel = wire_get_string(status, "kversion", "");
+    if (!status)
+        return TOOL_FAILED;
+    if (!tool_switch(tool, "verbose", FALSE)) {
+        (void)printf("%s (running kernel: %s)\n", version, kernel);
+        return 0;
+    }
+    g_autoptr(json_t) node = tool_ask(tool, "node.show", NULL);
+    (void)printf("proxmox-ve: " PROXMOX_VERSION " (running kernel: %s)\n"
+                 "pve-manager: " PROXMOX_VERSION " (running version: %s)\n",
+                 kernel, strchr(version, '/') + 1);
+    for (size_t i = 0; i < G_N_ELEMENTS(parts); i++)
+        if (wire_get_string(node, parts[i][1], NULL))
+            (void)printf("%s: %s\n", parts[i][0], wire_get_string(node, parts[i][1], ""));
+    return node ? 0 : TOOL_FAILED;
+}
+
+/* ---- the subcommands ---- */
+
+#define STREAMS .instead = "copy the file that 'pvesm path' names, or use 'gantry volume copy'"
+
+const Subcommand tool_rows_storage[] = {
+    {"pvesm", "status", "", "GET", "storage", print_storages},
+    {"pvesm", "add", "type storage", .run = add_storage},
+    {"pvesm", "set", "storage", .run = set_storage},
+    {"pvesm", "remove", "storage", "DELETE", "/storage/{storage}"},
+    {"pvesm", "list", "storage", "GET", CONTENT, print_volumes},
+    {"pvesm", "alloc", "storage vmid filename size", .run = allocate},
+    {"pvesm", "free", "volume", .run = free_volume},
+    {"pvesm", "path", "volume", .run = show_path, .options = ""},
+    {"pvesm", "extractconfig", "volume", "GET", "vzdump/extractconfig", print_text},
+    {"pvesm", "prune-backups", "storage", .run = prune_backups,
+     .options = KEEPS "|vmid|dry-run"},
+    {"pvesm", "apiinfo", "", .run = print_api_version, .options = ""},
+    {"pvesm", "scan nfs|nfsscan", "server", .run = scan_nfs, .options = ""},
+    {"pvesm", "scan lvm|lvmscan", "", .run = scan_lvm, .options = ""},
+    {"pvesm", "scan lvmthin|lvmthinscan", "vg", .run = scan_thin, .options = ""},
+    {"pvesm", "scan zfs|zfsscan", "", .run = scan_zfs, .options = ""},
+    {"pvesm", "scan iscsi|iscsiscan", .instead = "use 'gantry storage scan iscsi'"},
+    {"pvesm", "scan cifs|cifsscan", .instead = "use 'smbclient -L SERVER'"},
+    {"pvesm", "scan pbs", .instead = "the backup server's own interface lists its datastores"},
+    {"pvesm", "export", STREAMS},
+    {"pvesm", "import", STREAMS},
+    {"pveam", "update", "", .run = update_templates, .options = ""},
+    {"pveam", "available", "", .run = list_available, .options = "section"},
+    {"pveam", "download", "storage template", .run = download_template, .options = "",
+     .logs = TRUE},
+    {"pveam", "list", "storage", "GET", CONTENT, print_templates, "content=vztmpl"},
+    {"pveam", "remove", "volume", .run = free_volume},
+    {"pveversion", "", "", .run = show_version, .options = "verbose"},
+    {NULL},
+};

@@ -1,0 +1,294 @@
+#include "agent/proxmox/tools/tool.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+
+enum { SIGNALLED = 128 /* and the signal's number, as shells say it */ };
+
+const char *tool_option(const Tool *tool, const char *name, const char *fallback)
+{
+    return wire_get_string(tool->options, name, fallback);
+}
+
+gboolean tool_switch(const Tool *tool, const char *name, gboolean fallback)
+{
+    gboolean on;
+    return proxmox_boolean_parse(tool_option(tool, name, ""), &on) ? on : fallback;
+}
+
+int tool_fail(const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    g_autofree char *text = g_strdup_vprintf(format, arguments);
+    va_end(arguments);
+    (void)fprintf(stderr, "%s\n", text);
+    return TOOL_FAILED;
+}
+
+/* ---- calls ---- */
+
+/* The path with the options that it names filled in. They are taken out of rest. */
+static char *make_path(const Tool *tool, const char *pattern, json_t *rest)
+{
+    GString *path = g_string_new(*pattern == '/' ? "" : "/nodes/localhost/");
+    const char *volume = tool_option(tool, "volume", "");
+    g_autofree char *storage = g_strndup(volume, strcspn(volume, ":"));
+    g_string_append(path, pattern);
+    (void)g_string_replace(path, "{kind}",
+                           g_str_has_prefix(tool->program, "qm") ? "qemu" : "lxc", 1);
+    JSON_MEMBERS (name, value, tool->options) {
+        g_autofree char *gap = g_strdup_printf("{%s}", name);
+        g_autofree char *escaped =
+            g_uri_escape_string(tool_option(tool, name, ""), NULL, FALSE);
+        if (g_string_replace(path, gap, escaped, 1) > 0)
+            (void)json_object_del(rest, name);
+    }
+    (void)g_string_replace(path, "{storage}", storage, 1);
+    return g_string_free(path, FALSE);
+}
+
+json_t *tool_call(Tool *tool, const char *verb, const char *path, json_t *params)
+{
+    g_autoptr(json_t) given = params;
+    g_autofree char *whole = make_path(tool, path, given);
+    g_auto(ProxmoxAnswer) answer = {0};
+    if (!api_command_call(&tool->command, verb, whole, given, &answer)) {
+        api_command_complain(&answer);
+        return NULL;
+    }
+    const char *text = json_string_value(answer.data);
+    if (text && g_str_has_prefix(text, "UPID:") &&
+        api_command_follow(&tool->command, text) != 0)
+        return NULL;
+    return answer.data ? json_incref(answer.data) : json_null();
+}
+
+int tool_do(Tool *tool, const char *verb, const char *path, json_t *params)
+{
+    g_autoptr(json_t) data = tool_call(tool, verb, path, params);
+    return data ? 0 : TOOL_FAILED;
+}
+
+json_t *tool_peek(Tool *tool, const char *path)
+{
+    g_autofree char *whole = make_path(tool, path, NULL);
+    g_auto(ProxmoxAnswer) answer = {0};
+    return api_command_call(&tool->command, "GET", whole, NULL, &answer)
+               ? json_incref(answer.data)
+               : NULL;
+}
+
+gboolean tool_has_call(const Tool *tool, const char *verb, const char *path)
+{
+    g_autofree char *whole = make_path(tool, path, NULL);
+    g_autofree char *usage = proxmox_api_usage(whole, verb);
+    return usage != NULL;
+}
+
+json_t *tool_ask(Tool *tool, const char *method, json_t *params)
+{
+    const ProxmoxAgents *agents = api_agents_way(tool->command.agents);
+    ProxmoxQuestion question = {.method = method, .params = params};
+    agents->ask(&question, 1, agents->user);
+    g_autoptr(json_t) result = g_steal_pointer(&question.result);
+    const char *task = wire_get_string(result, "task", NULL);
+    if (!result)
+        (void)tool_fail("%s", question.error->message);
+    proxmox_question_clear(&question);
+    if (task && api_command_follow_task(&tool->command, NULL, task) != 0)
+        return NULL;
+    return g_steal_pointer(&result);
+}
+
+char *tool_native(Tool *tool)
+{
+    g_autoptr(json_t) guest =
+        tool_ask(tool, "guest.show",
+                 json_pack("{s:o}", "guest",
+                           json_sprintf("%s/%s", g_str_equal(tool->program, "qm") ? "vm" : "ct",
+                                        tool_option(tool, "vmid", ""))));
+    return guest ? g_strdup(wire_get_string(guest, "native", "")) : NULL;
+}
+
+char *tool_node(Tool *tool)
+{
+    g_autoptr(json_t) node = tool_ask(tool, "node.show", NULL);
+    return node ? g_strdup(wire_get_string(node, "id", "")) : NULL;
+}
+
+int tool_spawn(json_t *argv, int input, int output)
+{
+    g_autoptr(json_t) words = argv;
+    g_autofree const char **strings = g_new0(const char *, json_array_size(words) + 1);
+    g_autoptr(GError) error = NULL;
+    GPid child;
+    int status = 0;
+    for (size_t i = 0; i < json_array_size(words); i++)
+        strings[i] = json_string_value(json_array_get(words, i));
+    if (!strings[0])
+        return tool_fail("an argument is not UTF-8");
+    /* A caller that ignores the signal has passed that on, and the status would be lost. */
+    (void)signal(SIGCHLD, SIG_DFL);
+    if (!g_spawn_async_with_pipes_and_fds(NULL, strings, NULL,
+                                          G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD |
+                                              (input == -1 ? G_SPAWN_CHILD_INHERITS_STDIN : 0),
+                                          NULL, NULL, MAX(input, -1), output, -1, NULL, NULL, 0,
+                                          &child, NULL, NULL, NULL, &error))
+        return tool_fail("%s", error->message);
+    while (waitpid(child, &status, 0) < 0)
+        if (errno != EINTR)
+            return tool_fail("how %s ended is not known: %s", strings[0], g_strerror(errno));
+    return WIFEXITED(status) ? WEXITSTATUS(status) : SIGNALLED + WTERMSIG(status);
+}
+
+/* ---- printing ---- */
+
+static gboolean is_after(const json_t *one, const json_t *other)
+{
+    return json_is_number(one) && json_is_number(other)
+               ? json_number_value(one) > json_number_value(other)
+               : g_strcmp0(json_string_value(one), json_string_value(other)) > 0;
+}
+
+json_t *tool_sorted(const json_t *rows, const char *member)
+{
+    json_t *sorted = json_array();
+    JSON_EACH (row, rows) {
+        size_t at = json_array_size(sorted);
+        while (at > 0 && is_after(json_object_get(json_array_get(sorted, at - 1), member),
+                                  json_object_get(row, member)))
+            at--;
+        (void)json_array_insert(sorted, at, row);
+    }
+    return sorted;
+}
+
+char *tool_text(const json_t *row, const char *member)
+{
+    char *text = api_text(json_object_get(row, member), API_TEXT);
+    if (*text)
+        text[strlen(text) - 1] = '\0';
+    return text;
+}
+
+void tool_print_pending(const json_t *entries)
+{
+    g_autoptr(json_t) sorted = tool_sorted(entries, "key");
+    JSON_EACH (entry, sorted) {
+        const char *key = wire_get_string(entry, "key", "");
+        g_autofree char *now = tool_text(entry, "value"), *next = tool_text(entry, "pending");
+        if (*now)
+            (void)printf("%s %s: %s\n", wire_get_integer(entry, "delete", 0) ? "del" : "cur",
+                         key, now);
+        if (*next)
+            (void)printf("new %s: %s\n", key, next);
+    }
+}
+
+/* ---- disks and guests from files ---- */
+
+char *tool_real_directory(const char *path)
+{
+    char *real = realpath(path, NULL);
+    g_autofree char *whole = g_canonicalize_filename(real ? real : path, NULL);
+    gboolean there = real != NULL;
+    free(real);
+    if (there)
+        return g_steal_pointer(&whole);
+    g_autofree char *above = g_path_get_dirname(whole), *base = g_path_get_basename(whole);
+    g_autofree char *top =
+        strcmp(above, whole) == 0 ? g_strdup(above) : tool_real_directory(above);
+    return g_build_filename(top, base, NULL);
+}
+
+char *tool_find_dumps(Tool *tool, const char *directory)
+{
+    g_autoptr(json_t) storages = tool_peek(tool, "/storage");
+    JSON_EACH (storage, storages) {
+        const char *top = wire_get_string(storage, "path", "");
+        g_autofree char *dumps = g_build_filename(top, "dump", NULL);
+        g_autofree char *real = *top == '/' ? tool_real_directory(dumps) : NULL;
+        if (g_strcmp0(real, directory) == 0)
+            return g_steal_pointer(&dumps);
+    }
+    return NULL;
+}
+
+char *tool_dumps_of(Tool *tool, const char *storage)
+{
+    g_autofree char *name = g_uri_escape_string(storage, NULL, FALSE);
+    g_autofree char *path = g_strconcat("/storage/", name, NULL);
+    g_autoptr(json_t) found = tool_call(tool, "GET", path, NULL);
+    const char *top = wire_get_string(found, "path", "");
+    if (found && *top != '/')
+        (void)tool_fail("storage '%s' is no directory of this node", storage);
+    return *top == '/' ? g_build_filename(top, "dump", NULL) : NULL;
+}
+
+const char *tool_find_volume(const json_t *volumes, const char *name, const char *format)
+{
+    JSON_EACH (volume, volumes) {
+        const char *id = wire_get_string(volume, "volid", ""), *at = g_strrstr(id, name);
+        const char *rest = at && at > id && strchr(":/", at[-1]) ? at + strlen(name) : NULL;
+        if (rest && (!*rest || (*rest == '.' && (!format || g_str_equal(rest + 1, format)))))
+            return id;
+    }
+    return NULL;
+}
+
+/* Only a disk that was attached can become an unused one. On SATA a running VM does not notice
+ * that, since it has no hotplug. */
+int tool_add_disk(Tool *tool, const char *key, const char *value)
+{
+    static const char *const spare[] = {"sata5", "sata4", "sata3", "sata2", "sata1", "sata0"};
+    g_autoptr(json_t) config = tool_call(tool, "GET", TOOL_GUEST "/config", NULL);
+    const char *place = key;
+    if (!config)
+        return TOOL_FAILED;
+    if (!key && wire_get_integer(config, "template", 0))
+        return tool_fail("VM %s is a template, which takes no unused disk: attach it at once, "
+                         "with --target-disk or 'qm set'",
+                         tool_option(tool, "vmid", ""));
+    for (size_t i = 0; !place && i < G_N_ELEMENTS(spare); i++)
+        place = json_object_get(config, spare[i]) ? NULL : spare[i];
+    if (!place || json_object_get(config, place))
+        return tool_fail("%s is in use: name a free place with --target-disk",
+                         key ? key : "every SATA port");
+    int status = tool_do(tool, "POST", TOOL_GUEST "/config",
+                         json_pack("{s:o}", place, wire_string(value)));
+    if (status || key)
+        return status;
+    /* That the volume is kept is no news. */
+    gboolean quiet = tool->command.quiet;
+    tool->command.quiet = TRUE;
+    status = tool_do(tool, "POST", TOOL_GUEST "/config", json_pack("{s:s}", "delete", place));
+    tool->command.quiet = quiet;
+    return status;
+}
+
+static int run_import(const Tool *tool, const char *file, const char *name)
+{
+    const char *storage = tool_option(tool, "storage", NULL);
+    json_t *argv = json_pack("[s,s,s,s,s,s,s,o*,o*,s*]", "gantry", "import", file, "--yes",
+                             "--on-node", "--number", tool_option(tool, "vmid", ""),
+                             storage ? json_sprintf("--storage=%s", storage) : NULL,
+                             name ? json_sprintf("--name=%s", name) : NULL,
+                             tool_switch(tool, "start", FALSE) ? "--start" : NULL);
+    return tool_spawn(argv, TOOL_NO_INPUT, -1) ? TOOL_FAILED : 0;
+}
+
+/* A guest that is here already is imported once more only under another name. */
+int tool_import(Tool *tool, const char *file)
+{
+    const char *vmid = tool_option(tool, "vmid", "");
+    int status = tool_do(tool, "GET", "/cluster/nextid", json_pack("{s:s}", "vmid", vmid));
+    status = status ? status : run_import(tool, file, tool_option(tool, "hostname", NULL));
+    g_autoptr(json_t) made = status ? NULL : tool_peek(tool, TOOL_GUEST "/config");
+    g_autofree char *name =
+        g_strconcat(g_str_equal(tool->program, "pct") ? "CT" : "VM", vmid, NULL);
+    return status || made ? status : run_import(tool, file, name);
+}

@@ -1,0 +1,284 @@
+/* From the command line of qm, pct and the others to a row of tool.h.
+ *
+ * As with the originals, subcommands and options may be cut short while they stay unique, an
+ * option has one dash or two, and of one that is repeated the last holds unless it is a list.
+ */
+#include "agent/proxmox/tools/programs.h"
+#include "agent/proxmox/tools/tool.h"
+#include "backend/base/error.h"
+
+#include <string.h>
+
+/* Options whose values add up, and those that the API takes as an array. */
+#define LISTS                                                                                  \
+    "delete|revert|idlist|tags|nameserver|vmid|exclude|mailto|content|nodes|"                  \
+    "vms|resources|users|tokens|roles"
+#define ARRAYS "exclude-path"
+/* Options of rows with a function that are 1 or 0, and seconds. */
+#define SWITCHES                                                                               \
+    "verbose|start|dryrun|dry-run|synchronous|pass-stdin|keep-env|ignore-mountpoints|pretty|"  \
+    "privsep|propagate"
+#define SECONDS "timeout"
+
+static const Subcommand *const tables[] = {tool_rows_guest,   tool_rows_restore, tool_rows_qm,
+                                           tool_rows_pct,     tool_rows_storage, tool_rows_dump,
+                                           tool_rows_cluster, tool_rows_access};
+
+/* ---- which subcommand ---- */
+
+static GPtrArray *rows_of(const char *program)
+{
+    GPtrArray *rows = g_ptr_array_new();
+    for (size_t i = 0; i < G_N_ELEMENTS(tables); i++)
+        for (const Subcommand *row = tables[i]; row->programs; row++)
+            if (proxmox_is_one_of(program, row->programs))
+                g_ptr_array_add(rows, (gpointer)(gintptr)row);
+    return rows;
+}
+
+/* How many of the arguments are this name, word by word; -1: they are not. */
+static int count_words(const char *name, char *const *argv, gboolean shortened)
+{
+    g_auto(GStrv) words = g_strsplit(name, " ", -1);
+    int count = 0;
+    for (; words[count]; count++)
+        if (!argv[count] || !*argv[count] ||
+            !(shortened ? g_str_has_prefix(words[count], argv[count])
+                        : g_str_equal(words[count], argv[count])))
+            return -1;
+    return count;
+}
+
+/* NULL: none, or several. Aliases are not shortened. */
+static const Subcommand *find_row(const GPtrArray *rows, char *const *argv, int *length)
+{
+    const Subcommand *found = NULL;
+    guint candidates = 0;
+    for (guint i = 0; i < rows->len; i++) {
+        const Subcommand *row = rows->pdata[i];
+        g_auto(GStrv) names = g_strsplit(row->names, "|", -1);
+        int count = *names ? -1 : 0;
+        for (char **name = names; *name && count < 0; name++)
+            count = count_words(*name, argv, FALSE);
+        if (count >= 0) {
+            *length = count;
+            return row;
+        }
+        if ((count = count_words(*names, argv, TRUE)) >= 0) {
+            *length = count;
+            found = row;
+            candidates++;
+        }
+    }
+    return candidates == 1 ? found : NULL;
+}
+
+static void print_usage(FILE *stream, const char *program, const Subcommand *row)
+{
+    g_autofree char *operands = g_ascii_strup(row->operands, -1);
+    g_auto(GStrv) options = g_strsplit(row->options ? row->options : "", "|", -1);
+    (void)fprintf(stream, "  %s%s%.*s%s%s", program, *row->names ? " " : "",
+                  (int)strcspn(row->names, "|"), row->names, *operands ? " " : "", operands);
+    for (char **option = options; *option; option++)
+        (void)fprintf(stream, " [--%s %s]", *option,
+                      proxmox_is_one_of(*option, SWITCHES) ? "1|0" : "VALUE");
+    (void)fputs(row->options ? "\n" : " [OPTIONS]\n", stream);
+}
+
+static void print_all(FILE *stream, const char *program, const GPtrArray *rows)
+{
+    (void)fputs("USAGE:\n", stream);
+    for (guint i = 0; i < rows->len; i++)
+        if (!((const Subcommand *)rows->pdata[i])->instead)
+            print_usage(stream, program, rows->pdata[i]);
+}
+
+/* The second word is named too if the first is that of a group, like disk. */
+static int refuse_command(const char *program, const GPtrArray *rows, char *const *argv)
+{
+    g_autofree char *group = g_strconcat(argv[0], " ", NULL);
+    gboolean grouped = FALSE;
+    for (guint i = 0; argv[0] && argv[1] && i < rows->len; i++)
+        grouped |= g_str_has_prefix(((const Subcommand *)rows->pdata[i])->names, group);
+    if (argv[0])
+        (void)tool_fail("ERROR: unknown command '%s %s%s'", program, grouped ? group : argv[0],
+                        grouped ? argv[1] : "");
+    else
+        (void)tool_fail("ERROR: no command specified");
+    print_all(stderr, program, rows);
+    return TOOL_USAGE;
+}
+
+/* ---- its arguments ---- */
+
+/* The option of those with | between that begins so, if it is the only one. Caller frees. */
+static char *complete(const char *choices, const char *name)
+{
+    g_auto(GStrv) all = g_strsplit(choices, "|", -1);
+    const char *found = NULL;
+    guint count = 0;
+    for (char **one = all; *one; one++) {
+        if (g_ascii_strcasecmp(*one, name) == 0)
+            return g_strdup(*one);
+        if (g_ascii_strncasecmp(*one, name, strlen(name)) == 0) {
+            found = *one;
+            count++;
+        }
+    }
+    return count == 1 ? g_strdup(found) : NULL;
+}
+
+/* One value of an option that may have been repeated: a new reference. */
+static json_t *fold(const char *name, json_t *value)
+{
+    if (!json_is_array(value) || proxmox_is_one_of(name, ARRAYS))
+        return json_incref(value);
+    if (!proxmox_is_one_of(name, LISTS))
+        return json_incref(json_array_get(value, json_array_size(value) - 1));
+    g_auto(GStrv) items = wire_strings_dup(wire_strings(value));
+    g_autofree char *joined = g_strjoinv(",", items);
+    return json_string(joined);
+}
+
+static gboolean check_value(const char *name, const char *value, GError **error)
+{
+    gboolean unused;
+    if (proxmox_is_one_of(name, SWITCHES) && !proxmox_boolean_parse(value, &unused))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, name, "it must be 1 or 0, not '%s'",
+                               value);
+    return !proxmox_is_one_of(name, SECONDS) ||
+           g_ascii_string_to_unsigned(value, 10, 0, G_MAXINT32, NULL, NULL) ||
+           wire_fail_field(error, WIRE_ERROR_PARAMS, name, "'%s' is no number of seconds",
+                           value);
+}
+
+/* On a command line SSH keys are given as a file. */
+static gboolean read_key_file(const char *name, json_t *value, GError **error)
+{
+    const char *file = json_string_value(value);
+    g_autoptr(GError) failure = NULL;
+    g_autofree char *keys = NULL;
+    if (!g_str_has_prefix(name, "ssh") || !file || !*file ||
+        g_regex_match_simple("^(ssh|ecdsa|sk)-.*( |%20)", file, 0, 0))
+        return TRUE;
+    if (!g_file_get_contents(file, &keys, NULL, &failure))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, name, "%s", failure->message);
+    g_autofree char *escaped = g_uri_escape_string(keys, NULL, FALSE);
+    return json_string_set(value, escaped) == 0;
+}
+
+static gboolean take_options(Tool *tool, const Subcommand *row, const json_t *given,
+                             GError **error)
+{
+    JSON_MEMBERS (word, values, given) {
+        g_autofree char *name = row->options ? complete(row->options, word) : g_strdup(word);
+        if (!name)
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, word, "unknown option");
+        json_t *value = fold(name, values);
+        json_object_set_new(tool->options, name, value);
+        if ((row->options && !check_value(name, json_string_value(value), error)) ||
+            !read_key_file(name, value, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* An operand that was given as an option is not missed. */
+static gboolean take_operands(Tool *tool, const Subcommand *row, const GPtrArray *operands,
+                              GError **error)
+{
+    g_auto(GStrv) names = g_strsplit(row->operands, " ", -1);
+    guint next = 0;
+    for (char **each = names; *each; each++) {
+        const char *start = *each + (**each == '[');
+        g_autofree char *name = g_strndup(start, strcspn(start, ".]"));
+        if (next == operands->len && (**each == '[' || json_object_get(tool->options, name)))
+            continue;
+        /* An empty word would fall out of a path, which then is that of another call. */
+        if (next == operands->len ||
+            (!*(char *)operands->pdata[next] && !g_str_equal(name, "filename")))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, name, "this argument is missing");
+        json_t *value =
+            strchr(*each, '.') ? json_array() : wire_string(operands->pdata[next++]);
+        while (json_is_array(value) && next < operands->len)
+            json_array_append_new(value, wire_string(operands->pdata[next++]));
+        json_object_set_new(tool->options, name, value);
+    }
+    return next == operands->len ||
+           wire_fail_field(error, WIRE_ERROR_PARAMS, operands->pdata[next],
+                           "too many arguments");
+}
+
+static gboolean read_arguments(Tool *tool, const Subcommand *row, char **argv, json_t *given,
+                               GPtrArray *operands, GError **error)
+{
+    if (!row->wraps || !argv[0] || !argv[1] || *argv[0] == '-' || *argv[1] == '-')
+        return api_command_options(&tool->command, argv, given, operands, error);
+    for (char **each = argv; *each; each++)
+        g_ptr_array_add(operands, *each);
+    return TRUE;
+}
+
+/* ---- running it ---- */
+
+static int call(Tool *tool, const Subcommand *row)
+{
+    json_t *given = proxmox_property_parse(row->implies ? row->implies : "", NULL, NULL);
+    (void)json_object_update(given, tool->options);
+    g_autoptr(json_t) data = tool_call(tool, row->verb, row->path, given);
+    if (data && row->print)
+        row->print(data);
+    if (data && row->shows)
+        return api_command_show(&tool->command, data);
+    return data ? 0 : TOOL_FAILED;
+}
+
+static int run(Tool *tool, const Subcommand *row, char **argv, gboolean help)
+{
+    g_autoptr(GPtrArray) operands = g_ptr_array_new();
+    g_autoptr(json_t) given = json_object();
+    g_autoptr(GError) error = NULL;
+    if (row->instead) {
+        (void)tool_fail("Gantry has no '%s %.*s': %s", tool->program,
+                        (int)strcspn(row->names, "|"), row->names, row->instead);
+        return TOOL_USAGE;
+    }
+    gboolean good = read_arguments(tool, row, argv, given, operands, &error);
+    if (help || json_object_get(given, "help")) {
+        (void)fputs("USAGE:\n", stdout);
+        print_usage(stdout, tool->program, row);
+        return 0;
+    }
+    good = good && take_options(tool, row, given, &error);
+    if (good && take_operands(tool, row, operands, &error))
+        return row->moves && tool_check_unmounted(tool) ? TOOL_FAILED
+               : row->run                               ? row->run(tool)
+                                                        : call(tool, row);
+    (void)tool_fail("400 Parameter verification failed.\n%s: %s", wire_error_field(error),
+                    error->message);
+    print_usage(stderr, tool->program, row);
+    return good ? TOOL_USAGE : TOOL_FAILED;
+}
+
+int api_tool_main(const char *program, char **argv)
+{
+    g_autoptr(GPtrArray) rows = rows_of(program);
+    gboolean help = argv[0] && proxmox_is_one_of(argv[0], "help|--help|-help|-h");
+    int length = 0;
+    const Subcommand *row = find_row(rows, argv + help, &length);
+    /* Lines stay in order with those of standard error and of other programs. */
+    (void)setvbuf(stdout, NULL, _IOLBF, 0);
+    if (!row && help && (!argv[1] || *argv[1] == '-')) {
+        print_all(stdout, program, rows);
+        return 0;
+    }
+    if (!row)
+        return refuse_command(program, rows, argv + help);
+    Tool tool = {.program = program, .options = json_object()};
+    api_command_init(&tool.command, program);
+    tool.command.terse = !row->logs;
+    int status = run(&tool, row, argv + help + length, help);
+    api_command_clear(&tool.command);
+    json_decref(tool.options);
+    return fflush(stdout) == 0 ? status : TOOL_FAILED;
+}

@@ -1,0 +1,224 @@
+/* vma: lists, checks and unpacks an archive of vzdump, with the words and file names of Proxmox
+ * VE's program. It needs no agent. */
+#include "agent/proxmox/terminal.h"
+#include "backend/backup/name.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/formats/input.h"
+#include "backend/formats/vzdump/vma.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#define USAGE                                                                                  \
+    "usage: vma list FILE\n"                                                                   \
+    "       vma config FILE [-c NAME]\n"                                                       \
+    "       vma verify FILE [-v]\n"                                                            \
+    "       vma extract FILE [-v] NEW_DIRECTORY\n"                                             \
+    "FILE may be compressed; - is a plain archive on standard input. vzdump makes archives,\n" \
+    "and qmrestore restores them to a storage.\n"
+
+typedef struct {
+    VmaReader *reader;
+    const char *config;    /* -c */
+    const char *directory; /* of extract */
+} Work;
+
+static gboolean failed(const char *act, const char *path, GError **error)
+{
+    return wire_fail(error, WIRE_ERROR_STORAGE, "can't %s %s: %s", act, path,
+                     g_strerror(errno));
+}
+
+static gssize read_pipe(gpointer descriptor, void *data, size_t length, GError **error)
+{
+    ssize_t got = io_read_up_to(GPOINTER_TO_INT(descriptor), data, length);
+    if (got < 0)
+        (void)failed("read", "it", error);
+    return got;
+}
+
+static gssize read_file(gpointer input, void *data, size_t length, GError **error)
+{
+    return import_input_read(input, data, length, error);
+}
+
+/* The names become those of files, and are printed. */
+static GStrv config_names(const Work *work, GError **error)
+{
+    g_auto(GStrv) names = vma_reader_config_names(work->reader);
+    for (char **name = names; *name; name++)
+        if (!backup_word_is_good(*name, strlen(*name)))
+            return wire_fail_null(error, WIRE_ERROR_PARSE,
+                                  "it is damaged: a configuration file has no proper name");
+    return g_steal_pointer(&names);
+}
+
+static gboolean list(const Work *work, GError **error)
+{
+    const VmaDevice *devices = vma_reader_devices(work->reader);
+    const time_t made = vma_reader_time(work->reader);
+    g_auto(GStrv) names = config_names(work, error);
+    char when[64] = "unknown";
+    struct tm parts;
+    if (!names)
+        return FALSE;
+    for (char **name = names; *name; name++) {
+        g_autofree char *text = vma_reader_config(work->reader, *name);
+        (void)printf("CFG: size: %zu name: %s\n", strlen(text), *name);
+    }
+    for (guint i = 0; i < VMA_DEVICES; i++)
+        if (devices[i].name)
+            (void)printf("DEV: dev_id=%u size: %" G_GUINT64_FORMAT " devname: %s\n", i,
+                         devices[i].size, devices[i].name);
+    if (localtime_r(&made, &parts))
+        (void)strftime(when, sizeof when, "%a %b %e %T %Y", &parts);
+    (void)printf("CTIME: %s\n", when);
+    return TRUE;
+}
+
+static gboolean show_config(const Work *work, GError **error)
+{
+    g_autofree char *text = vma_reader_config(work->reader, work->config);
+    if (!text)
+        return wire_fail(error, WIRE_ERROR_NOT_FOUND, "it has no %s: see 'vma list'",
+                         work->config);
+    (void)fputs(text, stdout);
+    return TRUE;
+}
+
+/* To the archive's end. disks: a descriptor for each device; NULL: the data is only checked. */
+static gboolean read_data(const Work *work, const int *disks, GError **error)
+{
+    g_autofree VmaExtent *extent = g_new0(VmaExtent, 1);
+    while (!extent->end) {
+        if (!vma_reader_next(work->reader, extent, error))
+            return FALSE;
+        for (const VmaRun *run = extent->runs; disks && run < extent->runs + extent->count;
+             run++)
+            if (!io_write_all_at(disks[run->device], run->data, run->length,
+                                 (off_t)run->offset))
+                return failed("write to", work->directory, error);
+    }
+    return TRUE;
+}
+
+static gboolean verify(const Work *work, GError **error)
+{
+    return read_data(work, NULL, error);
+}
+
+static char *disk_path(const Work *work, const char *prefix, const VmaDevice *device)
+{
+    return g_strdup_printf("%s/%sdisk-%s.raw", work->directory, prefix, device->name);
+}
+
+static gboolean create_disk(const Work *work, const VmaDevice *device, int *disk,
+                            GError **error)
+{
+    g_autofree char *path = disk_path(work, "tmp-", device);
+    *disk = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (*disk < 0 || ftruncate(*disk, (off_t)device->size) != 0)
+        return failed("create", path, error);
+    (void)printf("DEVINFO %s %" G_GUINT64_FORMAT "\n", path, device->size);
+    return TRUE;
+}
+
+static gboolean finish_disk(const Work *work, const VmaDevice *device, int disk, GError **error)
+{
+    g_autofree char *from = disk_path(work, "tmp-", device), *to = disk_path(work, "", device);
+    return (fsync(disk) == 0 && rename(from, to) == 0) || failed("write", to, error);
+}
+
+/* A disk gets its name when it is whole. After a failure, tmp-disk-* has what could be read. */
+static gboolean extract(const Work *work, GError **error)
+{
+    const VmaDevice *devices = vma_reader_devices(work->reader);
+    g_auto(GStrv) names = config_names(work, error);
+    int disks[VMA_DEVICES];
+    gboolean good = names && (mkdir(work->directory, 0777) == 0 ||
+                              failed("create", work->directory, error));
+    for (char **name = names; good && *name; name++) {
+        g_autofree char *text = vma_reader_config(work->reader, *name);
+        g_autofree char *path = g_build_filename(work->directory, *name, NULL);
+        good = g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_NONE, 0600, error);
+    }
+    for (guint i = 0; i < VMA_DEVICES; i++) {
+        disks[i] = -1;
+        good = good && (!devices[i].name || create_disk(work, devices + i, disks + i, error));
+    }
+    good = good && read_data(work, disks, error);
+    for (guint i = 0; i < VMA_DEVICES; i++)
+        if (disks[i] >= 0) {
+            good = good && finish_disk(work, devices + i, disks[i], error);
+            (void)close(disks[i]);
+        }
+    return good;
+}
+
+static const struct Command {
+    const char *name, *options; /* for getopt() */
+    int operands;
+    gboolean (*run)(const Work *work, GError **error);
+} commands[] = {{"list", "", 1, list},
+                {"config", "c:", 1, show_config},
+                {"verify", "v", 1, verify},
+                {"extract", "v", 2, extract}};
+
+static gboolean run(const struct Command *command, const char *file, Work *work,
+                    gboolean verbose, GError **error)
+{
+    int descriptor = g_str_equal(file, "-") ? STDIN_FILENO : open(file, O_RDONLY | O_CLOEXEC);
+    g_autoptr(ImportInput) input = NULL;
+    struct stat status;
+    if (descriptor < 0 || fstat(descriptor, &status) != 0)
+        return failed("open", "it", error);
+    if (descriptor != STDIN_FILENO && S_ISREG(status.st_mode) &&
+        !(input = import_input_open(descriptor, TRUE, error)))
+        return FALSE;
+    g_autoptr(VmaReader) reader =
+        input ? vma_reader_new(read_file, input, error)
+              : vma_reader_new(read_pipe, GINT_TO_POINTER(descriptor), error);
+    work->reader = reader;
+    return reader && (!verbose || list(work, error)) && command->run(work, error) &&
+           (fflush(stdout) == 0 || failed("write to", "standard output", error));
+}
+
+static int usage(gboolean asked)
+{
+    (void)fputs(USAGE, asked ? stdout : stderr);
+    return asked ? 0 : 255;
+}
+
+int main(int argc, char **argv)
+{
+    const struct Command *command = NULL;
+    g_autoptr(GError) error = NULL;
+    Work work = {.config = "qemu-server.conf"};
+    gboolean verbose = FALSE;
+    api_terminal_protect();
+    for (size_t i = 0; argc > 1 && i < G_N_ELEMENTS(commands); i++)
+        if (g_str_equal(commands[i].name, argv[1]))
+            command = commands + i;
+    if (!command)
+        return usage(argc > 1 && g_regex_match_simple("^(-h|(--)?help)$", argv[1], 0, 0));
+    for (int option; (option = getopt(argc - 1, argv + 1, command->options)) != -1;) {
+        if (option == '?')
+            return usage(FALSE);
+        verbose |= option == 'v';
+        work.config = option == 'c' ? optarg : work.config;
+    }
+    char **operands = argv + 1 + optind;
+    if (argv + argc - operands != command->operands)
+        return usage(FALSE);
+    work.directory = operands[1];
+    if (run(command, operands[0], &work, verbose, &error))
+        return 0;
+    (void)fprintf(stderr, "vma: %s: %s\n", operands[0], error->message);
+    return 1;
+}

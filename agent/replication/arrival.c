@@ -1,0 +1,190 @@
+/* A copy becomes the guest, the guest becomes a copy, and the end of both. */
+#include "agent/replication/receive.h"
+
+#include "agent/guest/create/volumes.h"
+#include "agent/replication/send.h"
+#include "backend/base/error.h"
+#include "backend/guest/file.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/snapshot.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+/* ---- a copy becomes the guest ---- */
+
+static gboolean roll_back(const ReplicaSite *site, ReplicatedDisk disk, const char *snapshot,
+                          GError **error)
+{
+    g_auto(StorageHandle) volume = {0};
+    g_autoptr(GError) failure = NULL;
+    if (!replica_disk_open(site, disk, &volume, error))
+        return FALSE;
+    if (!disk.stream)
+        return TRUE;
+    if (!storage_roll_back(&volume, snapshot, site->job, error))
+        return FALSE;
+    if (volume.address.format == STORAGE_TREE && disk.size &&
+        !volume.driver->resize(&volume, (guint64)disk.size, &failure))
+        job_warn(site->job, "%s has lost its size limit: %s", disk.where, failure->message);
+    return TRUE;
+}
+
+gboolean replica_roll_back(ReplicaSite *site, GError **error)
+{
+    if (!replica_settle(site, error) || !replica_weed(site, error))
+        return FALSE;
+    const ReplicaMoment moment = replica_moment(replica_record(site->record).moment);
+    for (size_t i = 0; i < json_array_size(moment.disks); i++)
+        if (!roll_back(site, replicated_disk(json_array_get(moment.disks, i)), moment.snapshot,
+                       error))
+            return FALSE;
+    return TRUE;
+}
+
+/* A VM of the same name has the same path for its UEFI variables. */
+static gboolean is_free(const ReplicaSite *site, const char *path, GError **error)
+{
+    const json_t *moment = replica_record(site->record).moment;
+    if (access(path, F_OK) != 0)
+        return TRUE;
+    g_autoptr(GuestNeeds) needs =
+        guest_needs_here(&site->settings, NULL, replica_moment_kind(moment),
+                         replica_moment(moment).native, error);
+    g_autofree char *whom = needs ? guest_needs_find(needs, path) : NULL;
+    return needs && (!whom || wire_fail(error, WIRE_ERROR_BUSY,
+                                        "%s is there already, and used by %s", path, whom));
+}
+
+/* A copy that is gone has been put in its place already. */
+static gboolean put_file(const ReplicaSite *site, ReplicaFile file, GError **error)
+{
+    g_autofree char *copy = replica_file_copy(site->number, file), *content = NULL;
+    g_autofree char *directory = g_path_get_dirname(file.path);
+    gsize length = 0;
+    if (access(copy, F_OK) != 0)
+        return TRUE;
+    if (!is_free(site, file.path, error))
+        return FALSE;
+    gboolean good = guest_directories_make(directory) &&
+                    (file.size > REPLICA_FILE_SMALL
+                         ? rename(copy, file.path) == 0
+                         : g_file_get_contents(copy, &content, &length, NULL) &&
+                               g_file_set_contents_full(file.path, content, (gssize)length,
+                                                        G_FILE_SET_CONTENTS_CONSISTENT |
+                                                            G_FILE_SET_CONTENTS_DURABLE,
+                                                        0600, NULL) &&
+                               unlink(copy) == 0);
+    return good || wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", file.path,
+                             g_strerror(errno));
+}
+
+static gboolean define(const ReplicaSite *site, const json_t *moment, GError **error)
+{
+    const ReplicaMoment guest = replica_moment(moment);
+    const GuestMover *mover = guest_driver_of(replica_moment_kind(moment))->mover;
+    const GuestReplicator *replicator = guest_replicator_of(replica_moment_kind(moment));
+    GuestPresence here = {0};
+    if (!mover->look(&site->settings, guest.native, &here, error))
+        return FALSE;
+    if (here.defined)
+        return TRUE;
+    for (size_t i = 0; i < json_array_size(guest.files); i++)
+        if (!put_file(site, replica_file(json_array_get(guest.files, i)), error))
+            return FALSE;
+    return (!mover->make || access(guest.native, F_OK) == 0 ||
+            mover->make(guest.native, error)) &&
+           (!replicator->put_records ||
+            replicator->put_records(guest.native, guest.records, error)) &&
+           mover->define(&site->settings, guest.native, guest.definition, guest.autostart,
+                         error);
+}
+
+gboolean replica_arrive(ReplicaSite *site, gboolean defined, GError **error)
+{
+    g_autoptr(json_t) before = json_incref(site->record);
+    const ReplicaRecord was = replica_record(before);
+    const ReplicaMoment moment = replica_moment(was.moment);
+    ReplicaRecord record = {
+        .id = was.id, .source = true, .arriving = true, .moment = was.moment};
+    if (!replica_site_write(site, &record, error))
+        return FALSE;
+    replica_set_open(site->number, TRUE);
+    if (!defined && !define(site, was.moment, error))
+        return FALSE;
+    /* A live migration has brought the files that the VM writes to, but not its snapshots'. */
+    for (size_t i = 0; i < json_array_size(moment.files); i++) {
+        const ReplicaFile file = replica_file(json_array_get(moment.files, i));
+        g_autofree char *copy = replica_file_copy(site->number, file);
+        if (guest_volumes_is_of_snapshot(file.path) && !put_file(site, file, error))
+            return FALSE;
+        (void)unlink(copy);
+    }
+    record.arriving = false;
+    return replica_site_write(site, &record, error);
+}
+
+/* ---- the guest becomes a copy ---- */
+
+static gboolean undefine(const ReplicaSite *site, const json_t *moment, GError **error)
+{
+    const ReplicaMoment guest = replica_moment(moment);
+    const GuestMover *mover = guest_driver_of(replica_moment_kind(moment))->mover;
+    const GuestReplicator *replicator = guest_replicator_of(replica_moment_kind(moment));
+    GuestPresence here = {0};
+    if (!mover->look(&site->settings, guest.native, &here, error))
+        return FALSE;
+    if (here.active)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s runs on %s, although it is another node's: stop it", guest.name,
+                         site->own);
+    if (here.defined && !mover->remove(&site->settings, guest.native, site->job, error))
+        return FALSE;
+    return !replicator->vacate || replicator->vacate(guest.native, error);
+}
+
+gboolean replica_retire(ReplicaSite *site, GError **error)
+{
+    const ReplicaRecord was = replica_record(site->record);
+    const ReplicaMoment moment = replica_moment(was.moment);
+    g_autoptr(json_t) files = json_array();
+    replica_set_open(site->number, FALSE);
+    for (size_t i = 0; i < json_array_size(moment.files); i++) {
+        const ReplicaFile file = replica_file(json_array_get(moment.files, i));
+        if (guest_volumes_is_of_snapshot(file.path))
+            json_array_append_new(files, wire_string(file.path));
+    }
+    return undefine(site, was.moment, error) &&
+           replica_site_write(site,
+                              &(ReplicaRecord){.id = was.id,
+                                               .moment = was.moment,
+                                               .volumes = moment.disks,
+                                               .files = wire_strings(files)},
+                              error);
+}
+
+/* ---- the end ---- */
+
+gboolean replica_forget(ReplicaSite *site, GError **error)
+{
+    ReplicaRecord record = replica_record(site->record);
+    record.whole = record.given.whole = false;
+    if (record.source ? !replica_unmark(site, error)
+                      : record.id && !replica_site_write(site, &record, error))
+        return FALSE;
+    record = replica_record(site->record);
+    g_autofree char *journal = replica_journal_path(site->number, record.volumes);
+    const char *path;
+    for (size_t i = 0; i < json_array_size(record.volumes); i++)
+        if (!replica_release_volume(site, replicated_disk(json_array_get(record.volumes, i)),
+                                    error))
+            return FALSE;
+    for (gsize i = 0; (path = wire_strings_at(record.files, i)); i++)
+        (void)unlink(path);
+    (void)unlink(record.journal ? record.journal : journal);
+    replica_site_erase(site);
+    replica_set_open(site->number, FALSE);
+    return TRUE;
+}

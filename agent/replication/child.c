@@ -1,0 +1,215 @@
+#include "agent/replication/child.h"
+
+#include "agent/core/launch.h"
+#include "agent/replication/lock.h"
+#include "agent/replication/loss.h"
+#include "agent/replication/receive.h"
+#include "agent/replication/send.h"
+#include "agent/task/board.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/peer/relay.h"
+#include "backend/wire/message.h"
+
+#include <fcntl.h>
+#include <glib-unix.h>
+#include <poll.h>
+#include <signal.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+enum { LISTENING = 3, LAUNCH_MS = 20000, CONNECT_MS = 30000 };
+
+/* ---- in the agent ---- */
+
+struct ReplicaChild {
+    int outcome; /* a file in memory */
+    int process; /* a pidfd, or -1 */
+    char *socket;
+    guint source;
+    ReplicaChildDone done;
+    gpointer user;
+};
+
+void replica_child_leave(ReplicaChild *child)
+{
+    g_clear_handle_id(&child->source, g_source_remove);
+    if (child->socket)
+        (void)unlink(child->socket);
+    if (child->process >= 0)
+        (void)close(child->process);
+    (void)close(child->outcome);
+    g_free(child->socket);
+    g_free(child);
+}
+
+static gboolean on_ended(int process, GIOCondition condition, gpointer user)
+{
+    ReplicaChild *child = user;
+    child->source = 0;
+    (void)waitid(P_PIDFD, (id_t)process, &(siginfo_t){0}, WEXITED | WNOHANG);
+    (void)lseek(child->outcome, 0, SEEK_SET);
+    g_autoptr(json_t) said = json_loadfd(child->outcome, 0, NULL);
+    const RunReport killed = {.error = "its process was killed", .busy = true};
+    const RunReport outcome = said ? run_report(said) : killed;
+    child->done(child, &outcome, child->user);
+    replica_child_leave(child);
+    return G_SOURCE_REMOVE;
+}
+
+/* The descriptors are the launch's own. */
+static void launch_free(gpointer data)
+{
+    Launch *launch = data;
+    for (guint i = 0; i < launch->file_count; i++)
+        if (launch->files[i] >= 0)
+            (void)close(launch->files[i]);
+    g_free(launch);
+}
+
+/* The pidfd is never 0: that is the agent's standard input. */
+static gpointer run_launch(gpointer launch, GError **error)
+{
+    int process = -1;
+    return launch_start(launch, &process, error) ? GINT_TO_POINTER(process) : NULL;
+}
+
+static void close_process(gpointer process)
+{
+    (void)close(GPOINTER_TO_INT(process));
+}
+
+static void on_launched(gpointer process, const GError *error, gpointer user)
+{
+    ReplicaChild *child = user;
+    if (process) {
+        child->process = GPOINTER_TO_INT(process);
+        child->source = g_unix_fd_add(child->process, G_IO_IN, on_ended, child);
+        return;
+    }
+    child->done(child, &(RunReport){.error = error ? error->message : "it did not start"},
+                child->user);
+    replica_child_leave(child);
+}
+
+static int write_order(const Agent *agent, ChildOrder order)
+{
+    g_autoptr(json_t) settings = json_pack("{s:o,s:i}", "node", wire_string(agent->node),
+                                           "cluster_port", (int)agent->config->cluster_port);
+    task_board_hooks(agent->tasks)->add_settings(agent, settings);
+    order.settings = settings;
+    g_autoptr(json_t) all = child_order_json(&order);
+    g_autofree char *text = json_dumps(all, JSON_COMPACT);
+    return io_memory_file("gantry-replica", text);
+}
+
+ReplicaChild *replica_child_start(Agent *agent, ChildOrder order, const char *socket,
+                                  ReplicaChildDone done, gpointer user, GError **error)
+{
+    static const char *const arguments[] = {"gantryd", "replica", NULL};
+    (void)g_mkdir_with_parents(REPLICA_RUN, 0700);
+    int listening = socket ? peer_socket_listen(socket, 0, 0, error) : -1;
+    if (socket && listening < 0)
+        return NULL;
+    ReplicaChild *child = g_new(ReplicaChild, 1);
+    *child = (ReplicaChild){
+        io_memory_file("gantry-replica", ""), -1, g_strdup(socket), 0, done, user};
+    Launch *launch = g_new(Launch, 1);
+    *launch = (Launch){.arguments = arguments,
+                       .files = {write_order(agent, order),
+                                 fcntl(child->outcome, F_DUPFD_CLOEXEC, LISTENING),
+                                 fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, LISTENING), listening},
+                       .file_count = socket ? LISTENING + 1 : LISTENING};
+    worker_submit(agent->workers, &(WorkerJob){.key = "replication",
+                                               .deadline = LAUNCH_MS,
+                                               .run = run_launch,
+                                               .data = launch,
+                                               .free_data = launch_free,
+                                               .free_result = close_process,
+                                               .done = on_launched,
+                                               .user = child});
+    return child;
+}
+
+/* ---- the process ---- */
+
+static volatile sig_atomic_t is_cancelled;
+
+static void on_terminate(int signal)
+{
+    is_cancelled = 1;
+}
+
+static gboolean job_is_cancelled(gpointer user)
+{
+    return is_cancelled != 0;
+}
+
+static int accept_source(GError **error)
+{
+    int connection = poll(&(struct pollfd){LISTENING, POLLIN}, 1, CONNECT_MS) > 0
+                         ? accept4(LISTENING, NULL, NULL, SOCK_CLOEXEC)
+                         : -1;
+    if (connection < 0)
+        wire_error_set(error, WIRE_ERROR_TIMEOUT, "the source did not come");
+    (void)close(LISTENING);
+    return connection;
+}
+
+/* The record is read once the lock is held. */
+static gboolean obey(const ChildOrder *order, ReplicaRun *run, GError **error)
+{
+    static const JobEvents events = {.cancelled = job_is_cancelled};
+    gboolean receives = g_strcmp0(order->act, "receive") == 0;
+    gboolean releases = g_strcmp0(order->act, "release") == 0;
+    int connection = receives ? accept_source(error) : -1;
+    GuestKind kind = GUEST_KIND_VM;
+    if ((receives && connection < 0) ||
+        !replica_lock_run((int)order->number, receives || releases, error))
+        return FALSE;
+    g_auto(ReplicaSite) site = replica_site_open((int)order->number, order->settings,
+                                                 order->document, &(Job){&events});
+    if (receives) {
+        gboolean good = replica_receive(&site, connection, FALSE, error);
+        (void)close(connection);
+        return good;
+    }
+    if (g_strcmp0(order->act, "retire") == 0)
+        return !replica_record(site.record).source || replica_retire(&site, error);
+    if (g_strcmp0(order->act, "forget") == 0)
+        return replica_forget(&site, error);
+    if (!order->node || !order->native || !guest_kind_from_name(order->kind, &kind))
+        return wire_fail(error, WIRE_ERROR_PARAMS, "gantryd replica is for the agent");
+    if (releases)
+        return replica_release(&site, kind, order->native, order->node,
+                               replica_release_params(order->params), error);
+    run->node = order->node;
+    run->bandwidth = (guint)replica_document_copy(order->document, order->node).bandwidth;
+    return replica_send_run(&site, kind, order->native, run, error);
+}
+
+int replica_child_main(int argc, char **argv)
+{
+    const struct sigaction terminate = {.sa_handler = on_terminate, .sa_flags = SA_RESTART};
+    gint64 began = g_get_monotonic_time();
+    g_autoptr(json_t) input = json_loadfd(STDIN_FILENO, 0, NULL);
+    const ChildOrder order = child_order(input);
+    g_autoptr(GError) error = NULL;
+    ReplicaRun run = {0};
+    if (!order.act || !order.number)
+        return 2;
+    /* Programs that it runs must not write into the outcome. */
+    int output = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, LISTENING + 1);
+    (void)dup2(STDERR_FILENO, STDOUT_FILENO);
+    (void)sigaction(SIGTERM, &terminate, NULL);
+    (void)obey(&order, &run, &error);
+    g_autoptr(json_t) outcome = run_report_json(&(RunReport){
+        .error = !error         ? NULL
+                 : is_cancelled ? "it gave way to a task"
+                                : error->message,
+        .busy = error && (is_cancelled || wire_error_code(error) == WIRE_ERROR_BUSY),
+        .bytes = (gint64)run.bytes,
+        .ms = (g_get_monotonic_time() - began) / 1000});
+    return json_dumpfd(outcome, output, JSON_COMPACT) == 0 ? 0 : 1;
+}

@@ -1,0 +1,166 @@
+#include "agent/replication/document.h"
+
+#include "agent/cluster/cluster.h"
+#include "agent/store/document.h"
+#include "backend/wire/message.h"
+#include "backend/wire/vocabulary.h"
+
+#include <string.h>
+
+static char *path_of(int number)
+{
+    return g_strdup_printf(REPLICA_FOLDER "/%d", number);
+}
+
+json_t *replica_document_read(const Store *store, int number)
+{
+    g_autofree char *path = path_of(number);
+    return document_read(store, path, NULL);
+}
+
+int replica_document_number(const char *path)
+{
+    guint64 number = 0;
+    if (g_str_has_prefix(path, REPLICA_FOLDER "/"))
+        (void)g_ascii_string_to_unsigned(path + strlen(REPLICA_FOLDER "/"), 10,
+                                         GUEST_NUMBER_MIN, GUEST_NUMBER_MAX, &number, NULL);
+    return (int)number;
+}
+
+ReplicaCopy replica_document_copy(const json_t *document, const char *node)
+{
+    return replica_copy(json_object_get(replica_document(document).copies, node));
+}
+
+gboolean replica_copy_is(ReplicaCopy copy, const char *state)
+{
+    return g_strcmp0(copy.state, state) == 0;
+}
+
+gboolean replica_copy_is_last(ReplicaCopy copy)
+{
+    return copy.last_copy && replica_copy_is(copy, REPLICA_KEPT);
+}
+
+char *replica_describe_last_copy(const json_t *document, const char *node)
+{
+    const ReplicaDocument replicated = replica_document(document);
+    if (!replica_copy_is_last(replica_document_copy(document, node)))
+        return NULL;
+    return g_strdup_printf(
+        "%s is not replicated to %s, which has the only copy of a lost disk. To "
+        "use that copy: gantry -H %s guest take %s --confirm %s. To discard "
+        "it: gantry replica drop %s %s",
+        replicated.guest, node, node, replicated.guest, replicated.source, replicated.guest,
+        node);
+}
+
+char *replica_describe_loss(const char *guest, const char *disk, const char *source,
+                            const char *reason)
+{
+    return g_strdup_printf(
+        "disk %s of %s is missing on %s (%s). To continue from its replica, run "
+        "'gantry guest take %s --confirm %s' on the replica's node",
+        disk, guest, source, reason, guest, source);
+}
+
+const char *replica_document_fault(const json_t *document, const char *node)
+{
+    return node ? wire_get_string(replica_document(document).faults, node, NULL) : NULL;
+}
+
+void replica_document_update(json_t *document, const char *node, ReplicaCopy change)
+{
+    g_autoptr(json_t) part = json_pack("{s:{s:o}}", "copies", node, replica_copy_json(&change));
+    (void)json_object_update_recursive(document, part);
+}
+
+void replica_document_turn(json_t *document, const char *node, const char *state, gint64 moment)
+{
+    json_t *copies = json_object_get(document, "copies");
+    const char *source = replica_document(document).source;
+    if (source && json_object_set(copies, source, json_object_get(copies, node)) == 0) {
+        (void)json_object_del(json_object_get(copies, node), "last_copy");
+        (void)json_object_del(copies, node);
+        replica_document_update(
+            document, source,
+            (ReplicaCopy){.state = state, .moment = moment, .given.moment = true});
+    }
+    json_object_set_new(document, "source", wire_string(node));
+}
+
+typedef struct {
+    int number;
+    ReplicaEdit edit;
+    StoreDone done;
+    gpointer user;
+} Change;
+
+static StoreTransaction *build(const Store *store, gpointer user, GError **error)
+{
+    const Change *change = user;
+    g_autofree char *path = path_of(change->number);
+    g_autoptr(json_t) document = document_read(store, path, NULL);
+    if (!change->edit(document, change->user, error))
+        return NULL;
+    return document_replace(
+        store, path, json_object_size(replica_document(document).copies) ? document : NULL);
+}
+
+static void on_changed(guint64 revision, const GError *error, gpointer user)
+{
+    g_autofree Change *change = user;
+    if (change->done)
+        change->done(revision, error, change->user);
+}
+
+void replica_document_change(Store *store, int number, ReplicaEdit edit, StoreDone done,
+                             gpointer user)
+{
+    Change *change = g_new(Change, 1);
+    *change = (Change){number, edit, done, user};
+    document_change(store, NULL, build, on_changed, change);
+}
+
+gboolean replica_document_has_runs(const json_t *document)
+{
+    JSON_MEMBERS (node, copy, replica_document(document).copies)
+        if (!replica_copy_is(replica_copy(copy), REPLICA_KEPT))
+            return TRUE;
+    return FALSE;
+}
+
+gint64 replica_loss(const Agent *agent, const json_t *document, gint64 age)
+{
+    const char *source = WIRE_OR(replica_document(document), source, "");
+    const gint64 *since = g_hash_table_lookup(cluster_part_lost(agent->cluster), source);
+    gint64 silence = since ? MAX(wire_now() - *since - 1, 0) : 0;
+    return MAX(age - silence, 0);
+}
+
+gint64 replica_expected_age(const json_t *document, const char *node)
+{
+    const ReplicaCopy copy = replica_document_copy(document, node);
+    return replica_copy_is(copy, REPLICA_LATE) ? wire_now() - copy.moment : copy.every;
+}
+
+const char *replica_gap(const Agent *agent, const json_t *document, const char *node,
+                        const char *seen, const char *shared)
+{
+    const ReplicaDocument replicated = replica_document(document);
+    const ReplicaCopy copy = replica_document_copy(document, node);
+    if (g_strcmp0(replicated.source, node) == 0)
+        return NULL;
+    if (!copy.state)
+        return replica_document_has_runs(document) ? "a replica" : seen;
+    if (replica_document_fault(document, node))
+        return "a readable replica";
+    if (replica_copy_is(copy, REPLICA_READY))
+        return shared;
+    if (!replica_copy_is(copy, REPLICA_LATE))
+        return "a whole replica";
+    if (replicated.max_loss &&
+        replica_loss(agent, document, wire_now() - copy.moment) > replicated.max_loss)
+        return "a replica that is within its --max-loss";
+    return shared;
+}

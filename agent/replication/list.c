@@ -1,0 +1,221 @@
+#include "agent/replication/list.h"
+
+#include "agent/cluster/cluster.h"
+#include "agent/peer/session.h"
+#include "agent/replication/child.h"
+#include "agent/replication/manager.h"
+#include "agent/replication/site.h"
+#include "agent/store/document.h"
+#include "agent/store/paths.h"
+
+enum { ASK_MS = 3000 };
+
+/* clang-format off */
+#define REPLICA_ROW(X)                                                                         \
+    X(STRING, guest) X(STRING, name) X(STRING, source) X(STRING, node) X(STRING, state)        \
+    X(NUMBER, age) X(INTEGER, every) X(INTEGER, max_loss) X(INTEGER, bandwidth)                \
+    X(INTEGER, bytes) X(INTEGER, ms) X(STRINGS, volumes) X(INTEGER, kept_since) X(STRING, reason) \
+    X(STRING, comment) X(INTEGER, job)
+/* clang-format on */
+WIRE_STRUCT(ReplicaRow, replica_row, REPLICA_ROW)
+
+/* ---- one node ---- */
+
+/* What a node is asked; its own status has the runs already. */
+typedef struct {
+    char *own, *node, *person;
+    guint port;
+    json_t *status;
+} Visit;
+
+static void visit_free(gpointer data)
+{
+    Visit *visit = data;
+    g_free(visit->own);
+    g_free(visit->node);
+    g_free(visit->person);
+    json_decref(visit->status);
+    g_free(visit);
+}
+
+static gpointer run_visit(gpointer data, GError **error)
+{
+    Visit *visit = data;
+    if (visit->status) {
+        json_object_set_new(visit->status, "holdings", replica_holdings_read());
+        return g_steal_pointer(&visit->status);
+    }
+    g_autoptr(PeerBook) book = peer_book_read(error);
+    return book ? peer_call(
+                      (PeerTarget){book, visit->own, visit->node, visit->port, visit->person},
+                      "replica.status", json_object(), error)
+                : NULL;
+}
+
+static void ask(const Request *request, const char *node, WorkerDone done, gpointer user)
+{
+    const Agent *agent = request->agent;
+    g_autofree char *key = g_strconcat("the replicas of ", node, NULL);
+    Visit *visit = g_new(Visit, 1);
+    *visit = (Visit){g_strdup(agent->node), g_strdup(node), g_strdup(request->user),
+                     agent->config->cluster_port};
+    if (g_str_equal(node, agent->node))
+        visit->status = json_pack("{s:o}", "runs", replica_manager_runs(agent->replicas));
+    worker_submit(agent->workers, &(WorkerJob){.key = key,
+                                               .deadline = ASK_MS,
+                                               .run = run_visit,
+                                               .data = visit,
+                                               .free_data = visit_free,
+                                               .free_result = wire_json_free,
+                                               .done = done,
+                                               .user = user});
+}
+
+void replica_serve_status(Request *request)
+{
+    ask(request, request->agent->node, request_on_worked, request);
+}
+
+/* ---- all nodes ---- */
+
+typedef struct {
+    Request *request;
+    json_t *documents; /* number -> document */
+    json_t *statuses;  /* node -> its answer; null until there is one */
+    guint open;
+} Round;
+
+typedef struct {
+    Round *round;
+    const char *node; /* a key of the statuses */
+} Reply;
+
+static const json_t *find_part(const Round *round, const char *node, const char *part,
+                               const char *number)
+{
+    return json_object_get(json_object_get(json_object_get(round->statuses, node), part),
+                           number);
+}
+
+static char *explain(const Round *round, const json_t *document, const ReplicaRow *row,
+                     const char *error)
+{
+    GHashTable *lost = cluster_part_lost(round->request->agent->cluster);
+    if (replica_copy_is_last(replica_document_copy(document, row->node)))
+        return replica_describe_last_copy(document, row->node);
+    if (g_str_equal(row->state, REPLICA_KEPT))
+        return g_strdup_printf("%s keeps what the guest wrote there after its last run, until "
+                               "'gantry replica drop %s %s'",
+                               row->node, row->guest, row->node);
+    const char *const nodes[] = {row->source, row->node};
+    for (size_t i = 0; i < G_N_ELEMENTS(nodes); i++)
+        if (!json_is_object(json_object_get(round->statuses, nodes[i])))
+            return g_strdup_printf(g_hash_table_contains(lost, nodes[i]) ? "%s is not seen"
+                                                                         : "%s does not answer",
+                                   nodes[i]);
+    const char *fault = replica_document_fault(document, row->node);
+    if (!fault)
+        fault = replica_document_fault(document, row->source);
+    return g_strdup(fault ? fault : error);
+}
+
+static json_t *make_row(const Round *round, const char *number, const char *node)
+{
+    const json_t *stored = json_object_get(round->documents, number);
+    const ReplicaDocument document = replica_document(stored);
+    const ReplicaCopy copy = replica_document_copy(stored, node);
+    const json_t *held = find_part(round, node, "holdings", number);
+    const ReplicaHolding holding = replica_holding(held);
+    const RunReport run =
+        run_report(json_object_get(find_part(round, document.source, "runs", number), node));
+    g_autofree char *path = g_strconcat(GUEST_DOCUMENTS_FOLDER "/", number, NULL);
+    g_autoptr(json_t) owner = document_read(round->request->agent->store, path, NULL);
+    gboolean is_kept = replica_copy_is(copy, REPLICA_KEPT);
+    gboolean is_whole = holding.given.age && g_strcmp0(holding.id, document.id) == 0 &&
+                        !replica_document_fault(stored, node);
+    gboolean has_answered = json_is_object(json_object_get(round->statuses, node));
+    ReplicaRow row = {.guest = document.guest,
+                      .name = wire_get_string(owner, "name", ""),
+                      .source = document.source,
+                      .node = node,
+                      .state = has_answered && !is_whole && !is_kept
+                                   ? REPLICA_NEW
+                                   : WIRE_OR(copy, state, "?"),
+                      .age = is_whole ? holding.age : 0,
+                      .every = copy.every,
+                      .max_loss = document.max_loss,
+                      .bandwidth = copy.bandwidth,
+                      .bytes = run.bytes,
+                      .ms = run.ms,
+                      .volumes = holding.volumes,
+                      .kept_since = is_kept ? copy.moment : 0,
+                      .comment = copy.comment,
+                      .job = copy.job,
+                      .given.job = copy.given.job,
+                      .given.age = is_whole};
+    g_autofree char *reason = explain(round, stored, &row, run.busy ? NULL : run.error);
+    row.reason = reason;
+    return replica_row_json(&row);
+}
+
+static void round_release(Round *round)
+{
+    const char *number, *node;
+    json_t *document, *copy;
+    if (--round->open > 0)
+        return;
+    json_t *rows = json_array();
+    json_object_foreach(round->documents, number, document)
+    {
+        json_object_foreach(json_object_get(document, "copies"), node, copy)
+            json_array_append_new(rows, make_row(round, number, node));
+    }
+    request_answer(round->request, json_pack("{s:o}", "replicas", rows));
+    json_decref(round->documents);
+    json_decref(round->statuses);
+    g_free(round);
+}
+
+static void on_answer(gpointer answer, const GError *error, gpointer user)
+{
+    g_autofree Reply *reply = user;
+    if (answer)
+        json_object_set_new(reply->round->statuses, reply->node, answer);
+    round_release(reply->round);
+}
+
+static gboolean gather(const StoreDocument *stored, gpointer user)
+{
+    Round *round = user;
+    int number = replica_document_number(stored->path);
+    g_autoptr(json_t) document = number ? document_parse(stored->content) : NULL;
+    g_autofree char *key = g_strdup_printf("%d", number);
+    const char *node = replica_document(document).source;
+    json_t *copy;
+    if (!node || !replica_document(document).guest)
+        return TRUE;
+    json_object_set(round->documents, key, document);
+    json_object_set_new(round->statuses, node, json_null());
+    json_object_foreach(json_object_get(document, "copies"), node, copy)
+        json_object_set_new(round->statuses, node, json_null());
+    return TRUE;
+}
+
+void replica_serve_list(Request *request)
+{
+    Round *round = g_new(Round, 1);
+    const char *node;
+    json_t *status;
+    *round = (Round){request, json_object(), json_object(), 1};
+    store_each(request->agent->store, REPLICA_FOLDER, gather, round);
+    json_object_foreach(round->statuses, node, status)
+    {
+        if (g_hash_table_contains(cluster_part_lost(request->agent->cluster), node))
+            continue;
+        Reply *reply = g_new(Reply, 1);
+        *reply = (Reply){round, node};
+        round->open++;
+        ask(request, node, on_answer, reply);
+    }
+    round_release(round);
+}

@@ -1,0 +1,81 @@
+#include "agent/replication/lock.h"
+
+#include "backend/base/error.h"
+#include "backend/guest/migration/replicated.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+
+/* These are record locks, which no child inherits: a container would hold them for ever. */
+enum { GUEST_BYTE, WORK_BYTE };
+enum { LOOK_US = 10000, KILL_MS = 3000, HANGS_MS = 20000 };
+
+/* To close a file would drop its locks, so each is opened once. -1: it can't be. */
+static int open_lock(int number)
+{
+    static GHashTable *files;
+    gpointer known;
+    if (!files)
+        files = g_hash_table_new(NULL, NULL);
+    if (g_hash_table_lookup_extended(files, GINT_TO_POINTER(number), NULL, &known))
+        return GPOINTER_TO_INT(known);
+    g_autofree char *path = replica_path(REPLICA_RUN, number, "lock");
+    (void)g_mkdir_with_parents(REPLICA_RUN, 0700);
+    int file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    g_hash_table_insert(files, GINT_TO_POINTER(number), GINT_TO_POINTER(file));
+    return file;
+}
+
+static struct flock range(short type, off_t byte)
+{
+    return (struct flock){.l_type = type, .l_whence = SEEK_SET, .l_start = byte, .l_len = 1};
+}
+
+/* FALSE at once when tasks hold it. */
+static gboolean take(int file, short type, guint patience)
+{
+    gint64 began = g_get_monotonic_time();
+    for (;; g_usleep(LOOK_US)) {
+        struct flock lock = range(type, GUEST_BYTE);
+        gint64 waited = (g_get_monotonic_time() - began) / 1000;
+        if (fcntl(file, F_SETLK, &lock) == 0)
+            return TRUE;
+        if (fcntl(file, F_GETLK, &lock) < 0 || lock.l_type == F_RDLCK ||
+            waited > patience + HANGS_MS)
+            return FALSE;
+        if (lock.l_type == F_WRLCK && lock.l_pid > 0 && waited >= patience)
+            (void)kill(lock.l_pid, waited < patience + KILL_MS ? SIGTERM : SIGKILL);
+    }
+}
+
+gboolean replica_lock_run(int number, gboolean ousts, GError **error)
+{
+    int file = open_lock(number);
+    struct flock lock = range(F_WRLCK, GUEST_BYTE);
+    if (file < 0)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "no lock can be made in %s: %s",
+                         REPLICA_RUN, g_strerror(errno));
+    return (ousts ? take(file, F_WRLCK, 0) : fcntl(file, F_SETLK, &lock) == 0) ||
+           wire_fail(error, WIRE_ERROR_BUSY, "a task or another run is at work on the guest");
+}
+
+/* Where no lock can be made, no run begins either. */
+gboolean replica_lock_task(int number, guint patience, const Job *job, GError **error)
+{
+    int file = open_lock(number);
+    struct flock lock = range(F_RDLCK, GUEST_BYTE);
+    if (file < 0 || fcntl(file, F_SETLK, &lock) == 0)
+        return TRUE;
+    job_progress(job, -1, "waiting for its replication");
+    return take(file, F_RDLCK, patience) ||
+           wire_fail(error, WIRE_ERROR_BUSY,
+                     "a run of the guest's replication hangs, and can't be ended: see whether "
+                     "its storage answers");
+}
+
+gboolean replica_lock_work(int number, gboolean take_it)
+{
+    struct flock lock = range(take_it ? F_WRLCK : F_UNLCK, WORK_BYTE);
+    return fcntl(open_lock(number), F_SETLK, &lock) == 0;
+}

@@ -1,0 +1,31 @@
+/* replication/loss - a node is up, but has lost disks of a replicated guest.
+ *
+ * A replica then has the only copy of those disks. The source notes them in its record (`lost`)
+ * when a run or a task finds them missing. If the same volumes come back, replication goes on.
+ * If the guest gives one up or gets another in its place, all copies become `kept` before any
+ * run can overwrite them.
+ *
+ * All functions block. The caller holds the guest's lock (lock.h).
+ */
+#pragma once
+
+#include "agent/replication/site.h"
+#include "backend/wire/params/replica.h"
+
+/* Compares the source's record with the guest's disks, and acts as described above. Does
+ * nothing on other nodes. replaces: the caller is about to replace the guest's disks. *problem,
+ * which the caller frees, is set if a disk is missing or the copies were kept. FALSE if that
+ * could not be recorded: the guest's disks must not be changed then. */
+gboolean replica_review_disks(ReplicaSite *site, GuestKind kind, const char *native,
+                              gboolean replaces, char **problem, GError **error);
+/* The same before a run, for which a problem is a WIRE_ERROR_STATE. */
+gboolean replica_require_disks(ReplicaSite *site, GuestKind kind, const char *native,
+                               GError **error);
+
+/* Whether all volumes of this node's copy can be opened. */
+gboolean replica_check_copy(const ReplicaSite *site, GError **error);
+
+/* On the source: makes `node` the source, and closes the start gate here. WIRE_ERROR_STATE
+ * unless the guest is stopped, and that node's copy has a disk that was lost here. */
+gboolean replica_release(ReplicaSite *site, GuestKind kind, const char *native,
+                         const char *node, ReplicaReleaseParams params, GError **error);

@@ -1,0 +1,778 @@
+#include "agent/replication/manager.h"
+
+#include "agent/cluster/cluster.h"
+#include "agent/core/alarms.h"
+#include "agent/core/events.h"
+#include "agent/guest/inventory/guests.h"
+#include "agent/peer/purpose.h"
+#include "agent/replication/child.h"
+#include "agent/replication/probe.h"
+#include "agent/replication/site.h"
+#include "agent/replication/survey.h"
+#include "agent/store/document.h"
+#include "agent/store/paths.h"
+#include "backend/wire/params/replica.h"
+
+#include <stdlib.h>
+
+enum { TICK_MS = 250, SCAN_MS = 20000, RUNS_AT_ONCE = 4 /* to one node */ };
+enum { /* seconds */ AGAIN = 1, AGAIN_MAX = 30, LATE_LEAST = 30, LATE_RUNS = 3 };
+
+/* The runs to one node. Times are monotonic microseconds. */
+typedef struct {
+    gint64 began;       /* the last one; 0: there was none */
+    gint64 retry;       /* after one that failed; else 0 */
+    gint64 good;        /* since then the copy ages */
+    gint64 every;       /* seconds, as last seen */
+    gint64 grace;       /* until then it gets not late: its interval has changed */
+    json_t *last;       /* its RunReport, or NULL */
+    char *alarm;        /* the key of the one that is raised, or NULL */
+    gboolean is_behind; /* the copy lacks a disk since the last one began */
+} Runs;
+
+typedef struct {
+    ReplicaManager *manager;
+    int number;
+    json_t *document; /* empty: it is not replicated */
+    json_t *holding;  /* a ReplicaHolding, or NULL */
+    char *files;      /* as guest_table_files() */
+    GHashTable *runs; /* node -> Runs, while this node is the source */
+    ReplicaChild *child;
+    char *target; /* of the child's run; NULL: it retires or forgets a copy */
+    gint64 pause; /* none of those before then */
+    gboolean is_writing, is_deleted;
+} Entry;
+
+struct ReplicaManager {
+    Agent *agent;
+    GHashTable *entries;  /* number -> Entry */
+    GPtrArray *receivers; /* of ReplicaChild: those that serve another node's request */
+    ReplicaProbe *probe;
+    guint watches[2], timer;
+    guint changes, scanned; /* the holdings are as they were after so many */
+    gboolean is_scanning;
+};
+
+static void wake(ReplicaManager *manager);
+
+static gint64 seconds(gint64 count)
+{
+    return count * G_TIME_SPAN_SECOND;
+}
+
+static void runs_free(gpointer data)
+{
+    Runs *runs = data;
+    json_decref(runs->last);
+    g_free(runs->alarm);
+    g_free(runs);
+}
+
+static void entry_free(gpointer data)
+{
+    Entry *entry = data;
+    g_clear_pointer(&entry->child, replica_child_leave);
+    json_decref(entry->document);
+    json_decref(entry->holding);
+    g_hash_table_unref(entry->runs);
+    g_free(entry->files);
+    g_free(entry->target);
+    g_free(entry);
+}
+
+static Entry *entry_of(ReplicaManager *manager, int number)
+{
+    Entry *entry = g_hash_table_lookup(manager->entries, GINT_TO_POINTER(number));
+    if (entry)
+        return entry;
+    entry = g_new(Entry, 1);
+    *entry = (Entry){manager, number, json_object(),
+                     .files = guest_table_files(manager->agent->guests, number),
+                     .runs = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, runs_free)};
+    g_hash_table_insert(manager->entries, GINT_TO_POINTER(number), entry);
+    return entry;
+}
+
+static Runs *runs_of(Entry *entry, const char *node)
+{
+    Runs *runs = g_hash_table_lookup(entry->runs, node);
+    if (runs)
+        return runs;
+    const ReplicaCopy copy = replica_document_copy(entry->document, node);
+    runs = g_new0(Runs, 1);
+    runs->good = g_get_monotonic_time();
+    if (replica_copy_is(copy, REPLICA_LATE))
+        runs->good -= g_get_real_time() - seconds(copy.moment);
+    g_hash_table_insert(entry->runs, g_strdup(node), runs);
+    return runs;
+}
+
+static gboolean is_source(const Entry *entry)
+{
+    return g_strcmp0(replica_document(entry->document).source, entry->manager->agent->node) ==
+           0;
+}
+
+/* ---- the document ---- */
+
+static gboolean counts_as_whole(ReplicaCopy copy)
+{
+    return replica_copy_is(copy, REPLICA_READY) || replica_copy_is(copy, REPLICA_LATE);
+}
+
+typedef struct {
+    Entry *entry;
+    char *guest;
+    char *id, *node; /* of the document that was judged; the copy, or the new source */
+    ReplicaCopy copy;
+    enum { SET_STATE, DISOWN, REMOVE, ADOPT, DELETE } what;
+} Write;
+
+static gboolean edit(json_t *document, gpointer user, GError **error)
+{
+    const Write *write = user;
+    const ReplicaCopy copy = replica_document_copy(document, write->node);
+    const char *own = write->entry->manager->agent->node;
+    gboolean is_of_copy = write->what == SET_STATE || write->what == REMOVE;
+    if (g_strcmp0(replica_document(document).id, write->id) != 0 ||
+        (write->what == DISOWN && !counts_as_whole(copy)) ||
+        (is_of_copy && (!copy.state || replica_copy_is(copy, REPLICA_KEPT) ||
+                        g_strcmp0(replica_document(document).source, own) != 0)))
+        return wire_fail(error, WIRE_ERROR_CONFLICT, "the replication has changed");
+    if (write->what == SET_STATE || write->what == DISOWN)
+        replica_document_update(document, write->node, write->copy);
+    else if (write->what == REMOVE)
+        (void)json_object_del(json_object_get(document, "copies"), write->node);
+    else if (write->what == ADOPT)
+        replica_document_turn(document, own, REPLICA_NEW, 0);
+    else
+        (void)json_object_clear(document);
+    return TRUE;
+}
+
+static void on_written(guint64 revision, const GError *error, gpointer user)
+{
+    g_autofree Write *write = user;
+    if (!error || wire_error_code(error) != WIRE_ERROR_CANCELLED)
+        write->entry->is_writing = FALSE;
+    if (!error && write->what == REMOVE)
+        event_log_add(write->entry->manager->agent->events, EVENT_WARNING, write->guest,
+                      "replication", "the replica of %s on %s is removed: " REPLICA_NEEDLESS,
+                      write->guest, write->node);
+    g_free(write->guest);
+    g_free(write->id);
+    g_free(write->node);
+}
+
+static void write_document(Entry *entry, int what, const char *node, ReplicaCopy copy)
+{
+    if (entry->is_writing)
+        return;
+    Write *write = g_new(Write, 1);
+    *write = (Write){entry,
+                     g_strdup(replica_document(entry->document).guest),
+                     g_strdup(replica_document(entry->document).id),
+                     g_strdup(node),
+                     copy,
+                     what};
+    entry->is_writing = TRUE;
+    replica_document_change(entry->manager->agent->store, entry->number, edit, on_written,
+                            write);
+}
+
+/* ---- ages ---- */
+
+static gint64 oldest_allowed(const Entry *entry, ReplicaCopy copy)
+{
+    gint64 limit = MAX(LATE_RUNS * copy.every, LATE_LEAST);
+    gint64 max_loss = replica_document(entry->document).max_loss;
+    return max_loss ? MIN(limit, max_loss) : limit;
+}
+
+static const char *why_late(const Entry *entry, const char *node, const Runs *runs)
+{
+    const Agent *agent = entry->manager->agent;
+    const char *error = run_report(runs->last).error;
+    if (g_hash_table_contains(cluster_part_lost(agent->cluster), node))
+        return "that node is not seen";
+    if (guest_table_is_busy(agent->guests, replica_document(entry->document).guest))
+        return "runs wait for a task of the guest";
+    if (!error && entry->target && !g_str_equal(entry->target, node))
+        return "runs wait for one to another node; see 'gantry replica ls'";
+    return error ? error : "its runs take too long";
+}
+
+static void clear_alarm(const Entry *entry, Runs *runs)
+{
+    if (runs->alarm)
+        alarms_clear(entry->manager->agent->alarms, runs->alarm);
+    g_clear_pointer(&runs->alarm, g_free);
+}
+
+static void judge(Entry *entry, const Guest *guest, const char *node)
+{
+    AlarmTable *alarms = entry->manager->agent->alarms;
+    const ReplicaCopy copy = replica_document_copy(entry->document, node);
+    Runs *runs = runs_of(entry, node);
+    gint64 age = g_get_monotonic_time() - runs->good, limit = oldest_allowed(entry, copy);
+    gint64 moment = (g_get_real_time() - age) / G_USEC_PER_SEC;
+    gboolean is_new = replica_copy_is(copy, REPLICA_NEW);
+    gboolean has_run = runs->last && !run_report(runs->last).error;
+    gboolean is_at_work =
+        entry->child || guest_table_is_busy(entry->manager->agent->guests, guest->id);
+    if (runs->every && runs->every != copy.every && !runs->alarm)
+        runs->grace = g_get_monotonic_time() + seconds(limit);
+    runs->every = copy.every;
+    gboolean is_late = age > seconds(limit) && g_get_monotonic_time() > runs->grace &&
+                       !(is_new && !runs->last && is_at_work);
+    if (replica_copy_is(copy, REPLICA_KEPT))
+        runs->good = g_get_monotonic_time();
+    else if (g_strcmp0(run_report(runs->last).error, REPLICA_NEEDLESS) == 0)
+        write_document(entry, REMOVE, node, (ReplicaCopy){0});
+    else if (is_late && !is_new &&
+             (replica_copy_is(copy, REPLICA_READY) || moment > copy.moment + 1))
+        write_document(entry, SET_STATE, node, (ReplicaCopy){REPLICA_LATE, .moment = moment});
+    else if (has_run && !replica_copy_is(copy, REPLICA_READY) && (is_new || !is_late))
+        write_document(entry, SET_STATE, node, (ReplicaCopy){REPLICA_READY});
+    if (!is_late && !replica_copy_is(copy, REPLICA_KEPT)) {
+        clear_alarm(entry, runs);
+        return;
+    }
+    if (!runs->alarm)
+        runs->alarm = g_strdup_printf("replica/%d/%s", entry->number, node);
+    g_autofree char *last = replica_describe_last_copy(entry->document, node);
+    if (last)
+        alarms_raise(alarms, EVENT_WARNING, runs->alarm, guest->id, "%s", last);
+    else if (replica_copy_is(copy, REPLICA_KEPT))
+        alarms_raise(alarms, EVENT_WARNING, runs->alarm, guest->id,
+                     "%s %s is not replicated to %s, which keeps what the guest wrote there "
+                     "after its last run. When nobody needs that: gantry replica drop %s %s",
+                     guest->id, guest->summary->name, node, guest->id, node);
+    else
+        alarms_raise(alarms, EVENT_WARNING, runs->alarm, guest->id,
+                     is_new ? "%s %s has had no whole replica on %s for over %d s: %s"
+                            : "the replica of %s %s on %s is older than %d s: %s",
+                     guest->id, guest->summary->name, node, (int)limit,
+                     why_late(entry, node, runs));
+}
+
+/* ---- runs ---- */
+
+static void note_run(Entry *entry, const char *node, gint64 began, const RunReport *outcome)
+{
+    Runs *runs = runs_of(entry, node);
+    gint64 every = replica_document_copy(entry->document, node).every;
+    runs->began = began;
+    runs->retry = 0;
+    if (outcome->error)
+        runs->retry = g_get_monotonic_time() +
+                      seconds(outcome->busy ? AGAIN : CLAMP(every, AGAIN, AGAIN_MAX));
+    else
+        runs->good = began;
+    json_decref(runs->last);
+    runs->last = run_report_json(outcome);
+}
+
+void replica_set_steady(const Agent *agent, const char *id, gboolean steady)
+{
+    Guest *guest = id ? guest_table_find(agent->guests, id) : NULL;
+    if (guest)
+        guest->steady = steady ? G_MAXINT64 : g_get_monotonic_time() + seconds(1);
+}
+
+static void on_sent(ReplicaChild *child, const RunReport *outcome, gpointer user)
+{
+    Entry *entry = user;
+    g_autofree char *node = g_steal_pointer(&entry->target);
+    entry->child = NULL;
+    replica_set_steady(entry->manager->agent, replica_document(entry->document).guest, FALSE);
+    if (is_source(entry) && replica_document_copy(entry->document, node).state)
+        note_run(entry, node, runs_of(entry, node)->began, outcome);
+}
+
+/* A tick early, so that a run is never later than its interval. */
+static gint64 due_of(Entry *entry, const char *node)
+{
+    const Runs *runs = runs_of(entry, node);
+    const ReplicaCopy copy = replica_document_copy(entry->document, node);
+    if (replica_copy_is(copy, REPLICA_KEPT))
+        return G_MAXINT64;
+    /* Also for a node that is lost: the guest may need no replica any more. */
+    if (runs->is_behind)
+        return 0;
+    /* One that was killed may have left the guest paused; the next begins by mending that. */
+    if (g_hash_table_contains(cluster_part_lost(entry->manager->agent->cluster), node) &&
+        !run_report(runs->last).busy)
+        return G_MAXINT64;
+    if (runs->retry || !runs->began)
+        return runs->retry;
+    return runs->began + seconds(copy.every) - TICK_MS * G_TIME_SPAN_MILLISECOND;
+}
+
+/* A run that is due. */
+typedef struct {
+    Entry *entry;
+    const Guest *guest;
+    const char *node;
+    gint64 due;
+} Due;
+
+static void start_run(const Due *due)
+{
+    Entry *entry = due->entry;
+    const ChildOrder order = {"send",
+                              entry->number,
+                              guest_kind_name(due->guest->summary->kind),
+                              due->guest->summary->native,
+                              due->node,
+                              entry->document};
+    entry->child =
+        replica_child_start(entry->manager->agent, order, NULL, on_sent, entry, NULL);
+    entry->target = g_strdup(due->node);
+    runs_of(entry, due->node)->began = g_get_monotonic_time();
+    runs_of(entry, due->node)->is_behind = FALSE;
+    replica_set_steady(entry->manager->agent, due->guest->id, TRUE);
+}
+
+static gboolean is_obsolete(gpointer node, gpointer runs, gpointer user)
+{
+    const Entry *entry = user;
+    if (is_source(entry) && replica_document_copy(entry->document, node).state)
+        return FALSE;
+    clear_alarm(entry, runs);
+    return TRUE;
+}
+
+static void review_source(Entry *entry, const Guest *guest, GArray *dues)
+{
+    const char *node;
+    json_t *copy;
+    /* The document may be another after a write. */
+    g_autoptr(json_t) document = json_incref(entry->document);
+    json_object_foreach(json_object_get(document, "copies"), node, copy)
+        judge(entry, guest, node);
+    if (entry->child || guest_table_is_busy(entry->manager->agent->guests, guest->id))
+        return;
+    Due first = {entry, guest, NULL, g_get_monotonic_time()};
+    json_object_foreach(json_object_get(entry->document, "copies"), node, copy)
+    {
+        if (due_of(entry, node) <= first.due)
+            first = (Due){entry, guest, node, due_of(entry, node)};
+    }
+    if (first.node)
+        g_array_append_val(dues, first);
+}
+
+/* ---- what this node has ---- */
+
+static void on_tidied(ReplicaChild *child, const RunReport *outcome, gpointer user)
+{
+    Entry *entry = user;
+    Agent *agent = entry->manager->agent;
+    const ReplicaHolding holding = replica_holding(entry->holding);
+    g_autofree char *key = g_strdup_printf("replica/%d", entry->number);
+    entry->child = NULL;
+    entry->manager->changes++;
+    entry->pause = g_get_monotonic_time() + seconds(!outcome->error ? 0
+                                                    : outcome->busy ? AGAIN
+                                                                    : AGAIN_MAX);
+    if (outcome->error && !outcome->busy)
+        alarms_raise(agent->alarms, EVENT_WARNING, key, agent->node,
+                     "%s can't put away what it has of the replicated guest %d: %s",
+                     agent->node, entry->number, outcome->error);
+    if (outcome->error)
+        return;
+    alarms_clear(agent->alarms, key);
+    if (holding.source && holding.native &&
+        replica_document_copy(entry->document, agent->node).state)
+        guest_table_leave(agent->guests, holding.native, entry->number);
+}
+
+/* A run that had to replace a volume may have failed. Only this node can tell. */
+static void review_copy(Entry *entry)
+{
+    const char *own = entry->manager->agent->node;
+    const ReplicaHolding holding = replica_holding(entry->holding);
+    if (counts_as_whole(replica_document_copy(entry->document, own)) && !holding.source &&
+        !holding.given.age)
+        write_document(entry, DISOWN, own, (ReplicaCopy){REPLICA_NEW});
+}
+
+/* A node that has left its cluster keeps its copies: they may be all that is left. */
+static void review_holding(Entry *entry, gboolean owns_guest)
+{
+    Agent *agent = entry->manager->agent;
+    const ReplicaHolding holding = replica_holding(entry->holding);
+    const ReplicaDocument document = replica_document(entry->document);
+    gboolean has_copy = replica_document_copy(entry->document, agent->node).state != NULL;
+    gboolean is_over =
+        g_strcmp0(holding.id, document.id) != 0 || !(has_copy || is_source(entry));
+    if (!entry->holding || entry->child || g_get_monotonic_time() < entry->pause ||
+        !guest_table_is_complete(agent->guests) ||
+        (document.guest && guest_table_is_busy(agent->guests, document.guest)))
+        return;
+    if (is_over ? holding.source || cluster_part_conf(agent->cluster)
+                : holding.source && has_copy && !owns_guest)
+        entry->child = replica_child_start(
+            agent, (ChildOrder){is_over ? "forget" : "retire", entry->number}, NULL, on_tidied,
+            entry, NULL);
+}
+
+static gpointer run_scan(gpointer data, GError **error)
+{
+    return replica_holdings_read();
+}
+
+static void on_scanned(gpointer result, const GError *error, gpointer user)
+{
+    ReplicaManager *manager = user;
+    g_autoptr(json_t) holdings = result;
+    g_autoptr(GList) entries = holdings ? g_hash_table_get_values(manager->entries) : NULL;
+    const char *key;
+    json_t *holding;
+    manager->is_scanning = FALSE;
+    manager->changes += !holdings;
+    for (const GList *item = entries; item; item = item->next)
+        json_decref(g_steal_pointer(&((Entry *)item->data)->holding));
+    json_object_foreach(holdings, key, holding) entry_of(manager, (int)strtol(key, NULL, 10))
+        ->holding = json_incref(holding);
+    wake(manager);
+}
+
+static void scan(ReplicaManager *manager)
+{
+    manager->is_scanning = TRUE;
+    manager->scanned = manager->changes;
+    worker_submit(manager->agent->workers, &(WorkerJob){.key = "records of replicas",
+                                                        .deadline = SCAN_MS,
+                                                        .run = run_scan,
+                                                        .free_result = wire_json_free,
+                                                        .done = on_scanned,
+                                                        .user = manager});
+}
+
+/* ---- the turn ---- */
+
+/* Whole, or to its replica, which the migration has opened. */
+static gboolean has_migrated_here(const Entry *entry)
+{
+    const ReplicaCopy copy =
+        replica_document_copy(entry->document, entry->manager->agent->node);
+    g_autofree char *mark = replica_path(REPLICA_RUN, entry->number, "open");
+    return !copy.state ||
+           (!replica_copy_is(copy, REPLICA_KEPT) && g_file_test(mark, G_FILE_TEST_EXISTS));
+}
+
+static void review(Entry *entry, gboolean knows_holding, GArray *dues)
+{
+    const Agent *agent = entry->manager->agent;
+    const ReplicaDocument document = replica_document(entry->document);
+    g_autofree char *path = g_strdup_printf(GUEST_DOCUMENTS_FOLDER "/%d", entry->number);
+    const Guest *guest =
+        document.guest ? guest_table_find(agent->guests, document.guest) : NULL;
+    g_hash_table_foreach_remove(entry->runs, is_obsolete, entry);
+    g_autoptr(json_t) owner = document_read(agent->store, path, NULL);
+    gboolean owns_guest = g_str_equal(wire_get_string(owner, "node", ""), agent->node);
+    if (knows_holding) {
+        review_copy(entry);
+        review_holding(entry, owns_guest);
+    }
+    if (!document.id)
+        return;
+    if (entry->is_deleted || !store_get(agent->store, path) ||
+        (guest && guest->driver->native_is_unique && is_source(entry) &&
+         g_strcmp0(guest->summary->native, document.native) != 0)) {
+        write_document(entry, DELETE, "", (ReplicaCopy){0});
+        return;
+    }
+    if (!guest || !owns_guest)
+        return;
+    if (is_source(entry)) {
+        replica_set_open(entry->number, TRUE);
+        review_source(entry, guest, dues);
+    } else if (has_migrated_here(entry) && !guest_table_is_busy(agent->guests, guest->id)) {
+        write_document(entry, ADOPT, "", (ReplicaCopy){0});
+    }
+}
+
+static gint compare_dues(gconstpointer a, gconstpointer b)
+{
+    const Due *one = a, *other = b;
+    return one->due < other->due ? -1 : one->due > other->due;
+}
+
+/* Counted by node, so that one whose storage hangs does not stop the runs to all others. */
+static guint count_runs_to(const GList *entries, const char *node)
+{
+    guint count = 0;
+    for (const GList *item = entries; item; item = item->next)
+        count += g_strcmp0(((const Entry *)item->data)->target, node) == 0;
+    return count;
+}
+
+static gboolean is_done(gpointer number, gpointer value, gpointer user)
+{
+    const Entry *entry = value;
+    return !json_object_size(entry->document) && !entry->holding && !entry->child &&
+           !entry->is_writing && !g_hash_table_size(entry->runs);
+}
+
+static gboolean on_tick(gpointer user)
+{
+    ReplicaManager *manager = user;
+    g_autoptr(GList) entries = g_hash_table_get_values(manager->entries);
+    g_autoptr(GArray) dues = g_array_new(FALSE, FALSE, sizeof(Due));
+    if (!manager->is_scanning && manager->scanned != manager->changes)
+        scan(manager);
+    StoreStatus store;
+    store_status(manager->agent->store, &store);
+    for (const GList *item = entries; item; item = item->next) {
+        Entry *entry = item->data;
+        if (store.state == STORE_WORKING)
+            review(entry, !manager->is_scanning, dues);
+        else if (store.state == STORE_NO_MAJORITY && is_source(entry))
+            replica_set_open(entry->number,
+                             FALSE); /* the others may start it from its replica */
+    }
+    g_array_sort(dues, compare_dues);
+    for (guint i = 0; i < dues->len; i++)
+        if (count_runs_to(entries, g_array_index(dues, Due, i).node) < RUNS_AT_ONCE)
+            start_run(&g_array_index(dues, Due, i));
+    g_hash_table_foreach_remove(manager->entries, is_done, NULL);
+    if (g_hash_table_size(manager->entries) > 0)
+        return G_SOURCE_CONTINUE;
+    manager->timer = 0;
+    return G_SOURCE_REMOVE;
+}
+
+static void wake(ReplicaManager *manager)
+{
+    if (!manager->timer &&
+        (g_hash_table_size(manager->entries) > 0 || manager->scanned != manager->changes))
+        manager->timer = g_timeout_add(TICK_MS, on_tick, manager);
+}
+
+/* ---- what others ask and tell ---- */
+
+/* For the list. Of a task for several copies it is not known which of them have failed. */
+static void note_failed_task(Entry *entry, const TaskInfo *info)
+{
+    const json_t *copies = replica_document(entry->document).copies;
+    const char *only = replica_run_params(info->params).node;
+    JSON_MEMBERS (node, copy, copies) {
+        if (only ? !g_str_equal(only, node) : json_object_size(copies) > 1)
+            continue;
+        Runs *runs = runs_of(entry, node);
+        json_decref(runs->last);
+        runs->last = run_report_json(&(RunReport){.error = info->error});
+    }
+}
+
+void replica_manager_note_task(ReplicaManager *manager, const TaskInfo *info)
+{
+    const json_t *runs = json_object_get(info->result, "runs");
+    const Guest *guest = guest_table_find(manager->agent->guests, info->object);
+    Entry *entry =
+        guest ? g_hash_table_lookup(manager->entries, GINT_TO_POINTER(guest->number)) : NULL;
+    manager->changes++;
+    wake(manager);
+    if (entry && is_source(entry) && info->state == TASK_FAILED && info->error)
+        note_failed_task(entry, info);
+    for (size_t i = 0; entry && is_source(entry) && i < json_array_size(runs); i++) {
+        const RunReport outcome = run_report(json_array_get(runs, i));
+        if (!outcome.node || !replica_document_copy(entry->document, outcome.node).state)
+            continue;
+        note_run(entry, outcome.node, g_get_monotonic_time() - outcome.ms * 1000, &outcome);
+        judge(entry, guest, outcome.node);
+    }
+}
+
+static void on_received(ReplicaChild *child, const RunReport *outcome, gpointer user)
+{
+    ReplicaManager *manager = user;
+    g_ptr_array_remove_fast(manager->receivers, child);
+    /* It may have made its record after the replication had ended. */
+    if (outcome->error) {
+        manager->changes++;
+        wake(manager);
+    }
+}
+
+static gboolean may_receive(const Request *request, const Entry *entry, GError **error)
+{
+    const Agent *agent = request->agent;
+    const json_t *document = entry ? entry->document : NULL;
+    const ReplicaCopy copy = replica_document_copy(document, agent->node);
+    if (!peer_id_is_valid(replica_receive_params(request->params).id))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "id", "the run has no identifier");
+    if (!entry || !copy.state || replica_copy_is(copy, REPLICA_KEPT) ||
+        g_strcmp0(replica_document(document).source, request->peer) != 0)
+        return wire_fail(error, WIRE_ERROR_BUSY, "it does not expect that guest from %s",
+                         request->peer);
+    if (entry->child || guest_table_is_busy(agent->guests, replica_document(document).guest))
+        return wire_fail(error, WIRE_ERROR_BUSY, "it is at work on what it has of the guest");
+    return TRUE;
+}
+
+void replica_manager_receive(ReplicaManager *manager, Request *request)
+{
+    const ReplicaReceiveParams params = replica_receive_params(request->params);
+    const Entry *entry = g_hash_table_lookup(manager->entries, GINT_TO_POINTER(params.number));
+    GError *error = NULL;
+    if (may_receive(request, entry, &error)) {
+        g_autofree char *socket = replica_socket_path(params.id);
+        const ChildOrder order = {"receive", entry->number, .document = entry->document};
+        ReplicaChild *child =
+            replica_child_start(manager->agent, order, socket, on_received, manager, &error);
+        if (child)
+            g_ptr_array_add(manager->receivers, child);
+    }
+    request_finish(request, error ? NULL : json_object(), error);
+}
+
+static void on_released(ReplicaChild *child, const RunReport *outcome, gpointer user)
+{
+    Request *request = user;
+    g_ptr_array_remove_fast(request->agent->replicas->receivers, child);
+    if (outcome->error)
+        request_refuse(request, outcome->busy ? WIRE_ERROR_BUSY : WIRE_ERROR_STATE, NULL, "%s",
+                       outcome->error);
+    else
+        request_answer(request, json_object());
+}
+
+void replica_manager_release(ReplicaManager *manager, Request *request)
+{
+    const int number = (int)replica_release_params(request->params).number;
+    g_autoptr(json_t) document = replica_document_read(manager->agent->store, number);
+    GuestKind kind;
+    const char *native = guest_table_native(manager->agent->guests, number, &kind);
+    if (!native || !request->peer) {
+        request_refuse(request, WIRE_ERROR_NOT_FOUND, NULL, "%s has no guest %d",
+                       manager->agent->node, number);
+        return;
+    }
+    const ChildOrder order = {"release",     number,   guest_kind_name(kind),    native,
+                              request->peer, document, .params = request->params};
+    g_ptr_array_add(manager->receivers, replica_child_start(manager->agent, order, NULL,
+                                                            on_released, request, NULL));
+}
+
+static void on_suspect(int number, gpointer user)
+{
+    const Entry *entry = entry_of(user, number);
+    g_autoptr(GList) all = g_hash_table_get_values(entry->runs);
+    for (const GList *item = all; item; item = item->next)
+        ((Runs *)item->data)->is_behind = TRUE;
+}
+
+json_t *replica_manager_runs(const ReplicaManager *manager)
+{
+    json_t *all = json_object();
+    g_autoptr(GList) entries = g_hash_table_get_values(manager->entries);
+    for (const GList *item = entries; item; item = item->next) {
+        const Entry *entry = item->data;
+        g_autofree char *key = g_strdup_printf("%d", entry->number);
+        json_t *nodes = json_object();
+        GHashTableIter iterator;
+        gpointer node, runs;
+        g_hash_table_iter_init(&iterator, entry->runs);
+        while (g_hash_table_iter_next(&iterator, &node, &runs))
+            (void)json_object_set_new(nodes, node, json_deep_copy(((const Runs *)runs)->last));
+        json_object_set_new(all, key, nodes);
+    }
+    return all;
+}
+
+/* ---- the store ---- */
+
+static void on_changed(const char *path, const StoreDocument *document, guint64 revision,
+                       gpointer user)
+{
+    ReplicaManager *manager = user;
+    int number = replica_document_number(path);
+    if (!number)
+        return;
+    Entry *entry = entry_of(manager, number);
+    g_autoptr(json_t) before = entry->document;
+    entry->document = replica_document_read(manager->agent->store, number);
+    if (g_strcmp0(replica_document(before).id, replica_document(entry->document).id) != 0) {
+        entry->is_deleted = FALSE;
+        g_autoptr(GList) all = g_hash_table_get_values(entry->runs);
+        for (const GList *item = all; item; item = item->next)
+            clear_alarm(entry, item->data);
+        g_hash_table_remove_all(entry->runs);
+    }
+    const char *own = manager->agent->node;
+    if (g_strcmp0(replica_document(before).source, own) == 0 &&
+        replica_copy_is(replica_document_copy(entry->document, own), REPLICA_KEPT))
+        replica_set_open(number, FALSE);
+    g_hash_table_foreach_remove(entry->runs, is_obsolete, entry);
+    JSON_MEMBERS (node, copy, replica_document(entry->document).copies) {
+        Runs *runs = g_hash_table_lookup(entry->runs, node);
+        if (!runs || !replica_copy_is(replica_copy(copy), REPLICA_NEW) ||
+            !counts_as_whole(replica_document_copy(before, node)))
+            continue;
+        /* Its node has disowned it, so an earlier success says nothing. */
+        if (!run_report(runs->last).error)
+            json_decref(g_steal_pointer(&runs->last));
+        runs->is_behind = TRUE;
+    }
+    manager->changes++;
+    wake(manager);
+}
+
+/* The number of one that is deleted may be another guest's before the next turn. */
+static void on_guest_changed(const char *path, const StoreDocument *document, guint64 revision,
+                             gpointer user)
+{
+    const ReplicaManager *manager = user;
+    const char *rest = "";
+    int number = guest_path_number(path, &rest);
+    Entry *entry = g_hash_table_lookup(manager->entries, GINT_TO_POINTER(number));
+    if (entry && !document && !*rest)
+        entry->is_deleted = TRUE;
+    if (!entry || !g_str_equal(rest, "/files"))
+        return;
+    g_autofree char *before = entry->files;
+    g_autoptr(GList) all = g_hash_table_get_values(entry->runs);
+    entry->files = guest_table_files(manager->agent->guests, number);
+    for (const GList *item = all; item; item = item->next)
+        ((Runs *)item->data)->is_behind |= g_strcmp0(before, entry->files) != 0;
+}
+
+static gboolean load(const StoreDocument *document, gpointer user)
+{
+    on_changed(document->path, document, document->revision, user);
+    return TRUE;
+}
+
+ReplicaManager *replica_manager_new(Agent *agent)
+{
+    ReplicaManager *manager = g_new0(ReplicaManager, 1);
+    manager->agent = agent;
+    manager->entries = g_hash_table_new_full(NULL, NULL, NULL, entry_free);
+    manager->receivers = g_ptr_array_new();
+    store_each(agent->store, REPLICA_FOLDER, load, manager);
+    manager->watches[0] = store_watch(agent->store, REPLICA_FOLDER, on_changed, manager, NULL);
+    manager->watches[1] =
+        store_watch(agent->store, GUEST_DOCUMENTS_FOLDER, on_guest_changed, manager, NULL);
+    manager->probe = replica_probe_new(agent, on_suspect, manager);
+    scan(manager);
+    return manager;
+}
+
+void replica_manager_free(ReplicaManager *manager)
+{
+    if (!manager)
+        return;
+    g_clear_handle_id(&manager->timer, g_source_remove);
+    replica_probe_free(manager->probe);
+    for (guint i = 0; i < G_N_ELEMENTS(manager->watches); i++)
+        store_unwatch(manager->agent->store, manager->watches[i]);
+    for (guint i = 0; i < manager->receivers->len; i++)
+        replica_child_leave(manager->receivers->pdata[i]);
+    g_ptr_array_unref(manager->receivers);
+    g_hash_table_unref(manager->entries);
+    g_free(manager);
+}

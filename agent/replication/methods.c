@@ -1,0 +1,331 @@
+/* replica.*: what people and this node's tasks change of a replication. People may ask any
+ * node: the guest's own may be gone. */
+#include "agent/cluster/cluster.h"
+#include "agent/guest/inventory/guests.h"
+#include "agent/replication/document.h"
+#include "agent/replication/list.h"
+#include "agent/replication/manager.h"
+#include "agent/rpc/handlers.h"
+#include "agent/store/document.h"
+#include "agent/store/paths.h"
+#include "backend/wire/params/replica.h"
+
+#include <string.h>
+
+/* ---- people ---- */
+
+/* Sets the request's object. A guest of this node comes first. */
+static int resolve(Request *request, GError **error)
+{
+    const char *text = replica_set_params(request->params).guest;
+    const Guest *here = guest_table_resolve(request->agent->guests, text, NULL);
+    g_autoptr(json_t) all = here ? NULL : guest_table_all(request->agent->guests, NULL);
+    const char *id = here ? here->id : NULL;
+    GuestKind kind;
+    int number = 0;
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        const char *one = wire_get_string(json_array_get(all, i), "id", "/");
+        if (!g_str_equal(text, one) && !g_str_equal(text, strchr(one, '/') + 1) &&
+            !g_str_equal(text, wire_get_string(json_array_get(all, i), "name", "")))
+            continue;
+        if (id)
+            return wire_fail(error, WIRE_ERROR_AMBIGUOUS, "%s may be %s or %s: say which", text,
+                             id, one);
+        id = one;
+    }
+    if (!id || !guest_id_parse(id, &kind, &number))
+        (void)guest_table_resolve(request->agent->guests, text, error);
+    request->object = g_strdup(id);
+    return number;
+}
+
+static void change(Request *request, ReplicaEdit edit)
+{
+    GError *error = NULL;
+    int number = resolve(request, &error);
+    if (number)
+        replica_document_change(request->agent->store, number, edit, request_on_stored,
+                                request);
+    else
+        request_fail(request, error);
+}
+
+/* node NULL: any. */
+static gboolean has_copy(const json_t *document, const Request *request, const char *node,
+                         GError **error)
+{
+    if (!replica_document(document).id)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s has no replica: make one with 'gantry replica add'",
+                         request->object);
+    return !node || replica_document_copy(document, node).state ||
+           wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "node",
+                           "%s has no replica on %s: see 'gantry replica ls'", request->object,
+                           node);
+}
+
+/* A replica is as old as its interval just before a run. */
+static gboolean check_loss(json_t *document, GError **error)
+{
+    gint64 max_loss = replica_document(document).max_loss;
+    const char *node;
+    json_t *copy;
+    json_object_foreach(json_object_get(document, "copies"), node, copy)
+    {
+        if (max_loss && replica_copy(copy).every >= max_loss)
+            return wire_fail_field(
+                error, WIRE_ERROR_PARAMS, "max_loss",
+                "the replica on %s is made every %d s, so more than %d s may "
+                "be lost: raise --max-loss, or lower --every",
+                node, (int)replica_copy(copy).every, (int)max_loss);
+    }
+    return TRUE;
+}
+
+static gboolean apply_settings(json_t *document, ReplicaSetParams params, GError **error)
+{
+    const ReplicaCopy settings = {.every = params.every,
+                                  .bandwidth = params.bandwidth,
+                                  .comment = params.comment,
+                                  .job = params.job,
+                                  .given.job = params.given.job,
+                                  .given.bandwidth = params.given.bandwidth};
+    g_autoptr(json_t) copies = json_copy(json_object_get(document, "copies"));
+    const char *node;
+    json_t *copy;
+    json_object_foreach(copies, node, copy)
+    {
+        if (!params.node || g_str_equal(params.node, node))
+            replica_document_update(document, node, settings);
+    }
+    if (params.given.max_loss)
+        json_object_set_new(document, "max_loss", json_integer(params.max_loss));
+    return check_loss(document, error);
+}
+
+static gboolean edit_set(json_t *document, gpointer user, GError **error)
+{
+    const Request *request = user;
+    const ReplicaSetParams params = replica_set_params(request->params);
+    if (!params.given.every && !params.given.max_loss && !params.given.bandwidth &&
+        !params.comment && !params.given.job)
+        return wire_fail(error, WIRE_ERROR_PARAMS,
+                         "nothing is to be changed: give --every, --max-loss or --bandwidth");
+    return has_copy(document, request, params.node, error) &&
+           apply_settings(document, params, error);
+}
+
+static gboolean edit_remove(json_t *document, gpointer user, GError **error)
+{
+    const Request *request = user;
+    const char *node = replica_remove_params(request->params).node;
+    const char *source = replica_document(document).source;
+    if (!has_copy(document, request, node, error))
+        return FALSE;
+    g_autofree char *last = replica_describe_last_copy(document, node);
+    if (last)
+        return wire_fail(error, WIRE_ERROR_STATE, "%s", last);
+    if (replica_document_fault(document, source))
+        return wire_fail(error, WIRE_ERROR_STATE, "the replica may be the only copy of %s: %s",
+                         request->object, replica_document_fault(document, source));
+    if (replica_copy_is(replica_document_copy(document, node), REPLICA_KEPT))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s keeps what %s wrote there after its last run: when nobody needs "
+                         "that, run 'gantry replica drop %s %s' first",
+                         node, request->object, request->object, node);
+    if (g_hash_table_contains(cluster_part_lost(request->agent->cluster), source))
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "%s is not seen, so the replica may be all that is left of %s: recover "
+            "the guest first, or wait for that node",
+            source, request->object);
+    (void)json_object_del(json_object_get(document, "copies"), node);
+    return TRUE;
+}
+
+static gboolean edit_drop(json_t *document, gpointer user, GError **error)
+{
+    const Request *request = user;
+    const char *node = replica_drop_params(request->params).node;
+    if (!has_copy(document, request, node, error))
+        return FALSE;
+    if (!replica_copy_is(replica_document_copy(document, node), REPLICA_KEPT))
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "%s keeps nothing of %s but its replica: 'gantry replica rm' removes that", node,
+            request->object);
+    g_autofree char *path =
+        g_strconcat(GUEST_DOCUMENTS_FOLDER, strchr(request->object, '/'), NULL);
+    g_autoptr(json_t) owner = document_read(request->agent->store, path, NULL);
+    const char *name = wire_get_string(owner, "name", "");
+    if (g_strcmp0(replica_drop_params(request->params).confirm, name) != 0)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "confirm",
+                               "to be sure, repeat the guest's name: --confirm %s", name);
+    replica_document_update(document, node,
+                            (ReplicaCopy){REPLICA_NEW, .given.last_copy = true});
+    return TRUE;
+}
+
+static void serve_set(Request *request)
+{
+    change(request, edit_set);
+}
+
+static void serve_remove(Request *request)
+{
+    change(request, edit_remove);
+}
+
+static void serve_drop(Request *request)
+{
+    change(request, edit_drop);
+}
+
+/* ---- this node's tasks ---- */
+
+typedef struct {
+    Request *request;
+    ReplicaNoteParams params;
+    json_t *answer;
+} Note;
+
+static gboolean note_add(json_t *document, const Note *note, GError **error)
+{
+    const ReplicaNoteParams *params = &note->params;
+    const Agent *agent = note->request->agent;
+    const Guest *guest = guest_table_find(agent->guests, params->guest);
+    g_autofree char *id = g_uuid_string_random();
+    if (!guest || !params->node)
+        return wire_fail(error, WIRE_ERROR_NOT_FOUND, "%s is not here", params->guest);
+    if (!replica_document(document).id)
+        json_object_update_new(document,
+                               replica_document_json(&(ReplicaDocument){
+                                   id, guest->id, guest->summary->native, agent->node}));
+    if (g_strcmp0(replica_document(document).source, agent->node) != 0)
+        return wire_fail(error, WIRE_ERROR_BUSY, "%s has only just arrived: try again",
+                         guest->id);
+    replica_document_update(document, params->node, (ReplicaCopy){REPLICA_NEW});
+    return apply_settings(document, replica_set_params(note->request->params), error);
+}
+
+/* With a node, this one is the source and gives the guest up to that one. */
+static gboolean note_take(json_t *document, const Note *note, GError **error)
+{
+    const ReplicaNoteParams *params = &note->params;
+    const Agent *agent = note->request->agent;
+    const ReplicaDocument replicated = replica_document(document);
+    const char *node = params->node ? params->node : agent->node;
+    const ReplicaCopy copy = replica_document_copy(document, node);
+    if (g_strcmp0(replicated.source, node) == 0 || (!replicated.id && params->source))
+        return TRUE;
+    if (params->node && g_strcmp0(replicated.source, agent->node) != 0)
+        return wire_fail(error, WIRE_ERROR_STATE, "%s no longer has the guest", agent->node);
+    if (params->source || (replica_copy_is(copy, REPLICA_KEPT) && !copy.last_copy))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s has only what the guest wrote before it was started on %s", node,
+                         replicated.source);
+    if (!copy.state || !params->given.age || g_strcmp0(params->id, replicated.id) != 0)
+        return wire_fail(error, WIRE_ERROR_STATE, "%s has no whole replica of it", node);
+    gint64 lost = replica_loss(agent, document, params->age);
+    if (replicated.max_loss && lost > replicated.max_loss)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "its replica on %s would lose up to %d s, and at most %d s may be "
+                         "lost. Bring %s back, or allow it: gantry replica set %s --max-loss 0",
+                         node, (int)lost, (int)replicated.max_loss, replicated.source,
+                         replicated.guest);
+    json_object_set_new(note->answer, "lost", json_integer(lost));
+    json_object_set_new(note->answer, "from", wire_string(replicated.source));
+    replica_document_turn(document, node, REPLICA_KEPT,
+                          g_get_real_time() / G_USEC_PER_SEC - params->age);
+    return TRUE;
+}
+
+static void keep_last_copies(json_t *document)
+{
+    g_autoptr(json_t) copies = json_copy(json_object_get(document, "copies"));
+    JSON_MEMBERS (node, copy, copies)
+        if (!replica_copy_is(replica_copy(copy), REPLICA_KEPT))
+            replica_document_update(
+                document, node,
+                (ReplicaCopy){REPLICA_KEPT, .moment = wire_now(), .last_copy = true});
+}
+
+/* A source that was lost meanwhile may have let the guest run on. */
+static void turn_after_migration(json_t *document, const Agent *agent)
+{
+    const char *source = replica_document(document).source;
+    if (source && g_hash_table_contains(cluster_part_lost(agent->cluster), source))
+        replica_document_turn(document, agent->node, REPLICA_KEPT,
+                              g_get_real_time() / G_USEC_PER_SEC);
+    else
+        replica_document_turn(document, agent->node, REPLICA_NEW, 0);
+}
+
+static gboolean edit_note(json_t *document, gpointer user, GError **error)
+{
+    const Note *note = user;
+    const char *what = note->params.what, *own = note->request->agent->node;
+    const char *node = WIRE_OR(note->params, node, "");
+    gboolean good = TRUE;
+    (void)json_object_clear(note->answer);
+    if (g_str_equal(what, "add"))
+        good = note_add(document, note, error);
+    else if (g_str_equal(what, "take"))
+        good = note_take(document, note, error);
+    else if (g_str_equal(what, "keep") &&
+             g_strcmp0(replica_document(document).source, own) == 0)
+        keep_last_copies(document);
+    else if (g_str_equal(what, "arrive") && replica_document_copy(document, own).state)
+        turn_after_migration(document, note->request->agent);
+    else if (g_str_equal(what, "withdraw") &&
+             replica_copy_is(replica_document_copy(document, node), REPLICA_NEW))
+        (void)json_object_del(json_object_get(document, "copies"), node);
+    json_object_set(note->answer, "document", document);
+    return good;
+}
+
+static void on_noted(guint64 revision, const GError *error, gpointer user)
+{
+    g_autofree Note *note = user;
+    g_autoptr(json_t) answer = note->answer;
+    request_finish(note->request, error ? NULL : json_incref(answer),
+                   error ? g_error_copy(error) : NULL);
+}
+
+static void serve_note(Request *request)
+{
+    const ReplicaNoteParams params = replica_note_params(request->params);
+    GuestKind kind;
+    int number;
+    if (g_strcmp0(request->peer, request->agent->node) != 0 ||
+        !guest_id_parse(params.guest, &kind, &number)) {
+        request_refuse(request, WIRE_ERROR_NOT_ALLOWED, NULL,
+                       "replica.note is for the tasks of %s", request->agent->node);
+        return;
+    }
+    Note *note = g_new(Note, 1);
+    *note = (Note){request, params, json_object()};
+    replica_document_change(request->agent->store, number, edit_note, on_noted, note);
+}
+
+static void serve_receive(Request *request)
+{
+    replica_manager_receive(request->agent->replicas, request);
+}
+
+static void serve_release(Request *request)
+{
+    replica_manager_release(request->agent->replicas, request);
+}
+
+const HandlerRow handlers_replica[] = {
+    {"replica.list", replica_serve_list},
+    {"replica.set", serve_set},
+    {"replica.remove", serve_remove},
+    {"replica.drop", serve_drop},
+    {"replica.status", replica_serve_status},
+    {"replica.note", serve_note},
+    {"replica.receive", serve_receive},
+    {"replica.release", serve_release},
+    {NULL, NULL},
+};

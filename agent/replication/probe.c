@@ -1,0 +1,207 @@
+#include "agent/replication/probe.h"
+
+#include "agent/core/alarms.h"
+#include "agent/core/worker.h"
+#include "agent/replication/site.h"
+#include "agent/storage/ask.h"
+#include "agent/storage/catalog.h"
+#include "agent/storage/storages.h"
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+
+#include <stdlib.h>
+
+enum { LIST_SECONDS = 20, DEADLINE_MS = 120000 };
+
+/* The result for one guest. disk and reason are absent if all its volumes exist. lost: the
+ * record lists the disk as lost. unknown: there was no clear answer, so the last result stands.
+ */
+#define FINDING(X)                                                                             \
+    X(STRING, disk) X(STRING, reason) X(BOOLEAN, source) X(BOOLEAN, lost) X(BOOLEAN, unknown)
+WIRE_STRUCT(Finding, finding, FINDING)
+
+struct ReplicaProbe {
+    Agent *agent;
+    ReplicaProbeSuspect suspect;
+    gpointer user;
+    guint timer;
+    gboolean is_running;
+    json_t *alarms; /* the keys of those that are raised */
+};
+
+/* ---- in a worker ---- */
+
+/* A storage's answer to `list`, or {error}; empty after a timeout, which a busy node has too.
+ */
+static json_t *list_storage(const json_t *catalog, const char *name)
+{
+    StoragePlace place;
+    g_autoptr(GError) error = NULL;
+    json_t *listing = storage_place_find(catalog, name, &place, &error)
+                          ? storage_ask("list", name, catalog, LIST_SECONDS, &error)
+                          : NULL;
+    if (listing)
+        return listing;
+    return wire_error_code(error) == WIRE_ERROR_TIMEOUT
+               ? json_object()
+               : json_pack("{s:o}", "error", wire_string(error->message));
+}
+
+static json_t *check_record(const json_t *catalog, json_t *listings, int number,
+                            const json_t *stored)
+{
+    const ReplicaRecord record = replica_record(stored);
+    Finding found = {.source = record.source};
+    g_autofree char *absent = NULL;
+    JSON_EACH (one,
+               record.source || record.whole ? replica_moment(record.moment).disks : NULL) {
+        const ReplicatedDisk disk = replicated_disk(one);
+        if (!json_object_get(listings, disk.storage))
+            json_object_set_new(listings, disk.storage, list_storage(catalog, disk.storage));
+        const json_t *listing = json_object_get(listings, disk.storage);
+        if (wire_get_boolean(listing, "more", FALSE) ||
+            wire_array_find(json_object_get(listing, "volumes"), "name", disk.volume))
+            continue;
+        /* A run may have replaced the volume since the record was read. */
+        g_autoptr(json_t) current = replica_record_read(number);
+        absent = g_strdup_printf("storage %s has no volume %s", disk.storage, disk.volume);
+        found.disk = disk.name;
+        found.reason = wire_get_string(listing, "error", absent);
+        found.lost = json_object_get(record.lost, disk.where) != NULL;
+        found.unknown = json_object_size(listing) == 0 || !json_equal(current, stored);
+        break;
+    }
+    return finding_json(&found);
+}
+
+/* data: {catalog, numbers}. Returns NUMBER -> Finding. */
+static gpointer run_probe(gpointer data, GError **error)
+{
+    g_autoptr(json_t) records = json_object(), listings = json_object();
+    json_t *findings = json_object();
+    JSON_EACH (key, json_object_get(data, "numbers"))
+        json_object_set_new(records, json_string_value(key),
+                            replica_record_read((int)strtol(json_string_value(key), NULL, 10)));
+    JSON_MEMBERS (key, record, records)
+        json_object_set_new(findings, key,
+                            check_record(json_object_get(data, "catalog"), listings,
+                                         (int)strtol(key, NULL, 10), record));
+    return findings;
+}
+
+/* ---- in the main loop ---- */
+
+/* user: {id, node, fault}; without a fault, the node's is withdrawn. */
+static gboolean edit_fault(json_t *document, gpointer user, GError **error)
+{
+    const char *node = wire_get_string(user, "node", "");
+    if (g_strcmp0(replica_document(document).id, wire_get_string(user, "id", "")) != 0)
+        return wire_fail(error, WIRE_ERROR_CONFLICT, "the replication has changed");
+    if (!json_object_get(document, "faults"))
+        json_object_set_new(document, "faults", json_object());
+    json_t *faults = json_object_get(document, "faults"),
+           *fault = json_object_get(user, "fault");
+    (void)(fault ? json_object_set(faults, node, fault) : json_object_del(faults, node));
+    return TRUE;
+}
+
+/* The next probe repeats a write that has failed. */
+static void on_published(guint64 revision, const GError *error, gpointer user)
+{
+    json_decref(user);
+}
+
+/* What to say of this node's volumes, or NULL. The caller frees it. */
+static char *describe(const ReplicaProbe *probe, const json_t *document, Finding found)
+{
+    const char *own = probe->agent->node, *guest = replica_document(document).guest;
+    const ReplicaCopy copy = replica_document_copy(document, own);
+    if (found.unknown)
+        return g_strdup(replica_document_fault(document, own));
+    if (found.lost && g_strcmp0(replica_document(document).source, own) == 0)
+        return replica_describe_loss(guest, found.disk, own, found.reason);
+    if (found.disk && !found.source && copy.state)
+        return g_strdup_printf("the replica of %s on %s cannot be used: %s", guest, own,
+                               found.reason);
+    return NULL;
+}
+
+static void publish(const ReplicaProbe *probe, int number, Finding found, json_t *alarms)
+{
+    const Agent *agent = probe->agent;
+    g_autoptr(json_t) document = replica_document_read(agent->store, number);
+    const ReplicaDocument replicated = replica_document(document);
+    g_autofree char *fault = describe(probe, document, found);
+    g_autofree char *key = g_strdup_printf("replica-volumes/%d", number);
+    if (found.disk && found.source && !found.lost && !found.unknown)
+        probe->suspect(number, probe->user);
+    if (fault) {
+        json_object_set_new(alarms, key, json_true());
+        alarms_raise(agent->alarms, found.source ? EVENT_ERROR : EVENT_WARNING, key,
+                     replicated.guest, "%s", fault);
+    }
+    if (g_strcmp0(fault, replica_document_fault(document, agent->node)) != 0)
+        replica_document_change(agent->store, number, edit_fault, on_published,
+                                json_pack("{s:s*,s:s,s:s*}", "id", replicated.id, "node",
+                                          agent->node, "fault", fault));
+}
+
+static void on_probed(gpointer result, const GError *error, gpointer user)
+{
+    ReplicaProbe *probe = user;
+    g_autoptr(json_t) findings = result;
+    probe->is_running = FALSE;
+    if (!findings)
+        return;
+    g_autoptr(json_t) before = probe->alarms;
+    probe->alarms = json_object();
+    JSON_MEMBERS (key, found, findings)
+        publish(probe, (int)strtol(key, NULL, 10), finding(found), probe->alarms);
+    JSON_MEMBERS (key, raised, before)
+        if (!json_object_get(probe->alarms, key))
+            alarms_clear(probe->agent->alarms, key);
+}
+
+static gboolean gather(const StoreDocument *document, gpointer numbers)
+{
+    json_array_append_new(numbers, json_sprintf("%d", replica_document_number(document->path)));
+    return TRUE;
+}
+
+static gboolean on_timer(gpointer user)
+{
+    ReplicaProbe *probe = user;
+    g_autoptr(json_t) numbers = json_array();
+    store_each(probe->agent->store, REPLICA_FOLDER, gather, numbers);
+    if (probe->is_running || (!json_array_size(numbers) && !json_object_size(probe->alarms)))
+        return G_SOURCE_CONTINUE;
+    g_autoptr(json_t) catalog = storage_catalog(probe->agent);
+    probe->is_running = TRUE;
+    worker_submit(
+        probe->agent->workers,
+        &(WorkerJob){.key = "volumes of replicas",
+                     .deadline = DEADLINE_MS,
+                     .run = run_probe,
+                     .data = json_pack("{s:o,s:o}", "catalog", json_deep_copy(catalog),
+                                       "numbers", g_steal_pointer(&numbers)),
+                     .free_data = wire_json_free,
+                     .free_result = wire_json_free,
+                     .done = on_probed,
+                     .user = probe});
+    return G_SOURCE_CONTINUE;
+}
+
+ReplicaProbe *replica_probe_new(Agent *agent, ReplicaProbeSuspect suspect, gpointer user)
+{
+    ReplicaProbe *probe = g_new(ReplicaProbe, 1);
+    *probe = (ReplicaProbe){agent, suspect, user, .alarms = json_object()};
+    probe->timer = g_timeout_add_seconds(STORAGE_EVERY, on_timer, probe);
+    return probe;
+}
+
+void replica_probe_free(ReplicaProbe *probe)
+{
+    g_source_remove(probe->timer);
+    json_decref(probe->alarms);
+    g_free(probe);
+}

@@ -1,0 +1,20 @@
+/* replication/probe - checks every few seconds that the volumes in this node's records still
+ * exist.
+ *
+ * A record only says what a run once wrote. When a volume or its storage is gone, the probe
+ * raises an alarm and publishes the reason in the document's `faults`, where placement and
+ * `replica ls` see it. It withdraws both when the volume is back, so a storage that is mounted
+ * late costs no replica.
+ */
+#pragma once
+
+#include "agent/agent.h"
+
+typedef struct ReplicaProbe ReplicaProbe;
+
+/* A volume that a guest of this node had at its last run is gone. It may have been deleted on
+ * purpose; the next run finds out (loss.h). */
+typedef void (*ReplicaProbeSuspect)(int number, gpointer user);
+
+ReplicaProbe *replica_probe_new(Agent *agent, ReplicaProbeSuspect suspect, gpointer user);
+void replica_probe_free(ReplicaProbe *probe);

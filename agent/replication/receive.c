@@ -1,0 +1,556 @@
+#include "agent/replication/receive.h"
+
+#include "agent/replication/protocol.h"
+#include "agent/replication/survey.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/guest/file.h"
+#include "backend/storage/block/delta.h"
+#include "backend/storage/drivers/files.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/snapshot.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+enum { RESERVE_PART = 50 /* of a file system, which no journal takes */, LINGER_MS = 1000 };
+
+typedef struct {
+    ReplicaSite *site;
+    json_t *message; /* the offer */
+    ReplicaMoment offer;
+    gboolean last;
+    double began; /* by this node's clock, before the source took its moment */
+    json_t *haves, *wanted;
+    StorageChannel heard, sent, spooled;
+    StorageStream in, out, journal;
+    char *journal_path; /* NULL: nothing is spooled, or the record has it */
+} Receiver;
+
+static void receiver_clear(Receiver *receiver)
+{
+    if (receiver->journal_path)
+        (void)unlink(receiver->journal_path);
+    if (receiver->journal.frame && receiver->spooled.descriptor >= 0)
+        (void)close(receiver->spooled.descriptor);
+    storage_stream_clear(&receiver->in);
+    storage_stream_clear(&receiver->out);
+    storage_stream_clear(&receiver->journal);
+    json_decref(receiver->message);
+    json_decref(receiver->haves);
+    json_decref(receiver->wanted);
+    g_free(receiver->journal_path);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Receiver, receiver_clear)
+
+/* The disk as the copy has it; NULL: the copy is not whole, or has no such disk. */
+static const json_t *find_held(const ReplicaSite *site, ReplicatedDisk disk)
+{
+    const ReplicaRecord record = replica_record(site->record);
+    return record.whole ? replica_disks_find(replica_moment(record.moment).disks, disk) : NULL;
+}
+
+/* Before anything is done to a volume that no journal or snapshot can take back. */
+static gboolean give_up(ReplicaSite *site, ReplicatedDisk disk, GError **error)
+{
+    ReplicaRecord record = replica_record(site->record);
+    if (!find_held(site, disk))
+        return TRUE;
+    record.whole = record.given.whole = false;
+    return replica_site_write(site, &record, error);
+}
+
+/* ---- the offer ---- */
+
+static gboolean is_path(const char *text)
+{
+    return text && *text == '/' && !strstr(text, "/../");
+}
+
+static gboolean makes_sense(const json_t *moment)
+{
+    const ReplicaMoment offer = replica_moment(moment);
+    GuestKind kind;
+    StorageFormat format;
+    for (size_t i = 0; i < json_array_size(offer.disks); i++) {
+        const ReplicatedDisk disk = replicated_disk(json_array_get(offer.disks, i));
+        if (!disk.name || !disk.storage || !disk.volume || !disk.kind || !is_path(disk.where) ||
+            !disk.format || !storage_format_from_name(disk.format, &format) || disk.size < 0)
+            return FALSE;
+    }
+    for (size_t i = 0; i < json_array_size(offer.files); i++) {
+        const ReplicaFile file = replica_file(json_array_get(offer.files, i));
+        if (!is_path(file.path) || !file.stamp)
+            return FALSE;
+    }
+    return offer.kind && guest_kind_from_name(offer.kind, &kind) && offer.name &&
+           offer.native && offer.definition;
+}
+
+/* What a new volume of the disk's very name is made from. *stem is to be freed. */
+static VolumeSpec spec_of(ReplicatedDisk disk, char **stem)
+{
+    VolumeSpec spec = {.size = (guint64)disk.size, .reserve = 1, .volume = disk.volume};
+    (void)storage_format_from_name(disk.format, &spec.format);
+    spec.name = *stem = g_path_get_basename(disk.volume);
+    return spec;
+}
+
+static const StorageDriver *find_place(const ReplicaSite *site, ReplicatedDisk disk,
+                                       StoragePlace *place, GError **error)
+{
+    if (!json_object_get(site->settings.storages, disk.storage))
+        return wire_fail_null(
+            error, WIRE_ERROR_STATE,
+            "it has no storage %s, and a replica of disk %s needs one of that "
+            "name and kind: add the node to it with 'gantry storage add'",
+            disk.storage, disk.name);
+    const StorageDriver *driver =
+        storage_place_find(site->settings.storages, disk.storage, place, error);
+    if (!driver || !driver->activate(place, error))
+        return NULL;
+    g_autofree char *stem = NULL;
+    const VolumeSpec spec = spec_of(disk, &stem);
+    g_autofree char *name = driver->name(&spec), *volume = driver->volume_at(place, disk.where);
+    if (g_str_equal(driver->kind, disk.kind) && g_str_equal(name, disk.volume) &&
+        g_strcmp0(volume, disk.volume) == 0 && !storage_place_is_shared(driver, place) &&
+        (!disk.stream || driver->stream))
+        return driver;
+    return wire_fail_null(error, WIRE_ERROR_STATE,
+                          "its storage %s can't have disk %s at the same place, %s: move the "
+                          "disk to a storage that is alike on both nodes with 'gantry guest "
+                          "disk-move'",
+                          disk.storage, disk.name, disk.where);
+}
+
+/* All that the run may make is on record first, and nothing that is somebody else's. */
+static gboolean claim(Receiver *receiver, GError **error)
+{
+    ReplicaSite *site = receiver->site;
+    const ReplicaMoment offer = receiver->offer;
+    ReplicaRecord record = replica_record(site->record);
+    g_autoptr(json_t) volumes = record.volumes ? json_deep_copy(record.volumes) : json_array();
+    g_autoptr(json_t) files =
+        record.files.items ? json_deep_copy(record.files.items) : json_array();
+    for (size_t i = 0; i < json_array_size(offer.disks); i++) {
+        const ReplicatedDisk disk = replicated_disk(json_array_get(offer.disks, i));
+        StoragePlace place;
+        const StorageDriver *driver = find_place(site, disk, &place, error);
+        g_autoptr(GError) failure = NULL;
+        if (!driver)
+            return FALSE;
+        if (replica_disks_find(volumes, disk))
+            continue;
+        if (!storage_name_is_free(driver, &place, disk.volume, &failure))
+            return wire_fail(error, wire_error_code(failure),
+                             "a replica of disk %s has no place: %s. If nobody needs that "
+                             "volume, delete it with 'gantry volume delete'",
+                             disk.name, failure->message);
+        json_array_append(volumes, json_array_get(offer.disks, i));
+    }
+    for (size_t i = 0; i < json_array_size(offer.files); i++) {
+        const ReplicaFile file = replica_file(json_array_get(offer.files, i));
+        g_autofree char *copy = replica_file_copy(site->number, file);
+        if (!wire_strings_contain(wire_strings(files), copy))
+            json_array_append_new(files, wire_string(copy));
+        if (access(copy, F_OK) != 0)
+            json_array_append_new(receiver->wanted, wire_string(file.path));
+    }
+    record.id = replica_document(site->document).id;
+    record.moment = record.moment ? record.moment : run_offer(receiver->message).moment;
+    record.volumes = volumes;
+    record.files = wire_strings(files);
+    return replica_site_write(site, &record, error);
+}
+
+/* Those that are the same as the source's of that name. */
+static json_t *list_snapshots(const Receiver *receiver, const StorageHandle *volume,
+                              GError **error)
+{
+    const json_t *had = replica_moment(replica_record(receiver->site->record).moment).snapshots;
+    g_autoptr(GPtrArray) names = volume->driver->snapshots(volume, error);
+    json_t *same = names ? json_array() : NULL;
+    for (guint i = 0; names && i < names->len; i++) {
+        const char *name = names->pdata[i];
+        if (g_str_has_prefix(name, STORAGE_REPLICA_SNAPSHOT) ||
+            json_equal(json_object_get(had, name),
+                       json_object_get(receiver->offer.snapshots, name)))
+            json_array_append_new(same, wire_string(name));
+    }
+    return same;
+}
+
+static gboolean allocate(const ReplicaSite *site, ReplicatedDisk disk, GError **error)
+{
+    StoragePlace place;
+    const StorageDriver *driver = find_place(site, disk, &place, error);
+    g_autofree char *stem = NULL;
+    const VolumeSpec spec = spec_of(disk, &stem);
+    g_auto(StorageHandle) part = {0};
+    return driver && driver->begin(&place, &spec, &part, error) &&
+           driver->commit(&part, &spec, error);
+}
+
+/* A volume that was the guest's own has snapshots that no definition names any more. */
+static gboolean release_snapshots(const StorageHandle *volume, GError **error)
+{
+    g_autoptr(GPtrArray) names = volume->driver->snapshots(volume, error);
+    for (guint i = 0; names && i < names->len; i++)
+        if (!volume->driver->snapshot_release(volume, names->pdata[i], error))
+            return FALSE;
+    return names != NULL;
+}
+
+/* Not if a file system was mounted over it, or somebody has put an older one back. */
+static gboolean is_as_left(const ReplicaSite *site, ReplicatedDisk disk)
+{
+    const char *left = wire_get_string(replica_record(site->record).stamps, disk.where, NULL);
+    g_autofree char *now = replica_file_stamp(disk.where, NULL);
+    return !left || g_strcmp0(left, now) == 0;
+}
+
+/* A volume that goes by blocks is there afterwards, and not larger than the disk by much. */
+static gboolean make_ready(ReplicaSite *site, ReplicatedDisk disk, StorageHandle *volume,
+                           RunHave *have, GError **error)
+{
+    const ReplicatedDisk held = replicated_disk(find_held(site, disk));
+    guint64 size = 0;
+    gboolean fits = volume->driver && held.volume && !held.stream && held.size <= disk.size &&
+                    g_strcmp0(held.format, disk.format) == 0;
+    have->known = fits && is_as_left(site, disk);
+    /* A kill or a power failure may cost a stamp, too: it is compared, and stays whole. */
+    if (have->known || (fits && storage_image_size(&volume->address, &size, NULL) &&
+                        size == (guint64)held.extent)) {
+        have->extent = held.extent;
+        have->stamp = held.stamp;
+        return TRUE;
+    }
+    if (!give_up(site, disk, error))
+        return FALSE;
+    if (volume->driver && storage_image_size(&volume->address, &size, NULL) &&
+        size == (guint64)disk.size)
+        return release_snapshots(volume, error);
+    have->empty = true;
+    return (!volume->driver || replica_release_volume(site, disk, error)) &&
+           allocate(site, disk, error);
+}
+
+static gboolean look_at_disk(Receiver *receiver, ReplicatedDisk disk, GError **error)
+{
+    ReplicaSite *site = receiver->site;
+    g_auto(StorageHandle) volume = {0};
+    g_autoptr(json_t) snapshots = NULL;
+    GError *failure = NULL;
+    RunHave have = {0};
+    if (!replica_disk_open(site, disk, &volume, &failure) &&
+        wire_error_code(failure) != WIRE_ERROR_NOT_FOUND) {
+        g_propagate_error(error, failure);
+        return FALSE;
+    }
+    g_clear_error(&failure);
+    if (disk.stream && volume.driver) {
+        snapshots = list_snapshots(receiver, &volume, error);
+        have.snapshots = wire_strings(snapshots);
+        have.known = find_held(site, disk) != NULL;
+        if (!snapshots)
+            return FALSE;
+    } else if (!disk.stream && !make_ready(site, disk, &volume, &have, error)) {
+        return FALSE;
+    }
+    json_array_append_new(receiver->haves, run_have_json(&have));
+    return TRUE;
+}
+
+static gboolean may_receive(ReplicaSite *site, const json_t *moment, gboolean migrates,
+                            GError **error)
+{
+    const ReplicaRecord record = replica_record(site->record);
+    const char *native = replica_moment(moment).native;
+    GuestPresence here = {0};
+    if (record.source ||
+        (record.id && g_strcmp0(record.id, replica_document(site->document).id) != 0))
+        return wire_fail(error, WIRE_ERROR_BUSY,
+                         "it has not yet put away what it had of the guest before");
+    if (!migrates && !guest_driver_of(replica_moment_kind(moment))
+                          ->mover->look(&site->settings, native, &here, error))
+        return FALSE;
+    return !here.defined ||
+           wire_fail(error, WIRE_ERROR_STATE,
+                     "it has a guest %s of its own: rename or delete one of the two", native);
+}
+
+static gboolean answer_offer(Receiver *receiver, gboolean migrates, GError **error)
+{
+    ReplicaSite *site = receiver->site;
+    receiver->message = storage_stream_get_json(&receiver->in, error);
+    const RunOffer offer = run_offer(receiver->message);
+    receiver->began = (double)g_get_real_time() / G_USEC_PER_SEC;
+    receiver->offer = replica_moment(offer.moment);
+    receiver->last = offer.last && migrates;
+    if (!receiver->message)
+        return FALSE;
+    if (!makes_sense(offer.moment))
+        return storage_stream_refuse(&receiver->in, error);
+    if (!may_receive(site, offer.moment, migrates, error) || !replica_settle(site, error) ||
+        !claim(receiver, error))
+        return FALSE;
+    for (size_t i = 0; i < json_array_size(receiver->offer.disks); i++)
+        if (!look_at_disk(receiver, replicated_disk(json_array_get(receiver->offer.disks, i)),
+                          error))
+            return FALSE;
+    const ReplicaRecord record = replica_record(site->record);
+    const RunAnswer answer = {.marks = record.whole ? record.marks : (WireStrings){0},
+                              .disks = receiver->haves,
+                              .files = wire_strings(receiver->wanted)};
+    return replica_say(&receiver->out, run_answer_json(&answer), error);
+}
+
+/* ---- files ---- */
+
+static gboolean unwritten(const char *path, GError **error)
+{
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", path,
+                     g_strerror(errno));
+}
+
+static gboolean receive_file(Receiver *receiver, ReplicaFile file, GError **error)
+{
+    g_autofree char *copy = replica_file_copy(receiver->site->number, file);
+    g_autofree char *directory = g_path_get_dirname(copy);
+    g_autofree char *part =
+        g_strdup_printf("%s/.replica-%d-part", directory, receiver->site->number);
+    int descriptor = guest_directories_make(directory)
+                         ? open(part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)
+                         : -1;
+    gboolean good = descriptor >= 0 || unwritten(copy, error);
+    for (size_t length = 1; good && length;)
+        good = storage_stream_get(&receiver->in, &length, error) &&
+               (io_write_all(descriptor, receiver->in.frame, length) || unwritten(copy, error));
+    good = good &&
+           ((fsync(descriptor) == 0 && rename(part, copy) == 0 && io_sync_path(directory)) ||
+            unwritten(copy, error));
+    if (descriptor >= 0)
+        (void)close(descriptor);
+    (void)unlink(part);
+    return good;
+}
+
+/* ---- disks that go by blocks ---- */
+
+static gboolean open_journal(Receiver *receiver, GError **error)
+{
+    if (receiver->journal_path)
+        return TRUE;
+    receiver->journal_path =
+        replica_journal_path(receiver->site->number, receiver->offer.disks);
+    receiver->spooled =
+        (StorageChannel){.descriptor = open(receiver->journal_path,
+                                            O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600),
+                         .what = receiver->journal_path,
+                         .job = receiver->site->job};
+    receiver->journal = storage_stream_open(&receiver->spooled);
+    return receiver->spooled.descriptor >= 0 || unwritten(receiver->journal_path, error);
+}
+
+static gboolean journal_has_room(const Receiver *receiver, GError **error)
+{
+    struct statvfs status;
+    return fstatvfs(receiver->spooled.descriptor, &status) < 0 ||
+           status.f_bavail >= status.f_blocks / RESERVE_PART ||
+           wire_fail(error, WIRE_ERROR_STORAGE,
+                     "there is no room for the changes of this run in %s: free some space, or "
+                     "remove the replica and add it again",
+                     receiver->journal_path);
+}
+
+static gboolean spool(Receiver *receiver, ReplicatedDisk disk, GError **error)
+{
+    disk.extent = replicated_disk(find_held(receiver->site, disk)).extent;
+    gboolean good = open_journal(receiver, error) &&
+                    replica_say(&receiver->journal, replicated_disk_json(&disk), error);
+    for (size_t length = 1; good && length;)
+        good = storage_stream_get(&receiver->in, &length, error) &&
+               journal_has_room(receiver, error) &&
+               storage_stream_put(&receiver->journal, receiver->in.frame, length, error);
+    return good;
+}
+
+/* A stream's copy is its snapshot, so the last run of a migration may write to its volume. */
+static gboolean receive_blocks(Receiver *receiver, ReplicatedDisk disk, gboolean compares,
+                               GError **error)
+{
+    g_auto(StorageHandle) volume = {0};
+    if (disk.stream && !receiver->last)
+        return storage_stream_refuse(&receiver->in, error);
+    if (!replica_disk_open(receiver->site, disk, &volume, error)) {
+        if (compares)
+            (void)storage_stream_put(&receiver->out, NULL, 0, NULL);
+        return FALSE;
+    }
+    if (compares && !storage_digests_send(&volume.address, &receiver->out, error))
+        return FALSE;
+    return find_held(receiver->site, disk) && !disk.stream
+               ? spool(receiver, disk, error)
+               : replica_write_blocks(&volume, &receiver->in, error);
+}
+
+/* ---- disks that go by their kind's stream ---- */
+
+static gboolean receive_snapshots(Receiver *receiver, const StorageHandle *volume, RunStep step,
+                                  GError **error)
+{
+    const char *base = step.base, *name;
+    for (gsize i = 0; (name = wire_strings_at(step.snapshots, i)); i++, base = name)
+        if (!storage_tool_check_snapshot(name, error) ||
+            !volume->driver->receive(volume, name, base, &receiver->in, error))
+            return FALSE;
+    return TRUE;
+}
+
+static gboolean receive_whole(Receiver *receiver, ReplicatedDisk disk, RunStep step,
+                              GError **error)
+{
+    ReplicaSite *site = receiver->site;
+    StoragePlace place;
+    const StorageDriver *driver = find_place(site, disk, &place, error);
+    g_autofree char *stem = NULL;
+    VolumeSpec spec = spec_of(disk, &stem);
+    g_auto(StorageHandle) part = {0};
+    spec.size = spec.format == STORAGE_TREE ? 0 : MAX(spec.size, 1); /* a limit comes last */
+    if (!driver || !give_up(site, disk, error) || !replica_release_volume(site, disk, error))
+        return FALSE;
+    if (driver->begin(&place, &spec, &part, error) &&
+        receive_snapshots(receiver, &part, step, error) && driver->commit(&part, &spec, error))
+        return TRUE;
+    (void)driver->sweep(&place, disk.volume, NULL);
+    return FALSE;
+}
+
+/* In the way are those that come anew, and on ZFS all that are newer than the base. */
+static gboolean receive_increments(Receiver *receiver, ReplicatedDisk disk, RunStep step,
+                                   GError **error)
+{
+    ReplicaSite *site = receiver->site;
+    g_auto(StorageHandle) volume = {0};
+    g_autoptr(GPtrArray) doomed = g_ptr_array_new_with_free_func(g_free);
+    g_autofree char *held =
+        g_strdup(replica_moment(replica_record(site->record).moment).snapshot);
+    if (!replica_disk_open(site, disk, &volume, error) ||
+        !storage_rollback_discards(&volume, step.base, doomed, error))
+        return FALSE;
+    const char *name;
+    for (gsize i = 0; (name = wire_strings_at(step.snapshots, i)); i++)
+        if (i + 1 < step.snapshots.count) /* the last is new to all */
+            g_ptr_array_add(doomed, g_strdup(name));
+    if (!replicated_disk(find_held(site, disk)).stream && !give_up(site, disk, error))
+        return FALSE;
+    for (guint i = 0; i < doomed->len; i++)
+        if ((g_strcmp0(doomed->pdata[i], held) == 0 && !give_up(site, disk, error)) ||
+            !volume.driver->snapshot_release(&volume, doomed->pdata[i], error))
+            return FALSE;
+    return receive_snapshots(receiver, &volume, step, error);
+}
+
+/* ---- the run ---- */
+
+static gboolean receive_disk(Receiver *receiver, size_t index, GError **error)
+{
+    const ReplicatedDisk disk = replicated_disk(json_array_get(receiver->offer.disks, index));
+    receiver->heard.what = receiver->sent.what = disk.name;
+    g_autoptr(json_t) message = storage_stream_get_json(&receiver->in, error);
+    const RunStep step = run_step(message);
+    const char *how = WIRE_OR(step, how, "");
+    if (!message)
+        return FALSE;
+    if (g_str_equal(how, "same") && run_have(json_array_get(receiver->haves, index)).known)
+        return TRUE;
+    if (g_str_equal(how, "blocks") || g_str_equal(how, "compare"))
+        return receive_blocks(receiver, disk, g_str_equal(how, "compare"), error);
+    if (!g_str_equal(how, "stream") || !disk.stream || !step.snapshots.count)
+        return storage_stream_refuse(&receiver->in, error);
+    return (step.base ? receive_increments : receive_whole)(receiver, disk, step, error);
+}
+
+static gboolean close_journal(Receiver *receiver, GError **error)
+{
+    g_autofree char *directory = g_path_get_dirname(receiver->journal_path);
+    return replica_say(&receiver->journal, json_object(), error) &&
+           ((fsync(receiver->spooled.descriptor) == 0 && io_sync_path(directory)) ||
+            unwritten(receiver->journal_path, error));
+}
+
+static gboolean commit(Receiver *receiver, GError **error)
+{
+    ReplicaSite *site = receiver->site;
+    g_autoptr(json_t) message = storage_stream_get_json(&receiver->in, error);
+    const RunCommit done = run_commit(message);
+    ReplicaRecord record = replica_record(site->record);
+    if (!message || (receiver->journal_path && !close_journal(receiver, error)))
+        return FALSE;
+    if (!makes_sense(done.moment))
+        return storage_stream_refuse(&receiver->in, error);
+    /* The last run takes no snapshots: the copy stays what it was. */
+    if (!receiver->last || !replica_moment(record.moment).snapshot) {
+        record.whole = true;
+        record.moment = done.moment;
+        record.time = receiver->began;
+        record.marks = done.marks;
+    }
+    /* Should the writing fail half way, the record may name it. */
+    g_autofree char *journal = g_steal_pointer(&receiver->journal_path);
+    record.journal = journal;
+    return replica_site_write(site, &record, error) && replica_settle(site, error) &&
+           replica_weed(site, error);
+}
+
+static gboolean receive_all(Receiver *receiver, gboolean migrates, GError **error)
+{
+    if (!answer_offer(receiver, migrates, error))
+        return FALSE;
+    for (size_t i = 0; i < json_array_size(receiver->offer.files); i++) {
+        const ReplicaFile file = replica_file(json_array_get(receiver->offer.files, i));
+        if (wire_strings_contain(wire_strings(receiver->wanted), file.path) &&
+            !receive_file(receiver, file, error))
+            return FALSE;
+    }
+    for (size_t i = 0; i < json_array_size(receiver->offer.disks); i++)
+        if (!receive_disk(receiver, i, error))
+            return FALSE;
+    return commit(receiver, error);
+}
+
+/* What closes a connection with unread bytes may cut off its own last words. */
+static void linger(Receiver *receiver)
+{
+    int connection = receiver->heard.descriptor;
+    gint64 deadline = g_get_monotonic_time() + LINGER_MS * G_TIME_SPAN_MILLISECOND;
+    (void)shutdown(connection, SHUT_WR);
+    while (g_get_monotonic_time() < deadline &&
+           poll(&(struct pollfd){connection, POLLIN}, 1, LINGER_MS) > 0 &&
+           read(connection, receiver->in.frame, STORAGE_FRAME_MAX) > 0)
+        ;
+}
+
+gboolean replica_receive(ReplicaSite *site, int connection, gboolean migrates, GError **error)
+{
+    g_auto(Receiver) receiver = {.site = site, .haves = json_array(), .wanted = json_array()};
+    GError *failure = NULL;
+    receiver.heard = (StorageChannel){connection, .what = "the guest", .job = site->job};
+    receiver.sent = receiver.heard;
+    receiver.in = storage_stream_open(&receiver.heard);
+    receiver.out = storage_stream_open(&receiver.sent);
+    if (receive_all(&receiver, migrates, &failure))
+        return replica_say(&receiver.out, json_object(), error);
+    const RunAnswer answer = {failure->message, wire_error_name(wire_error_code(failure))};
+    if (replica_say(&receiver.out, run_answer_json(&answer), NULL))
+        linger(&receiver);
+    g_propagate_error(error, failure);
+    return FALSE;
+}

@@ -1,0 +1,524 @@
+#include "agent/peer/purpose.h"
+#include "agent/replication/loss.h"
+#include "agent/replication/send_private.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/guest/backup/backup.h"
+#include "backend/guest/spec/spec.h"
+#include "backend/peer/book.h"
+#include "backend/storage/block/delta.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/image/copy.h"
+#include "backend/storage/image/server.h"
+#include "backend/wire/message.h"
+#include "backend/wire/params/replica.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <openssl/crypto.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+ReplicatedDisk sender_disk(const Sender *sender, guint index)
+{
+    return replicated_disk(json_array_get(replica_moment(sender->survey.moment).disks, index));
+}
+
+RunHave sender_have(const Sender *sender, guint index)
+{
+    return run_have(json_array_get(run_answer(sender->answer).disks, index));
+}
+
+const StorageHandle *sender_volume(const Sender *sender, guint index)
+{
+    return &g_array_index(sender->survey.volumes, StorageHandle, index);
+}
+
+void sender_note_disk(const Sender *sender, guint index, ReplicatedDisk found)
+{
+    json_object_update_new(
+        json_array_get(json_object_get(sender->survey.moment, "disks"), index),
+        replicated_disk_json(&found));
+}
+
+/* ---- the note of a run: it is of use only as long as the guest runs, so it is in /run ---- */
+
+#define RUN_NOTE(X) X(STRING, kind) X(STRING, native) X(JSON, note)
+WIRE_STRUCT(RunNote, run_note, RUN_NOTE)
+
+static void pass_progress(double percent, const char *doing, gpointer user)
+{
+    job_progress(((const Sender *)user)->site->job, percent, doing);
+}
+
+static void pass_log(const char *line, gpointer user)
+{
+    job_log(((const Sender *)user)->site->job, "%s", line);
+}
+
+static gboolean pass_cancelled(gpointer user)
+{
+    return !job_continue(((const Sender *)user)->site->job, NULL);
+}
+
+static gboolean keep_note(const json_t *note, gpointer user, GError **error)
+{
+    const Sender *sender = user;
+    g_autofree char *path = replica_path(REPLICA_RUN, sender->site->number, "note");
+    g_autoptr(json_t) all = run_note_json(
+        &(RunNote){guest_kind_name(sender->survey.kind), sender->survey.native, note});
+    g_autofree char *text = json_dumps(all, JSON_COMPACT);
+    if (!note)
+        (void)unlink(path);
+    return !note ||
+           g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600,
+                                    NULL) ||
+           wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written", path);
+}
+
+static const JobEvents run_events = {pass_progress, pass_log, pass_cancelled, keep_note};
+
+gboolean replica_repair(const ReplicaSite *site, GError **error)
+{
+    g_autofree char *path = replica_path(REPLICA_RUN, site->number, "note");
+    g_autoptr(json_t) all = json_load_file(path, 0, NULL);
+    const RunNote left = run_note(all);
+    GuestKind kind;
+    if (!left.native || !guest_kind_from_name(left.kind, &kind))
+        return TRUE;
+    if (!guest_driver_of(kind)->saver->save_recover(&site->settings, left.native, left.note,
+                                                    site->job, error))
+        return error && *error ? FALSE
+                               : wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                                           "what a run has left on the guest can't be removed");
+    (void)unlink(path);
+    return TRUE;
+}
+
+/* Those of the last run's volumes that are not among the disks. */
+static gboolean unmark_volumes(const ReplicaSite *site, const json_t *disks, GError **error)
+{
+    const json_t *before = replica_moment(replica_record(site->record).moment).disks;
+    for (size_t i = 0; i < json_array_size(before); i++) {
+        const ReplicatedDisk disk = replicated_disk(json_array_get(before, i));
+        g_auto(StorageHandle) volume = {0};
+        if (disk.stream && !replica_disks_find(disks, disk) &&
+            replica_disk_open(site, disk, &volume, NULL) &&
+            !replica_release_snapshots(&volume, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+gboolean replica_unmark(const ReplicaSite *site, GError **error)
+{
+    const json_t *moment = replica_record(site->record).moment;
+    const GuestReplicator *replicator = guest_replicator_of(replica_moment_kind(moment));
+    if (!replica_repair(site, error))
+        return FALSE;
+    if (replicator->mark && replica_moment(moment).native)
+        (void)replicator->mark(&site->settings, replica_moment(moment).native, REPLICA_BITMAP,
+                               NULL, NULL);
+    return unmark_volumes(site, NULL, error);
+}
+
+/* ---- files ---- */
+
+static gboolean changed_meanwhile(const char *what, GError **error)
+{
+    return wire_fail(error, WIRE_ERROR_BUSY, "%s has changed during the run", what);
+}
+
+/* Its stamp is from before the moment, so it is as it was then. */
+static gboolean send_file(Sender *sender, ReplicaFile file, GError **error)
+{
+    int descriptor = open(file.path, O_RDONLY | O_CLOEXEC);
+    ssize_t got = -1;
+    gboolean good = TRUE;
+    sender->sent.what = file.path;
+    while (good && descriptor >= 0 &&
+           (got = io_read_up_to(descriptor, sender->out.frame, STORAGE_FRAME_MAX)) > 0)
+        good = storage_stream_put(&sender->out, sender->out.frame, (size_t)got, error);
+    if (got < 0)
+        good = wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be read: %s", file.path,
+                         g_strerror(errno));
+    if (descriptor >= 0)
+        (void)close(descriptor);
+    return good && storage_stream_put(&sender->out, NULL, 0, error);
+}
+
+static gboolean send_files(Sender *sender, GError **error)
+{
+    const json_t *files = replica_moment(sender->survey.moment).files;
+    for (size_t i = 0; i < json_array_size(files); i++) {
+        const ReplicaFile file = replica_file(json_array_get(files, i));
+        if (wire_strings_contain(run_answer(sender->answer).files, file.path) &&
+            !send_file(sender, file, error))
+            return FALSE;
+        g_autofree char *stamp = replica_file_stamp(file.path, NULL);
+        if (g_strcmp0(stamp, file.stamp) != 0)
+            return changed_meanwhile(file.path, error);
+    }
+    return TRUE;
+}
+
+/* ---- disks that go by blocks ---- */
+
+/* The same word until a task is at work on the guest, or it starts. NULL: it can't be told. */
+static char *read_rest(const ReplicaSite *site)
+{
+    g_autofree char *path = replica_path(REPLICA_RUN, site->number, "rest");
+    char *word = NULL;
+    if (g_file_get_contents(path, &word, NULL, NULL))
+        return word;
+    word = g_uuid_string_random();
+    if (!g_file_set_contents_full(path, word, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600, NULL))
+        g_clear_pointer(&word, g_free);
+    return word;
+}
+
+/* A device has no time of its last write. */
+static char *read_stamp(const Sender *sender, const StorageHandle *volume)
+{
+    return volume->address.kind == STORAGE_AT_FILE
+               ? replica_file_stamp(volume->address.path, NULL)
+               : read_rest(sender->site);
+}
+
+static gboolean say_step(Sender *sender, const char *how, GError **error)
+{
+    return replica_say(&sender->out, run_step_json(&(RunStep){how}), error);
+}
+
+static gboolean send_blocks(Sender *sender, guint index, StorageDelta delta, guint64 size,
+                            GError **error)
+{
+    const RunHave have = sender_have(sender, index);
+    gboolean compares = !delta.bitmap && !have.empty;
+    job_log(sender->job, "%s: sending %s", sender->sent.what,
+            delta.bitmap ? "what has changed"
+            : compares   ? "what differs, by a comparison"
+                         : "all of it");
+    if (!say_step(sender, compares ? "compare" : "blocks", error))
+        return FALSE;
+    guint64 there = have.extent ? (guint64)have.extent : size;
+    g_autoptr(GByteArray) digests =
+        compares ? storage_digests_receive(MIN(size, there), &sender->in, error) : NULL;
+    delta.digests = digests;
+    delta.grows = there < size;
+    sender_note_disk(sender, index, (ReplicatedDisk){.extent = (gint64)size});
+    return (!compares || digests) && storage_delta_send(&delta, &sender->out, error);
+}
+
+/* A disk that no QEMU writes to. */
+static gboolean send_resting(Sender *sender, guint index, GError **error)
+{
+    const StorageHandle *volume = sender_volume(sender, index);
+    const RunHave have = sender_have(sender, index);
+    g_autofree char *stamp = read_stamp(sender, volume);
+    ImageServer server = {0};
+    guint64 size = 0;
+    sender_note_disk(sender, index, (ReplicatedDisk){.stamp = stamp, .extent = have.extent});
+    if (have.known && stamp && g_strcmp0(have.stamp, stamp) == 0)
+        return say_step(sender, "same", error);
+    gboolean good = storage_image_size(&volume->address, &size, error) &&
+                    image_server_start_snapshot(&server, &volume->address, NULL, error) &&
+                    send_blocks(sender, index, (StorageDelta){server.socket, ""}, size, error);
+    (void)image_server_stop(&server, NULL);
+    g_autofree char *after = read_stamp(sender, volume);
+    return good &&
+           (g_strcmp0(stamp, after) == 0 || changed_meanwhile(sender->sent.what, error));
+}
+
+/* ---- one moment ---- */
+
+static gboolean hear(Sender *sender, json_t **answer, GError **error)
+{
+    g_autoptr(json_t) heard = storage_stream_get_json(&sender->in, error);
+    const RunAnswer said = run_answer(heard);
+    if (said.error)
+        return wire_fail(error, wire_error_from_name(WIRE_OR(said, code, "failed")), "%s: %s",
+                         sender->run->node, said.error);
+    if (answer)
+        *answer = json_incref(heard);
+    return heard != NULL;
+}
+
+static gboolean send_disk(Sender *sender, guint index, const GuestTracking *tracking,
+                          const char *socket, GError **error)
+{
+    const GuestTrackedDisk *disk = tracking ? &tracking->disks[index] : NULL;
+    guint count = sender->survey.volumes->len;
+    sender->sent.what = sender->heard.what = sender_disk(sender, index).name;
+    sender->sent.from = 98.0 * index / count;
+    sender->sent.to = 98.0 * (index + 1) / count;
+    sender->out.expected = sender_volume(sender, index)->size;
+    if (disk && disk->open && !disk->clean)
+        return send_blocks(
+            sender, index,
+            (StorageDelta){socket, disk->name, disk->tracked ? tracking->before : NULL},
+            disk->size, error);
+    if (disk && disk->open)
+        sender_note_disk(sender, index, (ReplicatedDisk){.extent = (gint64)disk->size});
+    else if (!sender_disk(sender, index).stream)
+        return send_resting(sender, index, error);
+    else if (!tracking)
+        return sender_stream_disk(sender, index, error);
+    return say_step(sender, "same", error);
+}
+
+/* rest: as read_rest() was before the guest was looked at. */
+static gboolean has_rested(const Sender *sender, const char *rest, GError **error)
+{
+    g_autofree char *now = read_rest(sender->site);
+    return g_strcmp0(rest, now) == 0 || changed_meanwhile("the guest", error);
+}
+
+/* tracking: of the run that goes by bitmaps, or NULL. */
+static gboolean send_moment(Sender *sender, const GuestTracking *tracking, const char *socket,
+                            GError **error)
+{
+    gboolean rests = FALSE;
+    if (!send_files(sender, error))
+        return FALSE;
+    for (guint i = 0; i < sender->survey.volumes->len; i++) {
+        if (!send_disk(sender, i, tracking, socket, error))
+            return FALSE;
+        rests = rests || (tracking && !tracking->disks[i].open);
+    }
+    if (rests && !has_rested(sender, sender->rest, error))
+        return FALSE;
+    /* If this process does not hear that the run counts, the older bitmap goes on. */
+    g_autoptr(json_t) marks = json_array();
+    if (tracking ? socket && tracking->bitmap : sender->run->tracks)
+        json_array_append_new(marks, json_string(sender->mark));
+    if (tracking && tracking->before)
+        json_array_append_new(marks, json_string(tracking->before));
+    const RunCommit commit = {sender->survey.moment, wire_strings(marks)};
+    job_progress(sender->job, 99, "bringing the replica to the disk");
+    sender->sent.what = sender->heard.what = "the guest";
+    return replica_say(&sender->out, run_commit_json(&commit), error) &&
+           hear(sender, NULL, error);
+}
+
+static gboolean read_tracked(const GuestTracking *tracking, const char *socket, const Job *job,
+                             GError **error)
+{
+    Sender *sender = tracking->user;
+    sender->sent.job = sender->heard.job = job;
+    gboolean good = send_moment(sender, tracking, socket, error);
+    sender->sent.job = sender->heard.job = sender->job;
+    return good;
+}
+
+static gboolean send_by_bitmaps(Sender *sender, GError **error)
+{
+    const ReplicaSurvey *survey = &sender->survey;
+    const WireStrings marks = run_answer(sender->answer).marks;
+    g_autofree GuestTrackedDisk *disks = g_new0(GuestTrackedDisk, survey->volumes->len);
+    for (guint i = 0; i < survey->volumes->len; i++) {
+        const ReplicatedDisk disk = sender_disk(sender, i);
+        const RunHave have = sender_have(sender, i);
+        disks[i] = (GuestTrackedDisk){.name = disk.name,
+                                      .source = disk.where,
+                                      .known = have.known,
+                                      .size = disk.stream ? 0 : (guint64)have.extent};
+    }
+    GuestTracking tracking = {.family = sender->family,
+                              .marks = marks,
+                              .bitmap = sender->run->last ? NULL : sender->mark,
+                              .disks = disks,
+                              .count = survey->volumes->len,
+                              .scratch = REPLICA_DIRECTORY,
+                              .job = sender->job,
+                              .read = read_tracked,
+                              .user = sender};
+    return guest_replicator_of(survey->kind)
+        ->track(&sender->site->settings, survey->native, &tracking, error);
+}
+
+/* What the bitmap lacks must be in the snapshot, and ZFS does not see a device's page cache. */
+static gboolean begin_tracking(const Sender *sender, GError **error)
+{
+    const ReplicaSurvey *survey = &sender->survey;
+    if (!guest_replicator_of(survey->kind)
+             ->mark(&sender->site->settings, survey->native, sender->family, sender->mark,
+                    error))
+        return FALSE;
+    for (guint i = 0; i < survey->volumes->len; i++) {
+        const char *path = sender_disk(sender, i).where;
+        if (!io_sync_path(path))
+            return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be flushed: %s", path,
+                             g_strerror(errno));
+    }
+    return TRUE;
+}
+
+static gboolean send_by_streams(Sender *sender, GError **error)
+{
+    return (!sender->run->tracks || begin_tracking(sender, error)) &&
+           sender_take_snapshots(sender, error) && has_rested(sender, sender->rest, error) &&
+           send_moment(sender, NULL, NULL, error);
+}
+
+/* ---- the run ---- */
+
+static void sender_clear(Sender *sender)
+{
+    replica_survey_clear(&sender->survey);
+    storage_stream_clear(&sender->out);
+    storage_stream_clear(&sender->in);
+    json_decref(sender->answer);
+    g_free(sender->family);
+    g_free(sender->mark);
+    g_free(sender->rest);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Sender, sender_clear)
+
+/* Should this node be lost, it knows afterwards what it has of the guest. */
+static gboolean write_record(const Sender *sender, GError **error)
+{
+    ReplicaSite *site = sender->site;
+    const json_t *moment = sender->survey.moment;
+    replica_set_open(site->number, TRUE);
+    return unmark_volumes(site, replica_moment(moment).disks, error) &&
+           replica_site_write(site,
+                              &(ReplicaRecord){.id = replica_document(site->document).id,
+                                               .source = TRUE,
+                                               .moment = moment},
+                              error);
+}
+
+/* A lost disk is reviewed before the record forgets it, and explains a failed survey best. */
+static gboolean survey_guest(Sender *sender, GuestKind kind, const char *native, GError **error)
+{
+    ReplicaSite *site = sender->site;
+    g_autoptr(GError) failure = NULL;
+    if (replica_record(site->record).lost && !replica_require_disks(site, kind, native, error))
+        return FALSE;
+    return replica_survey(site, kind, native, &sender->survey, &failure) ||
+           (replica_require_disks(site, kind, native, error) && wire_pass(error, &failure));
+}
+
+static gboolean prepare(Sender *sender, GuestKind kind, const char *native, GError **error)
+{
+    g_autofree char *id = peer_id_new();
+    sender->family = g_strconcat(REPLICA_BITMAP, sender->run->node, ":", NULL);
+    sender->mark = g_strconcat(sender->family, id, NULL);
+    sender->rest = read_rest(sender->site);
+    return replica_repair(sender->site, error) && survey_guest(sender, kind, native, error) &&
+           write_record(sender, error);
+}
+
+/* Where the connection broke, the target may have said why. */
+static gboolean explain(Sender *sender, GError *failure, GError **error)
+{
+    GError *reason = NULL;
+    if (wire_error_code(failure) == WIRE_ERROR_UNREACHABLE && !hear(sender, NULL, &reason) &&
+        wire_error_code(reason) != WIRE_ERROR_UNREACHABLE &&
+        wire_error_code(reason) != WIRE_ERROR_PARSE) {
+        g_error_free(failure);
+        failure = g_steal_pointer(&reason);
+    } else if (wire_error_code(failure) == WIRE_ERROR_UNREACHABLE) {
+        g_clear_error(&failure);
+        wire_error_set(&failure, WIRE_ERROR_UNREACHABLE, "the connection to %s broke",
+                       sender->run->node);
+    }
+    g_clear_error(&reason);
+    g_propagate_error(error, failure);
+    return FALSE;
+}
+
+static gboolean converse(Sender *sender, int connection, GError **error)
+{
+    const ReplicaRun *run = sender->run;
+    const RunOffer offer = {sender->survey.moment, run->last};
+    GError *failure = NULL;
+    sender->heard = (StorageChannel){connection, .what = "the guest", .job = sender->job};
+    sender->sent = sender->heard;
+    sender->sent.limit = (guint64)run->bandwidth << 20;
+    sender->out = storage_stream_open(&sender->sent);
+    sender->in = storage_stream_open(&sender->heard);
+    gboolean streams = sender->survey.streams && !run->last;
+    gboolean good = replica_say(&sender->out, run_offer_json(&offer), &failure) &&
+                    hear(sender, &sender->answer, &failure) &&
+                    (streams ? send_by_streams : send_by_bitmaps)(sender, &failure);
+    sender->run->bytes += sender->sent.bytes;
+    if (!good) {
+        (void)replica_repair(sender->site, NULL);
+        return explain(sender, failure, error);
+    }
+    return run->last || sender_weed_snapshots(sender, error);
+}
+
+gboolean replica_send_over(ReplicaSite *site, GuestKind kind, const char *native,
+                           ReplicaRun *run, int connection, GError **error)
+{
+    g_auto(Sender) sender = {site, run};
+    const Job job = {&run_events, &sender};
+    sender.job = &job;
+    return prepare(&sender, kind, native, error) && converse(&sender, connection, error);
+}
+
+enum { HANG_UP_US = 1000000 };
+
+typedef struct {
+    PeerStream *stream;
+    int socket;
+    GAsyncQueue *ended;
+} Pump;
+
+/* It is not waited for long: a node that has lost its power does not hang up. */
+static gpointer run_pump(gpointer data)
+{
+    g_autofree Pump *pump = data;
+    (void)peer_stream_pump(pump->stream, pump->socket, NULL, NULL);
+    (void)close(pump->socket);
+    peer_stream_free(pump->stream);
+    OPENSSL_thread_stop();
+    g_async_queue_push(pump->ended, GINT_TO_POINTER(TRUE));
+    g_async_queue_unref(pump->ended);
+    return NULL;
+}
+
+static int dial(const ReplicaSite *site, const char *node, GAsyncQueue *ended, GError **error)
+{
+    g_autofree char *id = peer_id_new();
+    const ReplicaReceiveParams params = {.number = site->number, .id = id};
+    const PeerPurpose purpose = {.kind = PEER_PURPOSE_SOCKET, .id = id, .name = REPLICA_SOCKET};
+    g_autoptr(json_t) agreed = replica_site_call(site, node, "replica.receive",
+                                                 replica_receive_params_json(&params), error);
+    g_autoptr(PeerBook) book = agreed ? peer_book_read(error) : NULL;
+    g_autoptr(PeerStream) stream = book ? peer_book_ask(book, site->own, node, site->port,
+                                                        peer_purpose_line(&purpose), error)
+                                        : NULL;
+    int ends[2];
+    if (!stream)
+        return -1;
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0) {
+        wire_error_set(error, WIRE_ERROR_FAILED, "making a socket: %s", g_strerror(errno));
+        return -1;
+    }
+    Pump *pump = g_new(Pump, 1);
+    *pump = (Pump){g_steal_pointer(&stream), ends[1], g_async_queue_ref(ended)};
+    g_thread_unref(g_thread_new("replica-pump", run_pump, pump));
+    return ends[0];
+}
+
+gboolean replica_send_run(ReplicaSite *site, GuestKind kind, const char *native,
+                          ReplicaRun *run, GError **error)
+{
+    g_auto(Sender) sender = {site, run};
+    const Job job = {&run_events, &sender};
+    sender.job = &job;
+    g_autoptr(GAsyncQueue) ended = g_async_queue_new();
+    int connection =
+        prepare(&sender, kind, native, error) ? dial(site, run->node, ended, error) : -1;
+    if (connection < 0)
+        return FALSE;
+    gboolean good = converse(&sender, connection, error);
+    (void)close(connection);
+    /* OpenSSL must not be in use when the process exits. */
+    (void)g_async_queue_timeout_pop(ended, HANG_UP_US);
+    return good;
+}

@@ -1,0 +1,174 @@
+/* Each run takes a snapshot, and sends all that the target lacks as increments. The snapshots
+ * of other copies' runs go along, so that any two nodes have one in common after a failover. */
+#include "agent/replication/send_private.h"
+
+#include "backend/guest/spec/spec.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+static gboolean is_of_run(const char *snapshot)
+{
+    return g_str_has_prefix(snapshot, STORAGE_REPLICA_SNAPSHOT);
+}
+
+/* This node's own come from the time when it had a copy: the old source has no newer one. */
+static gboolean is_needed(const Sender *sender, const char *snapshot)
+{
+    const json_t *document = sender->site->document;
+    const char *label = snapshot + strlen(STORAGE_REPLICA_SNAPSHOT), *node;
+    g_autofree char *owner = g_strndup(label, strcspn(label, ":"));
+    json_t *copy;
+    if (g_str_equal(owner, sender->run->node))
+        return g_str_equal(snapshot, sender->mark);
+    json_object_foreach(json_object_get(document, "copies"), node, copy)
+    {
+        gboolean waits = replica_copy_is(replica_copy(copy), REPLICA_NEW) ||
+                         replica_copy_is(replica_copy(copy), REPLICA_KEPT);
+        if (g_str_equal(owner, node) || (waits && g_str_equal(owner, sender->site->own)))
+            return TRUE;
+    }
+    return FALSE;
+}
+
+/* ---- taking and releasing ---- */
+
+/* keeps NULL: none stays. */
+static gboolean release(const StorageHandle *volume, const Sender *sender, guint index,
+                        gboolean (*keeps)(const Sender *sender, guint index, const char *name),
+                        GError **error)
+{
+    g_autoptr(GPtrArray) names = volume->driver->snapshots(volume, error);
+    for (guint i = 0; names && i < names->len; i++)
+        if (is_of_run(names->pdata[i]) && !(keeps && keeps(sender, index, names->pdata[i])) &&
+            !volume->driver->snapshot_release(volume, names->pdata[i], error))
+            return FALSE;
+    return names != NULL;
+}
+
+gboolean replica_release_snapshots(const StorageHandle *volume, GError **error)
+{
+    return !volume->driver->stream || release(volume, NULL, 0, NULL, error);
+}
+
+static gboolean has_arrived(const Sender *sender, guint index, const char *name)
+{
+    return !g_str_has_prefix(name, sender->family) ||
+           wire_strings_contain(sender_have(sender, index).snapshots, name);
+}
+
+static gboolean stays(const Sender *sender, guint index, const char *name)
+{
+    return is_needed(sender, name);
+}
+
+gboolean sender_weed_snapshots(const Sender *sender, GError **error)
+{
+    for (guint i = 0; i < sender->survey.volumes->len; i++)
+        if (sender_volume(sender, i)->driver->stream &&
+            !release(sender_volume(sender, i), sender, i, stays, error))
+            return FALSE;
+    return TRUE;
+}
+
+static gboolean take_all(gpointer user, GError **error)
+{
+    const Sender *sender = user;
+    for (guint i = 0; i < sender->survey.volumes->len; i++) {
+        const StorageHandle *volume = sender_volume(sender, i);
+        if (sender_disk(sender, i).stream &&
+            !volume->driver->snapshot(volume, sender->mark, sender->job, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* The snapshot of one volume is a moment by itself. */
+gboolean sender_take_snapshots(Sender *sender, GError **error)
+{
+    const ReplicaSurvey *survey = &sender->survey;
+    guint written = 0;
+    for (guint i = 0; i < survey->volumes->len; i++) {
+        const ReplicatedDisk disk = sender_disk(sender, i);
+        const GuestDiskSpec *spec = guest_spec_disk(survey->spec, disk.name);
+        if (disk.stream && !release(sender_volume(sender, i), sender, i, has_arrived, error))
+            return FALSE;
+        written += disk.stream && !(spec && spec->seed);
+    }
+    json_object_set_new(survey->moment, "snapshot", json_string(sender->mark));
+    return written < 2 ? take_all(sender, error)
+                       : guest_replicator_of(survey->kind)
+                             ->hold(&sender->site->settings, survey->native, sender->job,
+                                    take_all, sender, error);
+}
+
+/* ---- sending ---- */
+
+static gboolean is_guests(const Sender *sender, const char *snapshot)
+{
+    return json_object_get(replica_moment(sender->survey.moment).snapshots, snapshot) != NULL;
+}
+
+/* Where any snapshot can follow any other: the guest's that the target has, those of runs that
+ * it has, this copy's last of them, then what it lacks, and this run's. */
+static int rank_of(const Sender *sender, WireStrings there, const char *name)
+{
+    if (!wire_strings_contain(there, name))
+        return g_str_equal(name, sender->mark) ? 4 : 3;
+    return !is_of_run(name) ? 0 : g_str_has_prefix(name, sender->family) ? 2 : 1;
+}
+
+/* The snapshots that matter, in the order in which they can be sent. ZFS has only one. */
+static GPtrArray *list_snapshots(const Sender *sender, guint index, GError **error)
+{
+    const StorageHandle *volume = sender_volume(sender, index);
+    const WireStrings there = sender_have(sender, index).snapshots;
+    g_autoptr(GPtrArray) all = volume->driver->snapshots(volume, error);
+    GPtrArray *names = all ? g_ptr_array_new_with_free_func(g_free) : NULL;
+    for (int rank = 0; all && rank <= (volume->driver->discards ? 0 : 4); rank++)
+        for (guint i = 0; i < all->len; i++) {
+            const char *name = all->pdata[i];
+            gboolean matters =
+                is_of_run(name) ? is_needed(sender, name) || wire_strings_contain(there, name)
+                                : is_guests(sender, name);
+            if (matters && (volume->driver->discards || rank_of(sender, there, name) == rank))
+                g_ptr_array_add(names, g_strdup(name));
+        }
+    return names;
+}
+
+gboolean sender_stream_disk(Sender *sender, guint index, GError **error)
+{
+    const StorageHandle *volume = sender_volume(sender, index);
+    const WireStrings there = sender_have(sender, index).snapshots;
+    g_autoptr(GPtrArray) names = list_snapshots(sender, index, error);
+    g_autoptr(json_t) wanted = json_array(), sent = json_array();
+    const char *base = NULL, *name;
+    gboolean lacks = FALSE; /* one of the guest's: nothing after it can be the base */
+    if (!names)
+        return FALSE;
+    for (guint i = 0; i < names->len; i++) {
+        name = names->pdata[i];
+        gboolean has = wire_strings_contain(there, name);
+        gboolean is_wanted = !is_of_run(name) || is_needed(sender, name);
+        lacks = lacks || (!has && !is_of_run(name));
+        if (is_wanted)
+            json_array_append_new(wanted, wire_string(name));
+        if (has && !lacks) {
+            base = name;
+            (void)json_array_clear(sent);
+        } else if (is_wanted) {
+            json_array_append_new(sent, wire_string(name));
+        }
+    }
+    const RunStep step = {"stream", base, wire_strings(sent)};
+    sender_note_disk(sender, index, (ReplicatedDisk){.snapshots = wire_strings(wanted)});
+    job_log(sender->job, "%s: sending %s", sender->sent.what,
+            base ? "what has changed" : "all of it");
+    if (!replica_say(&sender->out, run_step_json(&step), error))
+        return FALSE;
+    for (gsize i = 0; (name = wire_strings_at(step.snapshots, i)); i++, base = name)
+        if (!volume->driver->send(volume, name, base, &sender->out, error))
+            return FALSE;
+    return TRUE;
+}

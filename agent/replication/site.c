@@ -1,0 +1,190 @@
+#include "agent/replication/site.h"
+
+#include "agent/guest/tasks.h"
+#include "agent/peer/session.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/storage/handle.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+ReplicaSite replica_site_open(int number, const json_t *settings, const json_t *document,
+                              const Job *job)
+{
+    ReplicaSite site = {.number = number,
+                        .own = wire_get_string(settings, "node", ""),
+                        .port = (guint)wire_get_integer(settings, "cluster_port", PEER_PORT),
+                        .person = "replication",
+                        .document = document,
+                        .record = replica_record_read(number),
+                        .job = job};
+    site.lxc_paths = guest_task_settings_read(settings, &site.settings);
+    return site;
+}
+
+void replica_site_clear(ReplicaSite *site)
+{
+    g_clear_pointer(&site->lxc_paths, g_ptr_array_unref);
+    json_decref(g_steal_pointer(&site->record));
+}
+
+/* ---- the record ---- */
+
+json_t *replica_record_read(int number)
+{
+    g_autofree char *path = replica_path(REPLICA_DIRECTORY, number, "json");
+    json_t *record = json_load_file(path, 0, NULL);
+    return record ? record : json_object();
+}
+
+static gboolean write_file(int number, const char *ending, const json_t *content,
+                           GError **error)
+{
+    g_autofree char *name = g_strdup_printf("%d.%s", number, ending);
+    g_autofree char *text = json_dumps(content, JSON_COMPACT);
+    gboolean fresh = access(REPLICA_DIRECTORY, F_OK) != 0;
+    int directory = g_mkdir_with_parents(REPLICA_DIRECTORY, 0700) == 0
+                        ? open(REPLICA_DIRECTORY, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+                        : -1;
+    gboolean good = directory >= 0 && text &&
+                    (!fresh || io_sync_path(REPLICA_DIRECTORY "/..")) &&
+                    io_replace_file(directory, name, text, strlen(text), 0600, TRUE);
+    if (!good)
+        wire_error_set(error, WIRE_ERROR_STORAGE, REPLICA_DIRECTORY "/%s can't be written: %s",
+                       name, g_strerror(errno));
+    if (directory >= 0)
+        (void)close(directory);
+    return good;
+}
+
+static gboolean write_claim(int number, const ReplicaRecord *record, GError **error)
+{
+    const ReplicaMoment moment = replica_moment(record->moment);
+    g_autoptr(json_t) paths = json_array();
+    for (size_t i = 0; !record->source && i < json_array_size(record->volumes); i++)
+        json_array_append_new(
+            paths, wire_string(replicated_disk(json_array_get(record->volumes, i)).where));
+    g_autoptr(json_t) claim =
+        replica_claim_json(&(ReplicaClaim){number, moment.kind, moment.native, moment.name,
+                                           record->source, wire_strings(paths), moment.shared});
+    g_autofree char *path = replica_path(REPLICA_DIRECTORY, number, "claim");
+    g_autoptr(json_t) before = json_load_file(path, 0, NULL);
+    return json_equal(before, claim) || write_file(number, "claim", claim, error);
+}
+
+gboolean replica_site_write(ReplicaSite *site, const ReplicaRecord *record, GError **error)
+{
+    g_autoptr(json_t) next = replica_record_json(record);
+    if (!json_equal(next, site->record) && (!write_claim(site->number, record, error) ||
+                                            !write_file(site->number, "json", next, error)))
+        return FALSE;
+    json_decref(site->record);
+    site->record = g_steal_pointer(&next);
+    return TRUE;
+}
+
+void replica_site_erase(ReplicaSite *site)
+{
+    g_autofree char *record = replica_path(REPLICA_DIRECTORY, site->number, "json");
+    g_autofree char *claim = replica_path(REPLICA_DIRECTORY, site->number, "claim");
+    (void)unlink(record);
+    (void)unlink(claim);
+    (void)json_object_clear(site->record);
+}
+
+void replica_set_open(int number, gboolean open)
+{
+    g_autofree char *path = replica_path(REPLICA_RUN, number, "open");
+    if (!open)
+        (void)unlink(path);
+    else if (access(path, F_OK) != 0 && g_mkdir_with_parents(REPLICA_RUN, 0700) == 0)
+        (void)g_file_set_contents_full(path, "", 0, G_FILE_SET_CONTENTS_NONE, 0600, NULL);
+}
+
+json_t *replica_holdings_read(void)
+{
+    json_t *holdings = json_object();
+    g_autoptr(GDir) listing = g_dir_open(REPLICA_DIRECTORY, 0, NULL);
+    for (const char *name; listing && (name = g_dir_read_name(listing));) {
+        if (!g_str_has_suffix(name, ".claim"))
+            continue;
+        int number = (int)strtol(name, NULL, 10);
+        g_autofree char *key = g_strdup_printf("%d", number);
+        g_autoptr(json_t) stored = replica_record_read(number), volumes = json_array();
+        const ReplicaRecord record = replica_record(stored);
+        for (size_t i = 0; i < json_array_size(record.volumes); i++) {
+            const ReplicatedDisk disk = replicated_disk(json_array_get(record.volumes, i));
+            json_array_append_new(volumes, json_sprintf("%s:%s", disk.storage, disk.volume));
+        }
+        double age = (double)g_get_real_time() / G_USEC_PER_SEC - record.time;
+        const ReplicaHolding holding = {record.id,
+                                        replica_moment(record.moment).native,
+                                        record.source,
+                                        record.whole ? MAX(age, 0) : 0,
+                                        wire_strings(volumes),
+                                        .given.age = record.whole};
+        json_object_set_new(holdings, key, replica_holding_json(&holding));
+    }
+    return holdings;
+}
+
+/* ---- what a moment names ---- */
+
+GuestKind replica_moment_kind(const json_t *moment)
+{
+    GuestKind kind = GUEST_KIND_VM;
+    (void)guest_kind_from_name(replica_moment(moment).kind, &kind);
+    return kind;
+}
+
+const json_t *replica_disks_find(const json_t *disks, ReplicatedDisk disk)
+{
+    for (size_t i = 0; i < json_array_size(disks); i++) {
+        const ReplicatedDisk one = replicated_disk(json_array_get(disks, i));
+        if (g_strcmp0(one.storage, disk.storage) == 0 &&
+            g_strcmp0(one.volume, disk.volume) == 0)
+            return json_array_get(disks, i);
+    }
+    return NULL;
+}
+
+gboolean replica_disk_open(const ReplicaSite *site, ReplicatedDisk disk, StorageHandle *volume,
+                           GError **error)
+{
+    if (!storage_handle_open(site->settings.storages, disk.storage, disk.volume, volume, error))
+        return FALSE;
+    (void)storage_format_from_name(disk.format, &volume->address.format);
+    return TRUE;
+}
+
+char *replica_file_copy(int number, ReplicaFile file)
+{
+    g_autofree char *both = g_strconcat(file.path, "\n", file.stamp, NULL);
+    g_autofree char *digest = g_compute_checksum_for_string(G_CHECKSUM_SHA256, both, -1);
+    g_autofree char *beside = g_path_get_dirname(file.path);
+    return g_strdup_printf("%s/.replica-%d-%.16s",
+                           file.size > REPLICA_FILE_SMALL ? beside : REPLICA_DIRECTORY, number,
+                           digest);
+}
+
+/* ---- other nodes ---- */
+
+json_t *replica_site_call(const ReplicaSite *site, const char *node, const char *method,
+                          json_t *params, GError **error)
+{
+    g_autoptr(json_t) given = params;
+    g_autoptr(PeerBook) book = peer_book_read(error);
+    return book ? peer_call((PeerTarget){book, site->own, node, site->port, site->person},
+                            method, json_incref(given), error)
+                : NULL;
+}
+
+char *replica_socket_path(const char *id)
+{
+    return g_strdup_printf(REPLICA_RUN "/%s.socket", id);
+}

@@ -1,0 +1,181 @@
+#include "agent/replication/survey.h"
+
+#include "backend/base/error.h"
+#include "backend/guest/spec/spec.h"
+#include "backend/storage/drivers/files.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/snapshot.h"
+#include "backend/wire/message.h"
+
+#include <sys/stat.h>
+
+#define MOVE_IT "'gantry guest disk-move'"
+
+void replica_survey_clear(ReplicaSurvey *survey)
+{
+    guest_spec_free(survey->spec);
+    json_decref(survey->moment);
+    json_decref(survey->shared);
+    json_decref(survey->warnings);
+    if (survey->volumes)
+        g_array_unref(survey->volumes);
+    *survey = (ReplicaSurvey){0};
+}
+
+char *replica_file_stamp(const char *path, gint64 *size)
+{
+    struct stat status;
+    if (stat(path, &status) < 0)
+        return NULL;
+    if (size)
+        *size = status.st_size;
+    return g_strdup_printf("%lu:%ld:%ld.%ld", (unsigned long)status.st_ino,
+                           (long)status.st_size, (long)status.st_mtim.tv_sec,
+                           status.st_mtim.tv_nsec);
+}
+
+static void clear_volume(gpointer volume)
+{
+    storage_handle_clear(volume);
+}
+
+static gboolean can_stream(const StorageHandle *volume)
+{
+    return volume->driver->stream && storage_snapshot_check(volume, TRUE, NULL);
+}
+
+static gboolean is_replicable(const GuestDiskSpec *disk, const StorageHandle *volume,
+                              GError **error)
+{
+    StorageFormat format;
+    if (volume->address.format == STORAGE_TREE && (volume->adhoc || !can_stream(volume)))
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "its files in %s can't be replicated: only btrfs and ZFS tell what has "
+            "changed in a container. Move them to such a storage with " MOVE_IT,
+            disk->source);
+    if (volume->adhoc)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "disk %s (%s) is in no storage, so it has no place on another node: "
+                         "move it into one with " MOVE_IT,
+                         disk->name, disk->source);
+    if (disk->backing || (disk->format && !storage_format_from_name(disk->format, &format)))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "disk %s can't be replicated, as it is not one raw or qcow2 image: "
+                         "make it one with " MOVE_IT,
+                         disk->name);
+    return TRUE;
+}
+
+static gboolean add_disk(const ReplicaSite *site, ReplicaSurvey *survey,
+                         const GuestDiskSpec *disk, json_t *disks, GError **error)
+{
+    const json_t *catalog = site->settings.storages;
+    StorageHandle volume = {0};
+    gboolean network = disk->address.kind == STORAGE_AT_NETWORK;
+    if (!network && !(guest_driver_of(survey->kind)->volume_format == STORAGE_TREE
+                          ? storage_handle_at_tree(catalog, disk->source, &volume, error)
+                          : storage_handle_at(catalog, &disk->address, &volume, error)))
+        return FALSE;
+    if (network || storage_place_is_shared(volume.driver, &volume.place)) {
+        if (!disk->seed)
+            json_array_append_new(survey->warnings,
+                                  json_sprintf("disk %s is on shared storage and is not "
+                                               "replicated: after a failover it is newer than "
+                                               "the others",
+                                               disk->name));
+        if (!network)
+            json_array_append_new(survey->shared, wire_string(volume.address.path));
+        storage_handle_clear(&volume);
+        return TRUE;
+    }
+    g_array_append_val(survey->volumes, volume);
+    if (!is_replicable(disk, &volume, error))
+        return FALSE;
+    survey->streams = survey->streams && (disk->seed || can_stream(&volume));
+    const ReplicatedDisk entry = {.name = disk->name,
+                                  .storage = volume.place.name,
+                                  .volume = volume.volume,
+                                  .kind = volume.driver->kind,
+                                  .where = volume.address.path,
+                                  .format = storage_format_name(volume.address.format),
+                                  .size = (gint64)volume.size};
+    json_array_append_new(disks, replicated_disk_json(&entry));
+    return TRUE;
+}
+
+static json_t *find_disks(const ReplicaSite *site, ReplicaSurvey *survey, GError **error)
+{
+    g_autoptr(json_t) disks = json_array();
+    for (const GuestDiskSpec *disk = survey->spec->disks; disk; disk = disk->next) {
+        if (disk->own && disk->source && !add_disk(site, survey, disk, disks, error))
+            return NULL;
+        if (!disk->own && disk->source && !disk->cdrom)
+            json_array_append_new(
+                survey->warnings,
+                json_sprintf("%s is the node's, and is not replicated", disk->source));
+    }
+    if (!survey->volumes->len)
+        return wire_fail_null(error, WIRE_ERROR_STATE, REPLICA_NEEDLESS);
+    for (guint i = 0; survey->streams && i < survey->volumes->len; i++)
+        if (can_stream(&g_array_index(survey->volumes, StorageHandle, i)))
+            json_object_set_new(json_array_get(disks, i), "stream", json_true());
+    return g_steal_pointer(&disks);
+}
+
+static json_t *find_files(const GPtrArray *paths)
+{
+    json_t *files = json_array();
+    for (guint i = 0; i < paths->len; i++) {
+        ReplicaFile file = {.path = paths->pdata[i]};
+        g_autofree char *stamp = replica_file_stamp(file.path, &file.size);
+        file.stamp = stamp;
+        if (stamp)
+            json_array_append_new(files, replica_file_json(&file));
+    }
+    return files;
+}
+
+gboolean replica_survey(const ReplicaSite *site, GuestKind kind, const char *native,
+                        ReplicaSurvey *survey, GError **error)
+{
+    const GuestReplicator *replicator = guest_replicator_of(kind);
+    g_auto(GuestDescription) description = {0};
+    *survey = (ReplicaSurvey){.kind = kind,
+                              .native = native,
+                              .volumes = g_array_new(FALSE, FALSE, sizeof(StorageHandle)),
+                              .streams = TRUE,
+                              .shared = json_array(),
+                              .warnings = json_array()};
+    g_array_set_clear_func(survey->volumes, clear_volume);
+    if (!replicator->describe(&site->settings, native, TRUE, &description, error))
+        return FALSE;
+    survey->spec = guest_driver_of(kind)->read_spec(description.definition, error);
+    g_autoptr(json_t) disks = survey->spec ? find_disks(site, survey, error) : NULL;
+    if (!disks)
+        return FALSE;
+    survey->has_snapshots = json_object_size(description.snapshots) > 0;
+    if (survey->has_snapshots && !survey->streams) {
+        json_array_append_new(survey->warnings,
+                              json_string("its snapshots are not replicated: only those on "
+                                          "btrfs and ZFS are"));
+        guest_description_clear(&description);
+        if (!replicator->describe(&site->settings, native, FALSE, &description, error))
+            return FALSE;
+    }
+    g_autoptr(json_t) files = find_files(description.files);
+    g_autofree char *name =
+        g_path_is_absolute(native) ? g_path_get_basename(native) : g_strdup(survey->spec->name);
+    survey->moment =
+        replica_moment_json(&(ReplicaMoment){.kind = guest_kind_name(kind),
+                                             .name = name,
+                                             .native = native,
+                                             .definition = description.definition,
+                                             .autostart = description.autostart,
+                                             .snapshots = description.snapshots,
+                                             .records = description.records,
+                                             .disks = disks,
+                                             .files = files,
+                                             .shared = wire_strings(survey->shared)});
+    return TRUE;
+}

@@ -1,0 +1,375 @@
+#include "agent/replication/tasks.h"
+
+#include "agent/cluster/cluster.h"
+#include "agent/cluster/nodes.h"
+#include "agent/guest/left.h"
+#include "agent/guest/subject.h"
+#include "agent/replication/child.h"
+#include "agent/replication/lock.h"
+#include "agent/replication/loss.h"
+#include "agent/replication/manager.h"
+#include "agent/replication/receive.h"
+#include "agent/replication/send.h"
+#include "agent/task/start.h"
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+
+#include <unistd.h>
+
+enum { EVERY = 60 /* s, unless somebody says */ };
+enum { PATIENCE_MS = 3000, BUSY_SECONDS = 30, BUSY_PAUSE_US = 200000 };
+
+/* What check_run() adds to the task's parameters. */
+#define RUN_CONTEXT(X) X(JSON, document)
+WIRE_STRUCT(RunContext, run_context, RUN_CONTEXT)
+
+/* Of replica.note. lost: seconds; not given: the guest was this node's already. */
+#define NOTE_ANSWER(X) X(JSON, document) X(INTEGER, lost) X(STRING, from)
+WIRE_STRUCT(NoteAnswer, note_answer, NOTE_ANSWER)
+
+ReplicaSite replica_task_site(const TaskRequest *request, const json_t *document,
+                              const Job *job)
+{
+    GuestKind kind;
+    int number = 0;
+    (void)guest_id_parse(request->object, &kind, &number);
+    ReplicaSite site = replica_site_open(number, request->settings, document, job);
+    site.person = request->owner;
+    return site;
+}
+
+json_t *replica_task_note(const ReplicaSite *site, ReplicaNoteParams params, GError **error)
+{
+    return replica_site_call(site, site->own, "replica.note", replica_note_params_json(&params),
+                             error);
+}
+
+/* ---- all tasks ---- */
+
+static void tell_loss(const ReplicaSite *site, NoteAnswer taken)
+{
+    const ReplicaRecord record = replica_record(site->record);
+    g_autoptr(GDateTime) moment = g_date_time_new_from_unix_local((gint64)record.time);
+    g_autofree char *time = moment ? g_date_time_format(moment, "%F %T") : NULL;
+    const char *name = replica_moment(record.moment).name;
+    if (taken.given.lost)
+        job_warn(site->job,
+                 "%s starts from its replica of %s: up to %d s of its work on %s are lost",
+                 name, time, (int)taken.lost, taken.from);
+    else
+        job_warn(site->job, "%s starts from its replica of %s: its later work is lost", name,
+                 time);
+}
+
+/* A node that is up gives the guest up itself, so that it cannot start it meanwhile. */
+static gboolean ask_owner(const ReplicaSite *site, const char *owner, gint64 age,
+                          GError **error)
+{
+    const ReplicaRecord record = replica_record(site->record);
+    const ReplicaReleaseParams params = {.number = site->number, .id = record.id, .age = age};
+    if (record.arriving)
+        return TRUE;
+    if (!record.whole)
+        return wire_fail(error, WIRE_ERROR_STATE, "%s has no whole replica of it", site->own);
+    g_autoptr(json_t) answer = replica_site_call(site, owner, "replica.release",
+                                                 replica_release_params_json(&params), error);
+    return answer != NULL;
+}
+
+/* The cluster knows first, so that the old node never takes the guest for its own. */
+static gboolean take(const TaskRequest *request, const Job *job, GError **error)
+{
+    g_auto(ReplicaSite) site = replica_task_site(request, NULL, job);
+    const ReplicaRecord record = replica_record(site.record);
+    GuestPresence here = {0};
+    const char *owner = guest_left_params(request->params).owner;
+    if (!record.id && !owner)
+        return TRUE;
+    double age = (double)g_get_real_time() / G_USEC_PER_SEC - record.time;
+    const ReplicaNoteParams params = {.guest = request->object,
+                                      .what = "take",
+                                      .id = record.id,
+                                      .source = record.source,
+                                      .age = record.whole ? (gint64)MAX(age, 0) + 1 : 0};
+    if ((record.whole && !replica_check_copy(&site, error)) ||
+        (owner && !ask_owner(&site, owner, params.age, error)))
+        return FALSE;
+    g_autoptr(json_t) answer = replica_task_note(&site, params, error);
+    if (!answer)
+        return FALSE;
+    if (record.source && !record.arriving) {
+        replica_set_open(site.number, TRUE);
+        return TRUE;
+    }
+    if (record.source)
+        return replica_arrive(&site, FALSE, error);
+    if (!guest_driver_of_id(request->object)
+             ->mover->look(&site.settings, request->native, &here, error))
+        return FALSE;
+    /* It has migrated here, and may have written since: the record has not caught up. */
+    if (here.defined)
+        return replica_arrive(&site, TRUE, error);
+    if (!record.whole)
+        return wire_fail(error, WIRE_ERROR_STATE, "%s has no whole replica of it", site.own);
+    tell_loss(&site, note_answer(answer));
+    return replica_roll_back(&site, error) && replica_arrive(&site, FALSE, error);
+}
+
+static void follow_runs(Agent *agent, const TaskInfo *info)
+{
+    if (agent->guests)
+        replica_set_steady(agent, info->object, !task_info_ended(info));
+}
+
+static void end_runs(Agent *agent, const TaskInfo *info)
+{
+    replica_manager_note_task(agent->replicas, info);
+}
+
+static gboolean make_way(const TaskKind *kind, const TaskRequest *request, const char *object,
+                         const Job *job, GError **error)
+{
+    GuestKind guest;
+    int number;
+    if (!object || !guest_id_parse(object, &guest, &number))
+        return TRUE;
+    /* A run that hangs must not keep a guest from stopping. */
+    if (!replica_lock_task(number, kind->power || kind->takes_over ? 0 : PATIENCE_MS, job,
+                           kind->helps ? NULL : error))
+        return kind->helps;
+    g_autofree char *rest = replica_path(REPLICA_RUN, number, "rest");
+    g_autofree char *note = replica_path(REPLICA_RUN, number, "note");
+    if (kind->ended != end_runs)
+        (void)unlink(rest);
+    if (access(note, F_OK) != 0 || !replica_lock_work(number, TRUE))
+        return TRUE;
+    g_auto(ReplicaSite) site = replica_site_open(number, request->settings, NULL, job);
+    gboolean good = replica_repair(&site, kind->helps ? NULL : error) || kind->helps;
+    (void)replica_lock_work(number, FALSE);
+    return good;
+}
+
+gboolean replica_task_review(const TaskRequest *request, gboolean replaces, const Job *job,
+                             GError **error)
+{
+    GuestKind kind;
+    int number;
+    if (!request->object || !guest_id_parse(request->object, &kind, &number))
+        return TRUE;
+    g_auto(ReplicaSite) site = replica_task_site(request, NULL, job);
+    g_autofree char *problem = NULL;
+    if (!replica_review_disks(&site, kind, request->native, replaces, &problem, error))
+        return FALSE;
+    if (problem)
+        job_warn(job, "%s", problem);
+    return TRUE;
+}
+
+gboolean replica_task_begin(const TaskKind *kind, const TaskRequest *request, const Job *job,
+                            GError **error)
+{
+    g_autoptr(GPtrArray) objects = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(TaskInfo) info = task_info_new();
+    if (kind->plans)
+        return TRUE;
+    json_object_update(info->params, (json_t *)(gintptr)request->params);
+    g_ptr_array_add(objects, g_strdup(request->object));
+    if (kind->locks)
+        kind->locks(info, objects);
+    for (guint i = 0; i < objects->len; i++)
+        if (!make_way(kind, request, objects->pdata[i], job, error))
+            return FALSE;
+    if (kind->takes_over)
+        return take(request, job, error);
+    /* Afterwards, a lost disk could not be told from one that the task has deleted. */
+    return kind->power || kind->lets_power || replica_task_review(request, FALSE, job, error);
+}
+
+/* ---- replica.add and replica.run ---- */
+
+static gboolean send_to(ReplicaSite *site, const TaskRequest *request, const char *node,
+                        json_t *runs, GError **error)
+{
+    gint64 began = g_get_monotonic_time(), deadline = began + BUSY_SECONDS * G_TIME_SPAN_SECOND;
+    ReplicaRun run = {node, (guint)replica_document_copy(site->document, node).bandwidth};
+    GError *failure = NULL;
+    while (!replica_send_run(site, guest_driver_of_id(request->object)->kind, request->native,
+                             &run, &failure)) {
+        if (wire_error_code(failure) != WIRE_ERROR_BUSY || g_get_monotonic_time() > deadline) {
+            g_propagate_error(error, failure);
+            return FALSE;
+        }
+        g_clear_error(&failure);
+        if (!job_continue(site->job, error))
+            return FALSE;
+        g_usleep(BUSY_PAUSE_US);
+        began = g_get_monotonic_time();
+    }
+    json_array_append_new(
+        runs, run_report_json(&(RunReport){node, .bytes = (gint64)run.bytes,
+                                           .ms = (g_get_monotonic_time() - began) / 1000}));
+    return TRUE;
+}
+
+/* With a note, a recovery follows a kill, and repairs the guest as its first step. */
+static gboolean begin_work(const ReplicaSite *site, GError **error)
+{
+    g_autoptr(json_t) note = json_object();
+    return (replica_lock_work(site->number, TRUE) ||
+            wire_fail(error, WIRE_ERROR_BUSY,
+                      "another task is at work on the guest: try again")) &&
+           job_note(site->job, note, error);
+}
+
+static gboolean check_add(TaskStart *start, GError **error)
+{
+    const Agent *agent = start->agent;
+    const Guest *guest = guest_of_task(start);
+    const char *node = replica_add_params(start->params).node;
+    g_autoptr(json_t) known = cluster_nodes_find(agent->store, node);
+    g_autoptr(json_t) document = replica_document_read(agent->store, guest->number);
+    if (g_str_equal(node, agent->node))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "node",
+                               "%s %s is on %s: a replica belongs on another node", guest->id,
+                               guest->summary->name, node);
+    if (!cluster_part_conf(agent->cluster) || json_object_size(known) == 0 ||
+        cluster_part_has_left(agent->cluster, node))
+        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "node",
+                               "%s is in no cluster with %s: see 'gantry cluster nodes'", node,
+                               agent->node);
+    g_autofree char *older = cluster_nodes_older(agent->store, "0.2.0", NULL);
+    if (older)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s runs version 0.1.0, which knows no replicas: upgrade it first",
+                         older);
+    if (replica_document_copy(document, node).state)
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "%s %s has a replica on %s already: change it with 'gantry replica set'", guest->id,
+            guest->summary->name, node);
+    return guest->summary->persistent ||
+           wire_fail(error, WIRE_ERROR_STATE,
+                     "%s %s has no saved definition, so no other node could start it",
+                     guest->id, guest->summary->name);
+}
+
+static gboolean run_add(const TaskRequest *request, const Job *job, json_t **result,
+                        GError **error)
+{
+    const ReplicaAddParams params = replica_add_params(request->params);
+    g_auto(ReplicaSite) site = replica_task_site(request, NULL, job);
+    g_auto(ReplicaSurvey) survey = {0};
+    g_autoptr(json_t) runs = json_array();
+    const ReplicaNoteParams added = {.guest = request->object,
+                                     .what = "add",
+                                     .node = params.node,
+                                     .every = WIRE_OR(params, every, EVERY),
+                                     .max_loss = params.max_loss,
+                                     .bandwidth = params.bandwidth,
+                                     .comment = params.comment,
+                                     .job = params.job,
+                                     .given.job = params.given.job};
+    g_autoptr(json_t) answer = replica_survey(&site, guest_driver_of_id(request->object)->kind,
+                                              request->native, &survey, error) &&
+                                       begin_work(&site, error)
+                                   ? replica_task_note(&site, added, error)
+                                   : NULL;
+    site.document = note_answer(answer).document;
+    if (!answer || !send_to(&site, request, params.node, runs, error))
+        return FALSE;
+    for (size_t i = 0; i < json_array_size(survey.warnings); i++)
+        job_warn(job, "%s", json_string_value(json_array_get(survey.warnings, i)));
+    *result = json_pack("{s:O}", "runs", runs);
+    return TRUE;
+}
+
+static gboolean recover_add(const TaskRequest *request, const json_t *note, const Job *job,
+                            char **outcome, GError **error)
+{
+    g_auto(ReplicaSite) site = replica_task_site(request, NULL, job);
+    const ReplicaNoteParams withdrawn = {.guest = request->object,
+                                         .what = "withdraw",
+                                         .node = replica_add_params(request->params).node};
+    g_autoptr(json_t) answer = replica_task_note(&site, withdrawn, error);
+    if (answer)
+        *outcome = g_strdup("no replica was added");
+    return answer != NULL;
+}
+
+static gboolean check_run(TaskStart *start, GError **error)
+{
+    const Guest *guest = guest_of_task(start);
+    const char *node = replica_run_params(start->params).node;
+    g_autoptr(json_t) document = replica_document_read(start->agent->store, guest->number);
+    if (!replica_document(document).id ||
+        (node && !replica_document_copy(document, node).state))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s %s has no replica%s%s: make one with 'gantry replica add'",
+                         guest->id, guest->summary->name, node ? " on " : "", node ? node : "");
+    if (g_strcmp0(replica_document(document).source, start->agent->node) != 0)
+        return wire_fail(error, WIRE_ERROR_BUSY, "%s has only just arrived: try again",
+                         guest->id);
+    json_object_update_new(start->params, run_context_json(&(RunContext){document}));
+    return TRUE;
+}
+
+/* A copy that fails does not keep the others from their run. */
+static gboolean run_run(const TaskRequest *request, const Job *job, json_t **result,
+                        GError **error)
+{
+    const char *only = replica_run_params(request->params).node, *node;
+    g_autoptr(json_t) document = json_deep_copy(run_context(request->params).document);
+    g_auto(ReplicaSite) site = replica_task_site(request, document, job);
+    g_autoptr(json_t) runs = json_array();
+    gboolean good = TRUE;
+    json_t *copy;
+    if (!begin_work(&site, error) ||
+        !replica_require_disks(&site, guest_driver_of_id(request->object)->kind,
+                               request->native, error))
+        return FALSE;
+    json_object_foreach(json_object_get(document, "copies"), node, copy)
+    {
+        if (only && !g_str_equal(only, node))
+            continue;
+        g_autofree char *last = replica_describe_last_copy(document, node);
+        if (last)
+            good = wire_fail(good ? error : NULL, WIRE_ERROR_STATE, "%s", last);
+        else if (replica_copy_is(replica_copy(copy), REPLICA_KEPT))
+            good = wire_fail(good ? error : NULL, WIRE_ERROR_STATE,
+                             "%s keeps what the guest wrote there after its last run: when "
+                             "nobody needs that, run 'gantry replica drop %s %s'",
+                             node, request->object, node);
+        else
+            good = send_to(&site, request, node, runs, good ? error : NULL) && good;
+    }
+    if (good)
+        *result = json_pack("{s:O}", "runs", runs);
+    return good;
+}
+
+static gboolean recover_run(const TaskRequest *request, const json_t *note, const Job *job,
+                            char **outcome, GError **error)
+{
+    *outcome = g_strdup("the next run tries again");
+    return TRUE;
+}
+
+const TaskKind replica_task_kinds[] = {
+    {.method = "replica.add",
+     .lane = TASK_LANE_BULK,
+     .lets_power = TRUE,
+     .check = check_add,
+     .run = run_add,
+     .recover = recover_add,
+     .changed = follow_runs,
+     .ended = end_runs},
+    {.method = "replica.run",
+     .lane = TASK_LANE_BULK,
+     .lets_power = TRUE,
+     .check = check_run,
+     .run = run_run,
+     .recover = recover_run,
+     .changed = follow_runs,
+     .ended = end_runs},
+    {.method = NULL},
+};

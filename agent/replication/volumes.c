@@ -1,0 +1,171 @@
+/* A copy's volumes: the journal that leads them from one moment to the next, and their release.
+ *
+ * A journal is a stream (backend/storage/stream.h): for each disk a ReplicatedDisk and a
+ * section of delta.h, then an empty object. To apply it twice does no harm. */
+#include "agent/replication/receive.h"
+
+#include "agent/replication/survey.h"
+#include "backend/base/error.h"
+#include "backend/storage/block/blocks.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/image/copy.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+enum { APPLY_TRIES = 5, APPLY_PAUSE_US = 200000 };
+
+char *replica_journal_path(int number, const json_t *disks)
+{
+    for (size_t i = 0; i < json_array_size(disks); i++) {
+        const ReplicatedDisk disk = replicated_disk(json_array_get(disks, i));
+        g_autofree char *directory = g_path_get_dirname(disk.where);
+        if (g_strcmp0(disk.kind, storage_driver_dir.kind) == 0)
+            return g_strdup_printf("%s/.replica-%d-journal", directory, number);
+    }
+    return replica_path(REPLICA_DIRECTORY, number, "journal");
+}
+
+static gboolean grow(guint64 size, gpointer user, GError **error)
+{
+    const StorageHandle *volume = user;
+    guint64 now = volume->size;
+    return now >= size || (storage_image_size(&volume->address, &now, error) &&
+                           (now >= size || volume->driver->resize(volume, size, error)));
+}
+
+gboolean replica_write_blocks(const StorageHandle *volume, StorageStream *stream,
+                              GError **error)
+{
+    return storage_blocks_receive(&volume->address, grow, (gpointer)(gintptr)volume, stream,
+                                  error);
+}
+
+static gboolean apply(const ReplicaSite *site, int file, GError **error)
+{
+    StorageChannel channel = {.descriptor = file, .what = "the journal", .job = site->job};
+    g_auto(StorageStream) stream = storage_stream_open(&channel);
+    (void)lseek(file, 0, SEEK_SET);
+    for (;;) {
+        g_autoptr(json_t) head = storage_stream_get_json(&stream, error);
+        g_auto(StorageHandle) volume = {0};
+        if (json_object_size(head) == 0)
+            return head != NULL;
+        if (!replica_disk_open(site, replicated_disk(head), &volume, error))
+            return FALSE;
+        volume.size = (guint64)replicated_disk(head).extent;
+        if (!replica_write_blocks(&volume, &stream, error))
+            return FALSE;
+    }
+}
+
+gboolean replica_settle(ReplicaSite *site, GError **error)
+{
+    ReplicaRecord record = replica_record(site->record);
+    g_autofree char *path = g_strdup(record.journal);
+    if (!path)
+        return TRUE;
+    int file = open(path, O_RDONLY | O_CLOEXEC);
+    if (file < 0) {
+        int problem = errno;
+        record.whole = record.given.whole = false;
+        record.journal = NULL;
+        if (problem == ENOENT)
+            (void)replica_site_write(site, &record, NULL);
+        return wire_fail(error, WIRE_ERROR_STORAGE,
+                         "the replica's journal %s can't be read: %s", path,
+                         g_strerror(problem));
+    }
+    /* The qemu-nbd of a process that was killed holds its image a moment longer. */
+    int tries = APPLY_TRIES;
+    while (--tries && job_continue(site->job, NULL) && !apply(site, file, NULL))
+        g_usleep(APPLY_PAUSE_US);
+    gboolean good = job_continue(site->job, error) && (tries || apply(site, file, error));
+    (void)close(file);
+    record.journal = NULL;
+    if (!good || !replica_site_write(site, &record, error))
+        return FALSE;
+    (void)unlink(path);
+    return TRUE;
+}
+
+gboolean replica_release_volume(const ReplicaSite *site, ReplicatedDisk disk, GError **error)
+{
+    const json_t *moment = replica_record(site->record).moment;
+    StoragePlace place;
+    if (!json_object_get(site->settings.storages, disk.storage))
+        return TRUE;
+    const StorageDriver *driver =
+        storage_place_find(site->settings.storages, disk.storage, &place, error);
+    g_autoptr(GuestNeeds) needs =
+        driver ? guest_needs_new(NULL) : NULL; /* of guests only: ZFS mounts its volumes */
+    for (size_t i = 0; needs && guest_drivers[i]; i++)
+        if (!guest_drivers[i]->needs(&site->settings, needs, error))
+            return FALSE;
+    g_autofree char *whom = needs ? guest_needs_find(needs, disk.where) : NULL;
+    if (whom)
+        return wire_fail(error, WIRE_ERROR_BUSY, "%s:%s of the replica of %s is used by %s",
+                         disk.storage, disk.volume, replica_moment(moment).name, whom);
+    return driver && driver->activate(&place, error) &&
+           driver->release(&place, disk.volume, error);
+}
+
+static gboolean weed_snapshots(const ReplicaSite *site, ReplicatedDisk disk, GError **error)
+{
+    g_auto(StorageHandle) volume = {0};
+    g_autoptr(GPtrArray) names = replica_disk_open(site, disk, &volume, error)
+                                     ? volume.driver->snapshots(&volume, error)
+                                     : NULL;
+    for (guint i = 0; names && i < names->len; i++)
+        if (!wire_strings_contain(disk.snapshots, names->pdata[i]) &&
+            !volume.driver->snapshot_release(&volume, names->pdata[i], error))
+            return FALSE;
+    return names != NULL;
+}
+
+static json_t *read_stamps(const json_t *disks)
+{
+    json_t *stamps = json_object();
+    JSON_EACH (one, disks) {
+        const ReplicatedDisk disk = replicated_disk(one);
+        g_autofree char *stamp = !disk.stream && g_file_test(disk.where, G_FILE_TEST_IS_REGULAR)
+                                     ? replica_file_stamp(disk.where, NULL)
+                                     : NULL;
+        if (stamp)
+            json_object_set_new(stamps, disk.where, json_string(stamp));
+    }
+    return stamps;
+}
+
+gboolean replica_weed(ReplicaSite *site, GError **error)
+{
+    ReplicaRecord record = replica_record(site->record);
+    const ReplicaMoment moment = replica_moment(record.moment);
+    g_autoptr(json_t) volumes = json_array(), files = json_array();
+    const char *path;
+    for (size_t i = 0; i < json_array_size(record.volumes); i++) {
+        json_t *made = json_array_get(record.volumes, i);
+        const json_t *named = replica_disks_find(moment.disks, replicated_disk(made));
+        if (named ? replicated_disk(named).stream &&
+                        !weed_snapshots(site, replicated_disk(named), error)
+                  : !replica_release_volume(site, replicated_disk(made), error))
+            return FALSE;
+        if (named)
+            json_array_append(volumes, made);
+    }
+    for (size_t i = 0; i < json_array_size(moment.files); i++) {
+        g_autofree char *copy =
+            replica_file_copy(site->number, replica_file(json_array_get(moment.files, i)));
+        json_array_append_new(files, wire_string(copy));
+    }
+    for (gsize i = 0; (path = wire_strings_at(record.files, i)); i++)
+        if (!wire_strings_contain(wire_strings(files), path))
+            (void)unlink(path);
+    g_autoptr(json_t) stamps = read_stamps(moment.disks);
+    record.stamps = stamps;
+    record.volumes = volumes;
+    record.files = wire_strings(files);
+    return replica_site_write(site, &record, error);
+}

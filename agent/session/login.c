@@ -1,0 +1,305 @@
+#include "agent/session/login.h"
+
+#include "agent/session/tokens.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/peer/book.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <openssl/crypto.h>
+#include <security/pam_appl.h>
+#include <shadow.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define TOKEN_ACCOUNTS "token-accounts"
+
+enum { KEY_BYTES = 32, LINE = 512, TICKET_PARTS = 5 /* one is empty */ };
+
+struct Login {
+    char *user, *password, *ticket, *state;
+    char *token; /* its mark, when that was shown and is right */
+    WireRole most;
+};
+
+static void refuse(GError **error)
+{
+    wire_error_set(error, WIRE_ERROR_AUTH, "authentication failure");
+}
+
+/* "anna" or "anna@pam"; NULL: of another realm. */
+static char *user_of(const char *id)
+{
+    const char *at = strrchr(id, '@');
+    if (!at)
+        return g_strdup(id);
+    return strcmp(at, "@pam") == 0 ? g_strndup(id, (gsize)(at - id)) : NULL;
+}
+
+gboolean login_is_wanted(const HelloParams *params)
+{
+    return params->password || params->ticket || params->token;
+}
+
+Login *login_new(const HelloParams *params, const Store *store, const char *state,
+                 GError **error)
+{
+    const char *token = params->token;
+    Login *login = g_new0(Login, 1);
+    login->state = g_strdup(state);
+    login->most = WIRE_ROLE_ADMIN;
+    login->password = g_strdup(params->password);
+    login->ticket = g_strdup(params->ticket);
+    if (token)
+        login->token = tokens_find(store, token, &login->user, &login->most);
+    else if (login->password)
+        login->user = user_of(WIRE_OR(*params, person, ""));
+    if (login->token || login->ticket || (login->password && login->user))
+        return login;
+    login_free(login);
+    refuse(error);
+    return NULL;
+}
+
+void login_free(Login *login)
+{
+    if (!login)
+        return;
+    if (login->password)
+        explicit_bzero(login->password, strlen(login->password));
+    g_free(login->user);
+    g_free(login->password);
+    g_free(login->ticket);
+    g_free(login->state);
+    g_free(login->token);
+    g_free(login);
+}
+
+/* ---- tickets ---- */
+
+/* The key of a node that is alone; made when it is first needed. */
+static gboolean own_key(const char *state, guint8 *key, GError **error)
+{
+    g_autofree char *path = g_build_filename(state, "ticket.key", NULL);
+    int file = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    if (file < 0 && errno == ENOENT && getrandom(key, KEY_BYTES, 0) == KEY_BYTES) {
+        g_autofree char *fresh = g_strdup_printf("%s.%d", path, (int)gettid());
+        int made = open(fresh, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        gboolean good = made >= 0 && io_write_all(made, key, KEY_BYTES);
+        if (made >= 0)
+            (void)close(made);
+        /* Another login may have made one meanwhile: that one counts. */
+        if (good)
+            (void)!link(fresh, path);
+        (void)unlink(fresh);
+        file = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    }
+    gboolean good = file >= 0 && io_read_all(file, key, KEY_BYTES);
+    if (!good)
+        wire_error_set(error, WIRE_ERROR_STORAGE, "the key of tickets, %s, can't be used: %s",
+                       path, g_strerror(errno));
+    if (file >= 0)
+        (void)close(file);
+    return good;
+}
+
+/* The names are none that a node can have. */
+static gboolean find_key(const char *state, guint8 *key, GError **error)
+{
+    g_autoptr(PeerBook) book = peer_book_read(NULL);
+    PeerKey derived;
+    if (!book)
+        return own_key(state, key, error);
+    if (!peer_key_derive(book->authkey, "!api", "!ticket", &derived, error))
+        return FALSE;
+    memcpy(key, derived.bytes, KEY_BYTES);
+    return TRUE;
+}
+
+static char *sign(const guint8 *key, const char *user, guint64 time)
+{
+    guint8 digest[32];
+    gsize size = sizeof digest;
+    g_autofree char *text = g_strdup_printf("%s:%08" G_GINT64_MODIFIER "X", user, time);
+    GHmac *hmac = g_hmac_new(G_CHECKSUM_SHA256, key, KEY_BYTES);
+    g_hmac_update(hmac, (const guchar *)text, -1);
+    g_hmac_get_digest(hmac, digest, &size);
+    g_hmac_unref(hmac);
+    return g_base64_encode(digest, size);
+}
+
+static char *make_ticket(const guint8 *key, const char *user)
+{
+    guint64 now = (guint64)(g_get_real_time() / G_USEC_PER_SEC);
+    g_autofree char *signature = sign(key, user, now);
+    return g_strdup_printf("PVE:%s@pam:%08" G_GINT64_MODIFIER "X::%s", user, now, signature);
+}
+
+/* Takes as long wherever they differ. */
+static gboolean is_same(const char *a, const char *b)
+{
+    return strlen(a) == strlen(b) && CRYPTO_memcmp(a, b, strlen(a)) == 0;
+}
+
+/* The user of a ticket that is good; NULL. */
+static char *read_ticket(const guint8 *key, const char *ticket)
+{
+    g_auto(GStrv) parts = g_strsplit(ticket, ":", TICKET_PARTS + 1);
+    guint64 time, now = (guint64)(g_get_real_time() / G_USEC_PER_SEC);
+    if (g_strv_length(parts) != TICKET_PARTS || strcmp(parts[0], "PVE") != 0 ||
+        !g_ascii_string_to_unsigned(parts[2], 16, 0, G_MAXUINT32, &time, NULL))
+        return NULL;
+    g_autofree char *user = user_of(parts[1]);
+    g_autofree char *signature = user ? sign(key, user, time) : NULL;
+    /* Clocks of nodes differ a little. */
+    gboolean good = signature && is_same(signature, parts[4]) && time <= now + 300 &&
+                    now <= time + LOGIN_TICKET_SECONDS;
+    return good ? g_steal_pointer(&user) : NULL;
+}
+
+/* ---- passwords ---- */
+
+/* Neither shows in the process list, nor does the agent load PAM's modules. */
+static gboolean check_password(const char *user, const char *password)
+{
+    static const char *const arguments[] = {"/proc/self/exe", "password", NULL};
+    g_autofree char *text = g_strdup_printf("%s\n%s\n", user, password);
+    int status = -1, input = io_memory_file("gantry-password", text);
+    GPid child;
+    if (input >= 0 && !strchr(user, '\n') && !strchr(password, '\n') &&
+        g_spawn_async_with_pipes_and_fds("/", arguments, NULL, G_SPAWN_DO_NOT_REAP_CHILD, NULL,
+                                         NULL, input, -1, -1, NULL, NULL, 0, &child, NULL, NULL,
+                                         NULL, NULL)) {
+        while (waitpid(child, &status, 0) < 0 && errno == EINTR)
+            ;
+        g_spawn_close_pid(child);
+    }
+    explicit_bzero(text, strlen(text));
+    if (input >= 0)
+        (void)close(input);
+    return status == 0;
+}
+
+static int converse(int count, const struct pam_message **messages,
+                    struct pam_response **responses, void *password)
+{
+    struct pam_response *made = calloc((size_t)count, sizeof *made);
+    if (!made)
+        return PAM_BUF_ERR;
+    for (int i = 0; i < count; i++)
+        if (messages[i]->msg_style == PAM_PROMPT_ECHO_OFF)
+            made[i].resp = strdup(password);
+    *responses = made;
+    return PAM_SUCCESS;
+}
+
+int login_password_main(int argc, char **argv)
+{
+    char user[LINE], password[LINE];
+    pam_handle_t *pam = NULL;
+    const struct pam_conv conversation = {converse, password};
+    if (!fgets(user, sizeof user, stdin) || !fgets(password, sizeof password, stdin))
+        return 2;
+    user[strcspn(user, "\n")] = '\0';
+    password[strcspn(password, "\n")] = '\0';
+    int status = pam_start("gantry", user, &conversation, &pam);
+    if (status == PAM_SUCCESS)
+        status = pam_authenticate(pam, PAM_DISALLOW_NULL_AUTHTOK);
+    if (status == PAM_SUCCESS)
+        status = pam_acct_mgmt(pam, 0);
+    (void)pam_end(pam, status);
+    return status == PAM_SUCCESS ? 0 : 1;
+}
+
+/* ---- the whole ---- */
+
+/* PAM sees passwords only. A ticket ends with its account, and when the password is locked. See
+ * shadow(5). */
+static gboolean is_shut_out(const char *user)
+{
+    char room[4096];
+    struct spwd entry, *found = NULL;
+    g_autoptr(Identity) account = identity_resolve_name(user, WIRE_ROLE_NONE);
+    gboolean shut = account->disabled || account->uid == UID_UNKNOWN ||
+                    (getspnam_r(user, &entry, room, sizeof room, &found) == 0 && found &&
+                     g_str_has_prefix(found->sp_pwdp, "!$"));
+    explicit_bzero(room, sizeof room);
+    return shut;
+}
+
+/* Whether the token's user has an account here, or never had one. */
+static gboolean track_account(const char *state, const char *hash, const Identity *account)
+{
+    g_autofree char *directory = g_build_filename(state, TOKEN_ACCOUNTS, NULL);
+    g_autofree char *path = g_build_filename(directory, hash, NULL);
+    g_autoptr(GError) error = NULL;
+    gboolean had = g_file_test(path, G_FILE_TEST_EXISTS);
+    if (account->uid == UID_UNKNOWN)
+        return !had;
+    if (had || account->uid == 0)
+        return TRUE;
+    (void)g_mkdir_with_parents(directory, 0700); /* the next call reports a failure */
+    if (!g_file_set_contents(path, "", 0, &error))
+        g_warning("cannot record that a token of %s has an account: %s", account->user,
+                  error->message);
+    return TRUE;
+}
+
+void login_track_accounts(const char *state, json_t *users)
+{
+    g_autofree char *directory = g_build_filename(state, TOKEN_ACCOUNTS, NULL);
+    g_autoptr(GDir) files = g_dir_open(directory, 0, NULL);
+    g_autoptr(json_t) untracked = json_copy(users);
+    for (const char *hash; files && (hash = g_dir_read_name(files));) {
+        g_autofree char *path = g_build_filename(directory, hash, NULL);
+        if (json_object_del(untracked, hash) != 0 && !strchr(hash, '.'))
+            (void)unlink(path);
+    }
+    JSON_MEMBERS (hash, user, untracked) {
+        g_autoptr(Identity) account =
+            identity_resolve_name(json_string_value(user), WIRE_ROLE_NONE);
+        (void)track_account(state, hash, account);
+    }
+}
+
+static Identity *resolve_token(const Login *login, GError **error)
+{
+    g_autoptr(Identity) identity = identity_resolve_name(login->user, login->most);
+    g_autofree char *hash = tokens_hash_of(login->token);
+    if (identity->disabled || !track_account(login->state, hash, identity)) {
+        refuse(error);
+        return NULL;
+    }
+    identity->token = g_strdup(login->token);
+    return g_steal_pointer(&identity);
+}
+
+Identity *login_resolve(const Login *login, GError **error)
+{
+    guint8 key[KEY_BYTES];
+    if (login->token)
+        return resolve_token(login, error);
+    if (!find_key(login->state, key, error))
+        return NULL;
+    /* A ticket also comes as the password, to be renewed. */
+    const char *ticket = login->ticket ? login->ticket : login->password;
+    g_autofree char *user = read_ticket(key, ticket);
+    if (user && ((login->user && strcmp(user, login->user) != 0) || is_shut_out(user)))
+        g_clear_pointer(&user, g_free);
+    if (!user && login->password && !g_str_has_prefix(login->password, "PVE:") &&
+        check_password(login->user, login->password))
+        user = g_strdup(login->user);
+    if (!user) {
+        refuse(error);
+        return NULL;
+    }
+    Identity *identity = identity_resolve_name(user, WIRE_ROLE_ADMIN);
+    identity->ticket = make_ticket(key, user);
+    return identity;
+}

@@ -1,0 +1,379 @@
+#include "agent/session/tokens.h"
+
+#include "agent/agent.h"
+#include "agent/rpc/handlers.h"
+#include "agent/rpc/roles.h"
+#include "agent/store/document.h"
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+#include "backend/wire/params/token.h"
+
+#include <string.h>
+
+#define FOLDER "token"
+
+enum { PARENTS_MAX = 16 };
+
+static gboolean name_is_valid(const char *name)
+{
+    size_t length = strlen(name);
+    for (const char *p = name; *p; p++)
+        if (!g_ascii_isalnum(*p) && !strchr("-_.", *p))
+            return FALSE;
+    return length > 0 && length <= TOKENS_NAME_MAX && *name != '.';
+}
+
+static char *path_of(const char *user, const char *name)
+{
+    return name_is_valid(user) && name_is_valid(name)
+               ? g_strdup_printf(FOLDER "/%s/%s", user, name)
+               : NULL;
+}
+
+static WireRole role_of(const json_t *token)
+{
+    WireRole role = WIRE_ROLE_NONE;
+    (void)wire_role_from_name(wire_get_string(token, "role", ""), &role);
+    return role;
+}
+
+/* The token with no higher role than its parents have now; NULL if it or one of them has
+ * expired or is gone, or if it has more than that many parents. */
+static json_t *read_with_parents(const Store *store, const char *path, guint parents)
+{
+    const StoreDocument *document = path ? store_get(store, path) : NULL;
+    g_autoptr(json_t) token = document ? document_parse(document->content) : NULL;
+    gint64 expires = wire_get_integer(token, "expires", 0);
+    const char *named = wire_get_string(token, "parent", NULL);
+    if (expires && expires <= wire_now())
+        return NULL;
+    if (!named)
+        return g_steal_pointer(&token);
+    g_autofree char *above = g_path_get_dirname(named), *hash = g_path_get_basename(named);
+    g_autoptr(json_t) parent = parents ? read_with_parents(store, above, parents - 1) : NULL;
+    if (!g_str_equal(hash, wire_get_string(parent, "hash", "")))
+        return NULL;
+    json_t *limited = json_copy(token);
+    if (role_of(parent) < role_of(token))
+        json_object_set(limited, "role", json_object_get(parent, "role"));
+    return limited;
+}
+
+static json_t *read_token(const Store *store, const char *path)
+{
+    return read_with_parents(store, path, PARENTS_MAX);
+}
+
+/* With the role, so that a session which began with another one ends. */
+static char *make_mark(const char *path, const json_t *token)
+{
+    return g_strdup_printf("%s/%s-%s", path, wire_get_string(token, "hash", ""),
+                           wire_get_string(token, "role", ""));
+}
+
+char *tokens_find(const Store *store, const char *shown, char **user, WireRole *role)
+{
+    const char *mark = strchr(shown, '!'), *equals = mark ? strchr(mark, '=') : NULL;
+    g_autofree char *id = mark ? g_strndup(shown, (gsize)(mark - shown)) : NULL;
+    g_autofree char *name = equals ? g_strndup(mark + 1, (gsize)(equals - mark - 1)) : NULL;
+    if (!name || !g_str_has_suffix(id, "@pam"))
+        return NULL;
+    id[strlen(id) - strlen("@pam")] = '\0';
+    g_autofree char *path = path_of(id, name);
+    g_autoptr(json_t) token = read_token(store, path);
+    g_autofree char *hash = g_compute_checksum_for_string(G_CHECKSUM_SHA256, equals + 1, -1);
+    /* Of hashes, how far they agree tells nothing of the secret. */
+    if (!token || strcmp(hash, wire_get_string(token, "hash", "")) != 0 ||
+        !wire_role_from_name(wire_get_string(token, "role", ""), role))
+        return NULL;
+    *user = g_steal_pointer(&id);
+    return make_mark(path, token);
+}
+
+gboolean tokens_hold(const Store *store, const char *mark)
+{
+    g_autofree char *path = g_path_get_dirname(mark);
+    g_autoptr(json_t) token = read_token(store, path);
+    g_autofree char *present = token ? make_mark(path, token) : NULL;
+    return g_strcmp0(mark, present) == 0;
+}
+
+char *tokens_hash_of(const char *mark)
+{
+    char *hash = g_path_get_basename(mark);
+    hash[strcspn(hash, "-")] = '\0';
+    return hash;
+}
+
+static gboolean add_user(const StoreDocument *document, gpointer users)
+{
+    g_auto(GStrv) parts = g_strsplit(document->path, "/", 3);
+    g_autoptr(json_t) token = document_parse(document->content);
+    const char *hash = wire_get_string(token, "hash", "");
+    if (g_strv_length(parts) == 3 && name_is_valid(hash))
+        json_object_set_new(users, hash, wire_string(parts[1]));
+    return TRUE;
+}
+
+json_t *tokens_users(const Store *store)
+{
+    json_t *users = json_object();
+    store_each(store, FOLDER, add_user, users);
+    return users;
+}
+
+/* ---- token.*: one's own tokens; an admin's are everybody's ---- */
+
+typedef struct {
+    Request *request;
+    TokenAddParams token; /* with its user and role */
+    char *path, *secret;  /* secret NULL: it is changed or taken back */
+} Change;
+
+static void change_free(Change *change)
+{
+    g_free(change->path);
+    g_free(change->secret);
+    g_free(change);
+}
+
+static gboolean list_one(const StoreDocument *document, gpointer user)
+{
+    json_t *list = user;
+    g_auto(GStrv) parts = g_strsplit(document->path, "/", 3);
+    g_autoptr(json_t) token = document_parse(document->content);
+    gint64 expires = wire_get_integer(token, "expires", 0);
+    g_autofree char *named = g_strdup(wire_get_string(token, "parent", NULL));
+    g_autofree char *parent = caller_token_name(&(Caller){.token = named});
+    if (g_strv_length(parts) == 3 && token)
+        json_array_append_new(list,
+                              json_pack("{s:o,s:o,s:O?,s:O?,s:o,s:o}", "user",
+                                        wire_string(parts[1]), "name", wire_string(parts[2]),
+                                        "role", json_object_get(token, "role"), "created",
+                                        json_object_get(token, "created"), "expires",
+                                        expires ? json_integer(expires) : json_null(), "parent",
+                                        wire_string(parent)));
+    return TRUE;
+}
+
+static void serve_list(Request *request)
+{
+    json_t *all = json_array();
+    store_each(request->agent->store, FOLDER, list_one, all);
+    for (size_t i = json_array_size(all); i-- > 0 && request->role != WIRE_ROLE_ADMIN;)
+        if (strcmp(wire_get_string(json_array_get(all, i), "user", ""), request->user) != 0)
+            json_array_remove(all, i);
+    request_answer(request, json_pack("{s:o}", "tokens", all));
+}
+
+static void on_written(guint64 revision, const GError *error, gpointer user)
+{
+    Change *change = user;
+    json_t *answer = NULL;
+    if (!error && change->secret)
+        answer = json_pack("{s:o}", "token",
+                           json_sprintf("%s@pam!%s=%s", change->token.user, change->token.name,
+                                        change->secret));
+    else if (!error)
+        answer = json_object();
+    request_finish(change->request, answer, error ? g_error_copy(error) : NULL);
+    change_free(change);
+}
+
+typedef struct {
+    const Store *store;
+    StoreTransaction *transaction;
+    const char *parent; /* its path */
+    guint depth;
+} Removal;
+
+static gboolean remove_child(const StoreDocument *document, gpointer user)
+{
+    const Removal *removal = user;
+    g_autoptr(json_t) token = document_parse(document->content);
+    g_autofree char *parent = g_path_get_dirname(wire_get_string(token, "parent", ""));
+    if (!g_str_equal(parent, removal->parent) || removal->depth > PARENTS_MAX)
+        return TRUE;
+    store_transaction_delete(removal->transaction, document->path);
+    store_each(
+        removal->store, FOLDER, remove_child,
+        &(Removal){removal->store, removal->transaction, document->path, removal->depth + 1});
+    return TRUE;
+}
+
+/* Its descendants go too, since agents before 0.3.0 would go on accepting them. */
+static StoreTransaction *build_removal(const Store *store, const char *path)
+{
+    StoreTransaction *transaction = document_replace(store, path, NULL);
+    store_each(store, FOLDER, remove_child, &(Removal){store, transaction, path, 0});
+    roles_note_revocation(transaction);
+    return transaction;
+}
+
+static gboolean count_one(const StoreDocument *document, gpointer count)
+{
+    ++*(guint *)count;
+    return TRUE;
+}
+
+static gboolean has_room(const Store *store, const Change *change, GError **error)
+{
+    g_autofree char *folder = g_path_get_dirname(change->path);
+    guint count = 0;
+    store_each(store, folder, count_one, &count);
+    return count < TOKENS_PER_USER || change->request->role == WIRE_ROLE_ADMIN ||
+           wire_fail(error, WIRE_ERROR_LIMIT,
+                     "cannot create a token: %s has %u, and the limit is %d; remove one first",
+                     change->token.user, count, TOKENS_PER_USER);
+}
+
+static gboolean set_parent(const Store *store, json_t *token, const char *mark, GError **error)
+{
+    g_autofree char *path = g_path_get_dirname(mark), *hash = tokens_hash_of(mark);
+    g_autoptr(json_t) parent = read_with_parents(store, path, PARENTS_MAX - 1);
+    json_object_set_new(token, "parent", json_sprintf("%s/%s", path, hash));
+    return parent || wire_fail(error, WIRE_ERROR_LIMIT,
+                               "cannot create a token: yours is revoked, or is the last of a "
+                               "chain of %d tokens",
+                               PARENTS_MAX + 1);
+}
+
+static StoreTransaction *build(const Store *store, gpointer user, GError **error)
+{
+    const Change *change = user;
+    gboolean there = store_get(store, change->path) != NULL;
+    if (there == (change->secret != NULL))
+        return wire_fail_field_null(
+            error, there ? WIRE_ERROR_STATE : WIRE_ERROR_NOT_FOUND, "name",
+            there ? "%s already exists: remove it first"
+                  : "there is no token %s: see 'gantry token ls'; another user's needs --user",
+            change->path + strlen(FOLDER "/"));
+    if (!change->secret)
+        return build_removal(store, change->path);
+    if (!has_room(store, change, error))
+        return NULL;
+    gint64 days = change->token.days;
+    g_autofree char *hash =
+        g_compute_checksum_for_string(G_CHECKSUM_SHA256, change->secret, -1);
+    g_autoptr(json_t) content = json_pack(
+        "{s:s,s:s,s:I,s:I}", "hash", hash, "role", change->token.role, "created",
+        (json_int_t)wire_now(), "expires", (json_int_t)(days ? wire_now() + days * 86400 : 0));
+    const char *mark = change->request->caller->token;
+    return !mark || set_parent(store, content, mark, error)
+               ? document_replace(store, change->path, content)
+               : NULL;
+}
+
+static gboolean may_add(const Request *request, const TokenAddParams *token, GError **error)
+{
+    WireRole role = WIRE_ROLE_VIEWER;
+    (void)wire_role_from_name(token->role, &role);
+    g_autofree char *path =
+        request->caller->token ? g_path_get_dirname(request->caller->token) : NULL;
+    g_autoptr(json_t) asking = read_token(request->agent->store, path);
+    gint64 expires = wire_get_integer(asking, "expires", 0),
+           left = (expires - wire_now()) / 86400;
+    /* A token of root's is root, which an admin need not be. */
+    if (!request_is_root(request) && strcmp(token->user, request->user) != 0)
+        return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "user",
+                               "only root makes tokens for others");
+    if (role > request->role && json_object_size(request->caller->pools) > 0 &&
+        !request->caller->token)
+        return wire_fail_field(
+            error, WIRE_ERROR_NOT_ALLOWED, "role",
+            "cannot create a token with the role %s: a token is for the whole "
+            "cluster, where %s is %s; roles on pools do not count for it",
+            token->role, request->user, wire_role_name(request->role));
+    if (role > request->role)
+        return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "role",
+                               "you are %s here, and can't give more than that",
+                               wire_role_name(request->role));
+    if (expires && (!token->days || token->days > left))
+        return wire_fail_field(
+            error, WIRE_ERROR_NOT_ALLOWED, "days",
+            "a token cannot create one that outlives it, and yours has %d whole days left",
+            (int)left);
+    return TRUE;
+}
+
+/* What it is afterwards must be a token that the caller could have made. */
+static StoreTransaction *build_set(const Store *store, gpointer user, GError **error)
+{
+    const Change *change = user;
+    g_autoptr(json_t) content = document_read(store, change->path, NULL);
+    TokenAddParams token = change->token;
+    if (!content)
+        return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "name", "there is no token %s",
+                                    change->path + strlen(FOLDER "/"));
+    if (token.given.role)
+        json_object_set_new(content, "role", json_string(token.role));
+    if (token.given.days)
+        json_object_set_new(content, "expires",
+                            json_integer(token.days ? wire_now() + token.days * 86400 : 0));
+    token.role = wire_get_string(content, "role", "admin");
+    return may_add(change->request, &token, error)
+               ? document_replace(store, change->path, content)
+               : NULL;
+}
+
+/* A token must not revoke or weaken a token that has a higher role. */
+static gboolean may_change(const Request *request, const char *path, GError **error)
+{
+    WireRole role = WIRE_ROLE_NONE;
+    g_autoptr(json_t) target =
+        request->caller->token ? read_token(request->agent->store, path) : NULL;
+    (void)wire_role_from_name(wire_get_string(target, "role", ""), &role);
+    return role <= request->role ||
+           wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "name",
+                           "cannot change token %s: it has the role %s, and your token only %s",
+                           path + strlen(FOLDER "/"), wire_role_name(role),
+                           wire_role_name(request->role));
+}
+
+static void change(Request *request, gboolean add, DocumentBuild builder)
+{
+    GError *error = NULL;
+    TokenAddParams token = token_add_params(request->params);
+    token.user = WIRE_OR(token, user, request->user);
+    token.role = WIRE_OR(token, role, wire_role_name(WIRE_ROLE_VIEWER));
+    g_autofree char *path = path_of(token.user, token.name);
+    if (!path)
+        wire_error_set_field(&error, WIRE_ERROR_PARAMS, "name",
+                             "names of tokens and their users have letters, digits and -_. "
+                             "only: a user has no @REALM here");
+    else if (request->role != WIRE_ROLE_ADMIN && strcmp(token.user, request->user) != 0)
+        wire_error_set_field(&error, WIRE_ERROR_NOT_ALLOWED, "user",
+                             "only an admin changes the tokens of others");
+    if (error || (add && !may_add(request, &token, &error)) ||
+        !may_change(request, path, &error)) {
+        request_fail(request, error);
+        return;
+    }
+    Change *wanted = g_new0(Change, 1);
+    *wanted = (Change){request, token, g_strdup(path), add ? g_uuid_string_random() : NULL};
+    request->object = g_strdup(path);
+    document_change(request->agent->store, request->params, builder, on_written, wanted);
+}
+
+static void serve_add(Request *request)
+{
+    change(request, TRUE, build);
+}
+
+static void serve_set(Request *request)
+{
+    change(request, FALSE, build_set);
+}
+
+static void serve_remove(Request *request)
+{
+    change(request, FALSE, build);
+}
+
+const HandlerRow handlers_token[] = {
+    {"token.list", serve_list},
+    {"token.add", serve_add},
+    {"token.set", serve_set},
+    {"token.remove", serve_remove},
+    {NULL, NULL},
+};

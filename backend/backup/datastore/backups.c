@@ -1,0 +1,367 @@
+/* The backups of a datastore: a directory each, finished by its manifest, which is written last
+ * and removed first. */
+#include "backend/backup/backup.h"
+#include "backend/backup/blob.h"
+#include "backend/backup/datastore/private.h"
+#include "backend/backup/name.h"
+#include "backend/base/error.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define PROTECTED ".protected"
+#define OWNER     "root@pam\n"
+
+enum { NAMESPACES_MAX = 7 };
+
+typedef struct {
+    BackupSession base;
+    const Job *job;
+    int directory, lock; /* -1: none yet */
+    gboolean unfinished; /* it writes, and has not come to its end */
+} Session;
+
+static gboolean refuse(GError **error, const char *what, const char *name)
+{
+    return wire_fail(error, WIRE_ERROR_STORAGE, "can't %s the backup %s: %s", what, name,
+                     g_strerror(errno));
+}
+
+static int open_backup(const BackupStore *store, const char *name, GError **error)
+{
+    gint64 time;
+    g_autofree char *group = NULL;
+    if (!backup_name_split(name, &group, &time, error))
+        return -1;
+    int directory = openat(datastore_of(store)->directory, name,
+                           O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (directory < 0 && errno == ENOENT)
+        wire_error_set(error, WIRE_ERROR_NOT_FOUND, "there is no backup %s", name);
+    else if (directory < 0)
+        wire_error_set(error, datastore_error_code(errno), "can't open the backup %s: %s", name,
+                       g_strerror(errno));
+    return directory;
+}
+
+/* ---- the list ---- */
+
+/* space: "" or "ns/a/". */
+static gboolean find_groups(const Datastore *store, const char *space, guint depth,
+                            GPtrArray *groups, GError **error)
+{
+    static const char *const types[] = {"vm", "ct", "host"};
+    for (size_t i = 0; i < G_N_ELEMENTS(types); i++) {
+        g_autofree char *path = g_strconcat(space, types[i], NULL);
+        g_autoptr(GPtrArray) ids = datastore_names(store, path, error);
+        if (!ids)
+            return FALSE;
+        for (guint k = 0; k < ids->len; k++) {
+            g_autofree char *group = g_strconcat(path, "/", ids->pdata[k], NULL);
+            if (backup_group_is_good(group))
+                g_ptr_array_add(groups, g_steal_pointer(&group));
+        }
+    }
+    g_autofree char *below = g_strconcat(space, "ns", NULL);
+    g_autoptr(GPtrArray) spaces = datastore_names(store, below, error);
+    for (guint i = 0; spaces && i < spaces->len && depth < NAMESPACES_MAX; i++) {
+        g_autofree char *inner = g_strconcat(below, "/", spaces->pdata[i], "/", NULL);
+        if (!find_groups(store, inner, depth + 1, groups, error))
+            return FALSE;
+    }
+    return spaces != NULL;
+}
+
+gboolean datastore_groups(BackupStore *store, GPtrArray *groups, GError **error)
+{
+    return find_groups(datastore_of(store), "", 0, groups, error);
+}
+
+static GBytes *read_manifest(int directory, GError **error)
+{
+    return datastore_file_read(directory, BACKUP_MANIFEST, blob_bound(BACKUP_FILE_MAX), error);
+}
+
+/* In doubt it is. */
+static gboolean is_protected(int directory)
+{
+    return faccessat(directory, PROTECTED, F_OK, AT_SYMLINK_NOFOLLOW) == 0 || errno != ENOENT;
+}
+
+static Backup *read_backup(const BackupStore *store, const char *group, gint64 time,
+                           GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autofree char *name = backup_name_join(group, time);
+    int directory = open_backup(store, name, &failure);
+    g_autoptr(GBytes) manifest = directory < 0 ? NULL : read_manifest(directory, &failure);
+    g_autoptr(Backup) backup = backup_new(group, time, manifest);
+    if (failure && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
+        backup->problem = g_strdup(failure->message);
+    if (directory >= 0) {
+        backup->is_protected = is_protected(directory);
+        (void)close(directory);
+    }
+    if (!failure || backup_error_is_damage(failure))
+        return g_steal_pointer(&backup);
+    return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "backup %s in %s: %s", name,
+                          store->label, failure->message);
+}
+
+gboolean datastore_list(BackupStore *store, const char *group, GPtrArray *backups,
+                        GError **error)
+{
+    g_autoptr(GPtrArray) names = datastore_names(datastore_of(store), group, error);
+    for (guint i = names ? names->len : 0; i-- > 0;) {
+        gint64 time = backup_time_parse(names->pdata[i]);
+        if (time <= 0)
+            continue;
+        Backup *backup = read_backup(store, group, time, error);
+        if (!backup)
+            return FALSE;
+        g_ptr_array_add(backups, backup);
+    }
+    return names != NULL;
+}
+
+/* ---- changing ---- */
+
+/* One change at a time, or a manifest could be written into a backup that is being removed.
+ * Where directories can't be locked, it goes on without. */
+static int open_to_change(const BackupStore *store, const char *name, GError **error)
+{
+    int directory = open_backup(store, name, error);
+    if (directory >= 0)
+        (void)flock(directory, LOCK_EX);
+    return directory;
+}
+
+static gboolean empty_directory(int directory)
+{
+    gboolean good = (unlinkat(directory, BACKUP_MANIFEST, 0) == 0 || errno == ENOENT) &&
+                    fsync(directory) == 0;
+    int again = dup(directory);
+    DIR *stream = again < 0 ? NULL : fdopendir(again);
+    const struct dirent *entry;
+    while (good && stream && (entry = readdir(stream)) != NULL)
+        if (!g_str_equal(entry->d_name, ".") && !g_str_equal(entry->d_name, ".."))
+            good = unlinkat(directory, entry->d_name, 0) == 0 || errno == ENOENT;
+    int reason = errno;
+    if (stream)
+        (void)closedir(stream);
+    errno = reason;
+    return good;
+}
+
+gboolean datastore_remove(BackupStore *store, const char *name, GError **error)
+{
+    int directory = open_to_change(store, name, error);
+    if (directory < 0)
+        return FALSE;
+    gboolean good = is_protected(directory)
+                        ? wire_fail(error, WIRE_ERROR_STATE,
+                                    "the backup %s is protected: end that with 'gantry backup "
+                                    "set --protected=no'",
+                                    name)
+                        : (empty_directory(directory) &&
+                           unlinkat(datastore_of(store)->directory, name, AT_REMOVEDIR) == 0) ||
+                              refuse(error, "delete", name);
+    (void)close(directory);
+    return good;
+}
+
+gboolean datastore_protect(BackupStore *store, const char *name, gboolean on, GError **error)
+{
+    g_autoptr(GBytes) empty = g_bytes_new_static("", 0);
+    int directory = open_to_change(store, name, error);
+    if (directory < 0)
+        return FALSE;
+    gboolean good =
+        on ? datastore_file_write(datastore_of(store), directory, PROTECTED, empty, 0644, error)
+           : unlinkat(directory, PROTECTED, 0) == 0 || errno == ENOENT ||
+                 refuse(error, "change", name);
+    (void)close(directory);
+    return good;
+}
+
+gboolean datastore_annotate(BackupStore *store, const char *name, const char *key,
+                            json_t *value, GError **error)
+{
+    g_autoptr(json_t) taken = value;
+    int directory = open_to_change(store, name, error);
+    if (directory < 0)
+        return FALSE;
+    g_autoptr(GBytes) before = read_manifest(directory, error);
+    g_autoptr(json_t) manifest = before ? backup_manifest_parse(before, name, error) : NULL;
+    gboolean good = manifest != NULL;
+    if (good) {
+        if (!json_is_object(json_object_get(manifest, "unprotected")))
+            json_object_set_new(manifest, "unprotected", json_object());
+        json_object_set(json_object_get(manifest, "unprotected"), key, taken);
+        g_autoptr(GBytes) after = backup_manifest_print(manifest);
+        good = datastore_file_write(datastore_of(store), directory, BACKUP_MANIFEST, after,
+                                    0644, error);
+    }
+    (void)close(directory);
+    return good;
+}
+
+gboolean datastore_set_notes(BackupStore *store, const char *name, const char *notes,
+                             GError **error)
+{
+    return datastore_annotate(store, name, "notes", json_string(notes), error);
+}
+
+/* ---- sessions ---- */
+
+void datastore_close_session(BackupSession *base)
+{
+    Session *session = (Session *)base;
+    if (session->directory >= 0)
+        (void)close(session->directory);
+    if (session->unfinished)
+        (void)datastore_remove(base->store, base->name, NULL);
+    if (session->lock >= 0)
+        (void)close(session->lock);
+    g_free(base->name);
+    g_free(session);
+}
+
+BackupSession *datastore_open_reader(BackupStore *store, const char *name, const Job *job,
+                                     GError **error)
+{
+    int directory = open_backup(store, name, error);
+    if (directory < 0)
+        return NULL;
+    Session *session = g_new(Session, 1);
+    *session = (Session){{store, g_strdup(name)}, job, directory, -1, FALSE};
+    return &session->base;
+}
+
+/* Only an index leads to chunks, so whoever reads none does not wait for a clean-up. */
+GBytes *datastore_get_file(BackupSession *base, const char *file, size_t max, GError **error)
+{
+    Session *session = (Session *)base;
+    if (session->lock < 0 && !g_str_has_suffix(file, ".blob") &&
+        (session->lock =
+             datastore_lock(datastore_of(base->store), FALSE, TRUE, session->job, error)) < 0)
+        return NULL;
+    return datastore_file_read(session->directory, file, max, error);
+}
+
+/* Proxmox's server skips a group that names no owner. */
+static gboolean make_group(const Datastore *store, const char *group, GError **error)
+{
+    for (const char *end = group; *end;) {
+        end = strchrnul(end + 1, '/');
+        g_autofree char *path = g_strndup(group, (gsize)(end - group));
+        if (!datastore_make_folder(store, store->directory, path, 0755))
+            return refuse(error, "write", group);
+    }
+    int folder =
+        openat(store->directory, group, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (folder < 0)
+        return refuse(error, "write", group);
+    g_autoptr(GBytes) owner = g_bytes_new_static(OWNER, strlen(OWNER));
+    gboolean good = faccessat(folder, "owner", F_OK, AT_SYMLINK_NOFOLLOW) == 0 ||
+                    datastore_file_write(store, folder, "owner", owner, 0644, error);
+    (void)close(folder);
+    return good;
+}
+
+static gboolean make_backup(Session *session, const char *group, gint64 earliest,
+                            GError **error)
+{
+    const Datastore *store = datastore_of(session->base.store);
+    for (gint64 time = MAX(earliest, g_get_real_time() / G_USEC_PER_SEC);; time++) {
+        g_free(session->base.name);
+        session->base.name = backup_name_join(group, time);
+        if (mkdirat(store->directory, session->base.name, 0755) == 0)
+            break;
+        if (errno != EEXIST)
+            return refuse(error, "write", session->base.name);
+    }
+    session->unfinished = TRUE;
+    session->directory = open_backup(&store->base, session->base.name, error);
+    if (session->directory >= 0)
+        datastore_adopt(store, session->directory);
+    return session->directory >= 0;
+}
+
+/* The directory's lock tells a copy that is under way from one that was killed. */
+static gboolean take_backup(Session *session, GError **error)
+{
+    const Datastore *store = datastore_of(session->base.store);
+    const char *name = session->base.name;
+    if (mkdirat(store->directory, name, 0755) != 0 && errno != EEXIST)
+        return refuse(error, "write", name);
+    if ((session->directory = open_backup(&store->base, name, error)) < 0)
+        return FALSE;
+    if (flock(session->directory, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+        return wire_fail(error, WIRE_ERROR_BUSY, "another task writes %s to %s", name,
+                         store->base.label);
+    if (faccessat(session->directory, BACKUP_MANIFEST, F_OK, AT_SYMLINK_NOFOLLOW) == 0)
+        return wire_fail(error, WIRE_ERROR_CONFLICT, "%s has a backup %s already",
+                         store->base.label, name);
+    session->unfinished = TRUE;
+    datastore_adopt(store, session->directory);
+    return TRUE;
+}
+
+/* name NULL: the first that is free from `earliest` on. */
+static BackupSession *begin(BackupStore *base, const char *group, const char *name,
+                            gint64 earliest, const Job *job, GError **error)
+{
+    const Datastore *store = datastore_of(base);
+    Session *session = g_new(Session, 1);
+    *session = (Session){
+        {base, g_strdup(name)}, job, -1, datastore_lock(store, FALSE, TRUE, job, error), FALSE};
+    if (session->lock >= 0 && datastore_has_space(store, CHUNK_SIZE, error) &&
+        make_group(store, group, error) &&
+        (name ? take_backup(session, error) : make_backup(session, group, earliest, error)))
+        return &session->base;
+    datastore_close_session(&session->base);
+    return NULL;
+}
+
+BackupSession *datastore_open_writer(BackupStore *store, const char *group, gint64 earliest,
+                                     const Job *job, GError **error)
+{
+    return begin(store, group, NULL, earliest, job, error);
+}
+
+BackupSession *datastore_open_copy(BackupStore *store, const char *name, const Job *job,
+                                   GError **error)
+{
+    g_autofree char *group = g_path_get_dirname(name);
+    return begin(store, group, name, 0, job, error);
+}
+
+/* The mode is given, since under a default ACL the umask does not count. */
+gboolean datastore_put_blob(BackupSession *session, const char *file, GBytes *blob,
+                            gboolean secret, GError **error)
+{
+    return datastore_file_write(datastore_of(session->store), ((Session *)session)->directory,
+                                file, blob, secret ? 0600 : 0644, error);
+}
+
+gboolean datastore_put_index(BackupSession *session, const char *file, const BackupIndex *index,
+                             GError **error)
+{
+    g_autoptr(GBytes) content = backup_index_write(index);
+    return datastore_put_blob(session, file, content, FALSE, error);
+}
+
+gboolean datastore_finish(BackupSession *base, GBytes *manifest, GError **error)
+{
+    Session *session = (Session *)base;
+    if (syncfs(session->directory) != 0)
+        return refuse(error, "write", base->name);
+    session->unfinished = !datastore_put_blob(base, BACKUP_MANIFEST, manifest, FALSE, error);
+    (void)flock(session->directory, LOCK_UN);
+    return !session->unfinished;
+}

@@ -1,0 +1,118 @@
+#include "backend/backup/blob.h"
+#include "backend/backup/datastore/private.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { BLOCK = BACKUP_BLOB_ALIGNMENT, CHUNK_PATH_MAX = 96 };
+
+/* Relative to .chunks: "ab12/ab12...". */
+static void chunk_path(const ChunkDigest *digest, char path[CHUNK_PATH_MAX])
+{
+    char text[CHUNK_DIGEST_TEXT];
+    chunk_digest_print(digest, text);
+    g_snprintf(path, CHUNK_PATH_MAX, "%.4s/%s", text, text);
+}
+
+/* The time of the last access is what a clean-up by Proxmox's server goes by. */
+static void mark_as_used(const Datastore *store, const char *path)
+{
+    const struct timespec times[] = {{.tv_nsec = UTIME_NOW}, {.tv_nsec = UTIME_OMIT}};
+    (void)utimensat(store->chunks, path, times, AT_SYMLINK_NOFOLLOW);
+}
+
+gboolean datastore_has_chunk(BackupSession *session, const ChunkDigest *digest)
+{
+    const Datastore *store = datastore_of(session->store);
+    char path[CHUNK_PATH_MAX];
+    struct stat status;
+    chunk_path(digest, path);
+    if (fstatat(store->chunks, path, &status, AT_SYMLINK_NOFOLLOW) != 0 ||
+        !S_ISREG(status.st_mode) || status.st_size <= BLOB_HEAD)
+        return FALSE;
+    mark_as_used(store, path);
+    return TRUE;
+}
+
+/* Whole blocks go past the page cache where the file system allows it: that spares a copy, and
+ * a backup does not push the guests' files out of memory. A blob that is not aligned to
+ * BLOCK is refused, and written the usual way. */
+static gboolean write_uncached(int file, const guint8 *blob, size_t length)
+{
+    ssize_t direct =
+        fcntl(file, F_SETFL, O_DIRECT) == 0 ? write(file, blob, length - length % BLOCK) : 0;
+    if (direct < 0 && errno != EINVAL && errno != EINTR)
+        return FALSE;
+    size_t done = (size_t)MAX(direct, 0);
+    return fcntl(file, F_SETFL, 0) == 0 && io_write_all(file, blob + done, length - done);
+}
+
+static gboolean write_chunk(const Datastore *store, const char *path, const void *blob,
+                            size_t length, GError **error)
+{
+    static gint serial;
+    char draft[CHUNK_PATH_MAX + 40];
+    g_snprintf(draft, sizeof draft, "%s.tmp_%d_%d", path, (int)getpid(),
+               g_atomic_int_add(&serial, 1));
+    g_autofree char *folder = g_strndup(path, 4);
+    (void)datastore_make_folder(store, store->chunks, folder, 0750);
+    int file = openat(store->chunks, draft,
+                      O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0644);
+    gboolean good = file >= 0 && write_uncached(file, blob, length);
+    if (good)
+        datastore_adopt(store, file);
+    if (file >= 0)
+        good = close(file) == 0 && good;
+    if (good && renameat(store->chunks, draft, store->chunks, path) == 0)
+        return TRUE;
+    wire_error_set(error, WIRE_ERROR_STORAGE, "can't write a chunk of the backup to %s: %s",
+                   store->base.label, g_strerror(errno));
+    (void)unlinkat(store->chunks, draft, 0);
+    return FALSE;
+}
+
+/* Whether the chunk is there in a shape that can be relied upon. */
+static gboolean is_whole(const Datastore *store, const char *path, gboolean *present)
+{
+    *present = faccessat(store->chunks, path, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
+    if (!*present)
+        return FALSE;
+    g_autoptr(GBytes) blob =
+        datastore_file_read(store->chunks, path, blob_bound(CHUNK_MAX), NULL);
+    return blob && blob_is_whole(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob));
+}
+
+gboolean datastore_put_chunk(BackupSession *session, const BackupChunk *chunk, ChunkPut *put,
+                             GError **error)
+{
+    const Datastore *store = datastore_of(session->store);
+    char path[CHUNK_PATH_MAX];
+    gboolean present;
+    chunk_path(&chunk->digest, path);
+    if (is_whole(store, path, &present)) {
+        mark_as_used(store, path);
+        *put = (ChunkPut){0};
+        return TRUE;
+    }
+    g_autoptr(GBytes) blob = backup_chunk_blob(session, chunk, error);
+    size_t size = blob ? g_bytes_get_size(blob) : 0;
+    if (!blob || !datastore_has_space(store, size, error) ||
+        !write_chunk(store, path, g_bytes_get_data(blob, NULL), size, error))
+        return FALSE;
+    *put = (ChunkPut){.stored = size, .healed = present};
+    return TRUE;
+}
+
+GBytes *datastore_get_chunk(BackupSession *session, const ChunkDigest *digest, GError **error)
+{
+    char path[CHUNK_PATH_MAX];
+    chunk_path(digest, path);
+    return datastore_file_read(datastore_of(session->store)->chunks, path,
+                               blob_bound(CHUNK_MAX), error);
+}

@@ -1,0 +1,230 @@
+/* Giving back the space of chunks that no backup needs any more.
+ *
+ * Under the exclusive lock nobody writes or reads, so what no index names is garbage at once,
+ * and a backup without a manifest is what a crash has left.
+ *
+ * All indexes are read first, wherever they lie, and each of their chunks sets a bit that is
+ * chosen by a part of its digest, drawn anew for each run. Chunks whose bit is not set go. By
+ * chance a few stay that could go; the next run, with other bits, finds them. So memory is the
+ * same for stores of any size, and no clock is relied upon.
+ *
+ * An index that can't be read ends the run before anything is deleted: its chunks are not
+ * known.
+ */
+#include "backend/backup/backup.h"
+#include "backend/backup/datastore/private.h"
+#include "backend/base/error.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { BITS = 29, PLACES = 28, DEPTH_MAX = 24, FOLDERS = 65536 };
+
+typedef struct {
+    const Datastore *store;
+    const Job *job;
+    guint8 *bits;
+    guint place; /* of the part of a digest that chooses the bit */
+    CollectStats stats;
+} Collect;
+
+static guint32 bit_of(const Collect *collect, const ChunkDigest *digest)
+{
+    guint32 number;
+    memcpy(&number, digest->bytes + collect->place, sizeof number);
+    return GUINT32_FROM_LE(number) >> (32 - BITS);
+}
+
+static gboolean is_needed(const Collect *collect, const ChunkDigest *digest)
+{
+    guint32 bit = bit_of(collect, digest);
+    return (collect->bits[bit / 8] >> bit % 8 & 1) != 0;
+}
+
+/* ---- what is needed ---- */
+
+static gboolean mark_index(const Collect *collect, int directory, const char *name,
+                           GError **error)
+{
+    g_autoptr(GBytes) bytes = datastore_file_read(directory, name, INDEX_FILE_MAX, error);
+    g_autoptr(BackupIndex) index =
+        bytes ? backup_index_read(g_bytes_get_data(bytes, NULL), g_bytes_get_size(bytes), error)
+              : NULL;
+    for (guint i = 0; index && i < index->count; i++) {
+        guint32 bit = bit_of(collect, backup_index_digest(index, i));
+        collect->bits[bit / 8] |= (guint8)(1u << bit % 8);
+    }
+    return index != NULL;
+}
+
+static gboolean mark_directory(const Collect *collect, const char *path, guint depth,
+                               GError **error)
+{
+    struct stat status;
+    int directory = openat(collect->store->directory, path,
+                           O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    DIR *stream = directory < 0 ? NULL : fdopendir(directory);
+    if (!stream || depth > DEPTH_MAX) {
+        wire_error_set(error, WIRE_ERROR_STORAGE,
+                       "%s can't be looked into, so nothing is "
+                       "cleaned up: %s",
+                       path, g_strerror(errno));
+        if (stream)
+            (void)closedir(stream);
+        return FALSE;
+    }
+    gboolean good = TRUE;
+    const struct dirent *entry;
+    while (good && (errno = 0, entry = readdir(stream)) != NULL) {
+        const char *name = entry->d_name;
+        if (*name == '.')
+            continue;
+        if (fstatat(directory, name, &status, AT_SYMLINK_NOFOLLOW) != 0) {
+            if (errno != ENOENT)
+                break;
+            continue;
+        }
+        g_autofree char *below = g_build_filename(path, name, NULL);
+        /* Backups may lie behind a link: it is not followed, and so ends the clean-up. */
+        if (S_ISDIR(status.st_mode) || S_ISLNK(status.st_mode))
+            good = mark_directory(collect, below, depth + 1, error);
+        else if (g_str_has_suffix(name, ".fidx") || g_str_has_suffix(name, ".didx"))
+            good = mark_index(collect, directory, name, error);
+        if (!good && error && *error && S_ISREG(status.st_mode))
+            g_prefix_error(error,
+                           "nothing is cleaned up, since %s can't be read (delete that "
+                           "backup if it is lost): ",
+                           below);
+    }
+    if (good && errno != 0) {
+        wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be read: %s", path,
+                       g_strerror(errno));
+        good = FALSE;
+    }
+    (void)closedir(stream);
+    return good;
+}
+
+/* ---- what goes ---- */
+
+static gboolean parse_digest(const char *name, ChunkDigest *digest)
+{
+    for (size_t i = 0; i < sizeof digest->bytes; i++) {
+        int high = g_ascii_xdigit_value(name[2 * i]);
+        int low = high < 0 ? -1 : g_ascii_xdigit_value(name[2 * i + 1]);
+        if (low < 0)
+            return FALSE;
+        digest->bytes[i] = (guint8)(high << 4 | low);
+    }
+    return TRUE;
+}
+
+/* Whether the file of a chunk, or what is named after one, is of no use. */
+static gboolean is_garbage(const Collect *collect, int folder, const char *name)
+{
+    ChunkDigest digest;
+    if (strlen(name) < CHUNK_DIGEST_TEXT - 1 || !parse_digest(name, &digest))
+        return FALSE;
+    const char *rest = name + CHUNK_DIGEST_TEXT - 1;
+    if (!*rest)
+        return !is_needed(collect, &digest);
+    if (g_str_has_prefix(rest, ".tmp_"))
+        return TRUE;
+    /* A damaged one is of use to nobody once it was replaced. */
+    g_autofree char *good = g_strndup(name, CHUNK_DIGEST_TEXT - 1);
+    return g_str_has_suffix(rest, ".bad") &&
+           (!is_needed(collect, &digest) || faccessat(folder, good, F_OK, 0) == 0);
+}
+
+static void sweep_folder(Collect *collect, int folder)
+{
+    struct stat status;
+    const struct dirent *entry;
+    DIR *stream = fdopendir(folder);
+    while (stream && (entry = readdir(stream)) != NULL) {
+        if (*entry->d_name == '.' ||
+            fstatat(folder, entry->d_name, &status, AT_SYMLINK_NOFOLLOW) != 0)
+            continue;
+        guint64 bytes = (guint64)status.st_blocks * 512;
+        if (!is_garbage(collect, folder, entry->d_name)) {
+            collect->stats.chunks++;
+            collect->stats.bytes += bytes;
+        } else if (unlinkat(folder, entry->d_name, 0) == 0) {
+            collect->stats.removed++;
+            collect->stats.freed += bytes;
+        }
+    }
+    if (stream)
+        (void)closedir(stream);
+    else
+        (void)close(folder);
+}
+
+static gboolean sweep(Collect *collect, GError **error)
+{
+    g_autoptr(GPtrArray) names = datastore_folders(collect->store, error);
+    if (!names)
+        return FALSE;
+    for (guint i = 0; i < names->len; i++) {
+        if (i % 256 == 0) {
+            job_progress(collect->job, 10 + 90.0 * i / names->len,
+                         "deleting what nobody needs");
+            if (!job_continue(collect->job, error))
+                return FALSE;
+        }
+        int folder = openat(collect->store->chunks, names->pdata[i],
+                            O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+        if (folder >= 0)
+            sweep_folder(collect, folder);
+    }
+    return TRUE;
+}
+
+static guint remove_unfinished(BackupStore *store)
+{
+    g_autoptr(GPtrArray) all = backup_list(store, NULL, NULL);
+    guint removed = 0;
+    for (guint i = 0; all && i < all->len; i++) {
+        const Backup *backup = all->pdata[i];
+        removed += !backup->manifest && !backup->problem && backup_discard(store, backup->name);
+    }
+    return removed;
+}
+
+/* Proxmox's server wants to see them all before it takes a datastore over. Gantry makes each
+ * when it needs it, since they take their time. */
+static gboolean make_folders(const Datastore *store, GError **error)
+{
+    char name[5];
+    for (unsigned i = 0; i < FOLDERS; i++) {
+        g_snprintf(name, sizeof name, "%04x", i);
+        if (!datastore_make_folder(store, store->chunks, name, 0750))
+            return wire_fail(error, WIRE_ERROR_STORAGE,
+                             "can't make the folders of chunks in %s: %s", store->base.label,
+                             g_strerror(errno));
+    }
+    return TRUE;
+}
+
+gboolean datastore_collect(BackupStore *base, CollectOptions options, const Job *job,
+                           CollectStats *stats, GError **error)
+{
+    const Datastore *store = datastore_of(base);
+    int lock = datastore_lock(store, TRUE, options.wait, job, error);
+    if (lock < 0)
+        return FALSE;
+    g_autofree guint8 *bits = g_malloc0((1u << BITS) / 8);
+    Collect collect = {store, job, bits, (guint)g_random_int_range(0, PLACES + 1)};
+    job_progress(job, 0, "finding out what backups need");
+    collect.stats.unfinished = remove_unfinished(base);
+    gboolean good = (!options.complete || make_folders(store, error)) &&
+                    mark_directory(&collect, ".", 0, error) && sweep(&collect, error);
+    (void)close(lock);
+    if (good)
+        *stats = collect.stats;
+    return good;
+}

@@ -1,0 +1,301 @@
+#include "backend/backup/datastore/private.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+enum { LOCK_POLL_US = 200000, RESERVE_PART = 50 };
+static const guint64 RESERVE_MAX = 2ull << 30;
+
+/* ---- the directory ---- */
+
+static gboolean refuse(GError **error, const char *path, const char *what)
+{
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s %s: %s", what, path, g_strerror(errno));
+}
+
+/* Without root there is nothing to give away. */
+static gboolean is_foreign(const Datastore *store)
+{
+    return geteuid() == 0 && (store->user != 0 || store->group != 0);
+}
+
+void datastore_adopt(const Datastore *store, int descriptor)
+{
+    /* Over NFS it may be refused: the file is as good as before. */
+    if (is_foreign(store) && fchown(descriptor, store->user, store->group) != 0)
+        return;
+}
+
+gboolean datastore_make_folder(const Datastore *store, int parent, const char *name,
+                               mode_t mode)
+{
+    if (mkdirat(parent, name, mode) != 0)
+        return errno == EEXIST;
+    return !is_foreign(store) ||
+           fchownat(parent, name, store->user, store->group, AT_SYMLINK_NOFOLLOW) == 0 ||
+           errno == EPERM;
+}
+
+static gboolean make_layout(const Datastore *store)
+{
+    if (!datastore_make_folder(store, store->directory, ".chunks", 0750))
+        return FALSE;
+    int lock =
+        openat(store->directory, ".lock", O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0644);
+    if (lock < 0)
+        return FALSE;
+    datastore_adopt(store, lock);
+    (void)close(lock);
+    return TRUE;
+}
+
+static void datastore_close(BackupStore *base)
+{
+    const Datastore *store = datastore_of(base);
+    if (store->chunks >= 0)
+        (void)close(store->chunks);
+    (void)close(store->directory);
+    g_free(base->label);
+    g_free(base);
+}
+
+static const BackupStoreOps operations = {
+    .close = datastore_close,
+    .groups = datastore_groups,
+    .list = datastore_list,
+    .lists_at_once = TRUE,
+    .remove = datastore_remove,
+    .protect = datastore_protect,
+    .set_notes = datastore_set_notes,
+    .collect = datastore_collect,
+    .verify = datastore_verify,
+    .open_reader = datastore_open_reader,
+    .open_writer = datastore_open_writer,
+    .open_copy = datastore_open_copy,
+    .close_session = datastore_close_session,
+    .get_file = datastore_get_file,
+    .get_chunk = datastore_get_chunk,
+    .has_chunk = datastore_has_chunk,
+    .put_chunk = datastore_put_chunk,
+    .put_blob = datastore_put_blob,
+    .put_index = datastore_put_index,
+    .finish = datastore_finish,
+};
+
+BackupStore *datastore_open(const char *path, gboolean create, GError **error)
+{
+    struct stat status;
+    if (create && g_mkdir_with_parents(path, 0755) != 0) {
+        (void)refuse(error, path, "can't make the directory of backups");
+        return NULL;
+    }
+    int directory =
+        stat(path, &status) == 0 ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    if (directory < 0)
+        return wire_fail_null(
+            error, errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_UNAVAILABLE,
+            "the directory of backups %s can't be opened: %s", path, g_strerror(errno));
+    Datastore *store = g_new(Datastore, 1);
+    *store =
+        (Datastore){{&operations, g_strdup(path)}, directory, -1, status.st_uid, status.st_gid};
+    g_autoptr(BackupStore) base = &store->base;
+    if (create && faccessat(directory, ".lock", F_OK, 0) != 0 && !make_layout(store)) {
+        (void)refuse(error, path, "can't prepare the directory of backups");
+        return NULL;
+    }
+    store->chunks =
+        openat(directory, ".chunks", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (store->chunks >= 0)
+        return g_steal_pointer(&base);
+    return wire_fail_null(
+        error, errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_UNAVAILABLE,
+        errno == ENOENT ? "there are no backups in %s" : "can't open backups in %s", path);
+}
+
+gboolean datastore_is_at(const char *path)
+{
+    g_autofree char *chunks = g_build_filename(path, ".chunks", NULL);
+    return g_file_test(chunks, G_FILE_TEST_IS_DIR);
+}
+
+WireErrorCode datastore_error_code(int reason)
+{
+    switch (reason) {
+    case ENOENT:
+        return WIRE_ERROR_NOT_FOUND;
+    case EFBIG:
+    case ELOOP:
+    case ENOTDIR:
+    case ENXIO:
+        return WIRE_ERROR_PARSE;
+    case EIO:
+    case EBADMSG: /* these two: ext4 and XFS, of their own checksums and structures */
+    case EUCLEAN:
+        return WIRE_ERROR_STORAGE;
+    default:
+        return WIRE_ERROR_UNAVAILABLE;
+    }
+}
+
+GPtrArray *datastore_names(const Datastore *store, const char *path, GError **error)
+{
+    g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);
+    int folder =
+        openat(store->directory, path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    DIR *stream = folder < 0 ? NULL : fdopendir(folder);
+    const struct dirent *entry;
+    while (stream && (errno = 0, entry = readdir(stream)) != NULL)
+        if (*entry->d_name != '.')
+            g_ptr_array_add(names, g_strdup(entry->d_name));
+    const int reason = errno;
+    if (stream)
+        (void)closedir(stream);
+    else if (folder >= 0)
+        (void)close(folder);
+    if (reason != 0 && reason != ENOENT && reason != ENOTDIR && reason != ELOOP)
+        return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "can't read %s/%s: %s",
+                              store->base.label, path, g_strerror(reason));
+    g_ptr_array_sort(names, wire_compare_strings);
+    return g_steal_pointer(&names);
+}
+
+GPtrArray *datastore_folders(const Datastore *store, GError **error)
+{
+    GPtrArray *names = datastore_names(store, ".chunks", error);
+    for (guint i = names ? names->len : 0; i-- > 0;)
+        if (strlen(names->pdata[i]) != 4 || strspn(names->pdata[i], "0123456789abcdef") != 4)
+            g_ptr_array_remove_index(names, i);
+    return names;
+}
+
+/* ---- the lock ---- */
+
+static gboolean refuse_lock(const Datastore *store, GError **error)
+{
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                     "can't lock the directory of backups %s: %s", store->base.label,
+                     g_strerror(errno));
+}
+
+/* A copy of a datastore may lack the empty file, or be read-only. */
+static int open_lock(const Datastore *store)
+{
+    if (faccessat(store->directory, ".lock", F_OK, AT_SYMLINK_NOFOLLOW) != 0 &&
+        errno == ENOENT && !make_layout(store))
+        return -1;
+    int file = openat(store->directory, ".lock", O_RDWR | O_NOFOLLOW | O_CLOEXEC);
+    if (file < 0 && (errno == EACCES || errno == EROFS))
+        file = openat(store->directory, ".lock", O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    return file;
+}
+
+/* A record lock over the whole file, as Proxmox's server takes it, but one that belongs to
+ * the descriptor: the kernel lets both kinds exclude each other, and this one is not lost
+ * when something else in the process closes the file. */
+static gboolean take_lock(const Datastore *store, int file, gboolean exclusive, gboolean wait,
+                          const Job *job, GError **error)
+{
+    const char *waiting = exclusive ? "waiting for backups and restores to end"
+                                    : "waiting for a clean-up of the backups to end";
+    struct flock lock = {.l_type = exclusive ? F_WRLCK : F_RDLCK, .l_whence = SEEK_SET};
+    for (gboolean told = FALSE; fcntl(file, F_OFD_SETLK, &lock) != 0; told = TRUE) {
+        if (errno != EAGAIN && errno != EACCES && errno != EINTR)
+            return refuse_lock(store, error);
+        if (!wait)
+            return wire_fail(error, WIRE_ERROR_BUSY, "%s is in use: %s", store->base.label,
+                             waiting);
+        if (!told) {
+            job_progress(job, -1, waiting);
+            job_log(job, "%s", waiting);
+        }
+        if (!job_continue(job, error))
+            return FALSE;
+        g_usleep(LOCK_POLL_US);
+    }
+    return TRUE;
+}
+
+int datastore_lock(const Datastore *store, gboolean exclusive, gboolean wait, const Job *job,
+                   GError **error)
+{
+    int file = open_lock(store);
+    /* Where the file can't be made, the copy is read without a lock. */
+    gboolean without = file < 0 && !exclusive && (errno == EACCES || errno == EROFS);
+    if (without)
+        file = fcntl(store->directory, F_DUPFD_CLOEXEC, 0);
+    if (file < 0)
+        (void)refuse_lock(store, error);
+    if (file < 0 || without || take_lock(store, file, exclusive, wait, job, error))
+        return file;
+    (void)close(file);
+    return -1;
+}
+
+/* ---- free space ---- */
+
+gboolean datastore_has_space(const Datastore *store, guint64 bytes, GError **error)
+{
+    struct statvfs status = {0};
+    (void)fstatvfs(store->directory, &status);
+    guint64 block = status.f_frsize;
+    guint64 reserve = MIN(status.f_blocks * block / RESERVE_PART, RESERVE_MAX);
+    return status.f_bavail * block >= reserve + bytes ||
+           wire_fail(error, WIRE_ERROR_STORAGE,
+                     "the disk with the backups in %s is nearly full: delete old backups and "
+                     "clean up, or make it larger",
+                     store->base.label);
+}
+
+/* ---- small files ---- */
+
+/* By its size, in one read: io_read_file() would copy each chunk several times. */
+GBytes *datastore_file_read(int directory, const char *name, size_t max, GError **error)
+{
+    struct stat status;
+    int file = openat(directory, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK);
+    guint8 *data = NULL;
+    if (file >= 0 && fstat(file, &status) == 0) {
+        if (!S_ISREG(status.st_mode) || (guint64)status.st_size > max) {
+            errno = EFBIG;
+        } else {
+            data = g_try_malloc((size_t)status.st_size + 1);
+            if (data && !io_read_all(file, data, (size_t)status.st_size))
+                g_clear_pointer(&data, g_free);
+        }
+    }
+    int reason = errno;
+    if (file >= 0)
+        (void)close(file);
+    if (data)
+        return g_bytes_new_take(data, (size_t)status.st_size);
+    return wire_fail_null(error, datastore_error_code(reason), "can't read %s: %s", name,
+                          g_strerror(reason));
+}
+
+gboolean datastore_file_write(const Datastore *store, int directory, const char *name,
+                              GBytes *content, mode_t mode, GError **error)
+{
+    g_autofree char *draft = g_strdup_printf("%s.tmp", name);
+    (void)unlinkat(directory, draft, 0);
+    int file = openat(directory, draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+    if (file < 0)
+        return refuse(error, name, "can't write");
+    datastore_adopt(store, file);
+    gboolean good =
+        io_write_all(file, g_bytes_get_data(content, NULL), g_bytes_get_size(content)) &&
+        fsync(file) == 0;
+    good = close(file) == 0 && good && renameat(directory, draft, directory, name) == 0 &&
+           fsync(directory) == 0;
+    if (good)
+        return TRUE;
+    (void)refuse(error, name, "can't write");
+    (void)unlinkat(directory, draft, 0);
+    return FALSE;
+}

@@ -1,0 +1,89 @@
+/* What the files of the datastore share. */
+#pragma once
+
+#include "backend/backup/datastore/datastore.h"
+#include "backend/base/error.h"
+
+#include <sys/types.h>
+
+typedef struct {
+    BackupStore base; /* its label is its path */
+    int directory, chunks;
+    uid_t user;
+    gid_t group;
+} Datastore;
+
+static inline const Datastore *datastore_of(const BackupStore *store)
+{
+    return (const Datastore *)store;
+}
+
+/* ---- datastore.c ---- */
+
+/* A descriptor that holds the lock until it is closed; -1: WIRE_ERROR_CANCELLED, or, without
+ * wait, WIRE_ERROR_BUSY. Chunks go away only under the exclusive lock. */
+int datastore_lock(const Datastore *store, gboolean exclusive, gboolean wait, const Job *job,
+                   GError **error);
+/* WIRE_ERROR_STORAGE when so many bytes would eat into the reserve. */
+gboolean datastore_has_space(const Datastore *store, guint64 bytes, GError **error);
+/* Gives a new file or directory to the store's owner. */
+void datastore_adopt(const Datastore *store, int descriptor);
+/* Makes it unless it is there. */
+gboolean datastore_make_folder(const Datastore *store, int parent, const char *name,
+                               mode_t mode);
+/* What an errno of opening or reading says about the file:
+ *   WIRE_ERROR_NOT_FOUND    it is not there
+ *   WIRE_ERROR_PARSE        something else is in its place
+ *   WIRE_ERROR_STORAGE      its bytes can't be read, for now or for good
+ *   WIRE_ERROR_UNAVAILABLE  nothing: the node lacks memory or descriptors, or the mount is
+ * stale
+ */
+WireErrorCode datastore_error_code(int reason);
+/* The names in a directory below the store's, without hidden ones, in their order; none if it
+ * is not there. NULL if it can't be read, which must not pass for empty. */
+GPtrArray *datastore_names(const Datastore *store, const char *path, GError **error);
+/* The folders of chunks, such as "ab12": of 65536 that there may be, a small store has few. */
+GPtrArray *datastore_folders(const Datastore *store, GError **error);
+/* Reads a regular file of at most max bytes. Errors: datastore_error_code(). */
+GBytes *datastore_file_read(int directory, const char *name, size_t max, GError **error);
+/* Writes it under another name first, and renames it when it is on the disk. */
+gboolean datastore_file_write(const Datastore *store, int directory, const char *name,
+                              GBytes *content, mode_t mode, GError **error);
+
+/* ---- backups.c: operations of the table, and one for verify() ---- */
+
+gboolean datastore_groups(BackupStore *store, GPtrArray *groups, GError **error);
+gboolean datastore_list(BackupStore *store, const char *group, GPtrArray *backups,
+                        GError **error);
+gboolean datastore_remove(BackupStore *store, const char *name, GError **error);
+gboolean datastore_protect(BackupStore *store, const char *name, gboolean on, GError **error);
+gboolean datastore_set_notes(BackupStore *store, const char *name, const char *notes,
+                             GError **error);
+BackupSession *datastore_open_reader(BackupStore *store, const char *name, const Job *job,
+                                     GError **error);
+BackupSession *datastore_open_writer(BackupStore *store, const char *group, gint64 earliest,
+                                     const Job *job, GError **error);
+BackupSession *datastore_open_copy(BackupStore *store, const char *name, const Job *job,
+                                   GError **error);
+void datastore_close_session(BackupSession *session);
+GBytes *datastore_get_file(BackupSession *session, const char *file, size_t max,
+                           GError **error);
+gboolean datastore_put_blob(BackupSession *session, const char *file, GBytes *blob,
+                            gboolean secret, GError **error);
+gboolean datastore_put_index(BackupSession *session, const char *file, const BackupIndex *index,
+                             GError **error);
+gboolean datastore_finish(BackupSession *session, GBytes *manifest, GError **error);
+/* Sets a key of the manifest's "unprotected". value is taken over. */
+gboolean datastore_annotate(BackupStore *store, const char *name, const char *key,
+                            json_t *value, GError **error);
+
+/* ---- chunks.c, collect.c, verify.c ---- */
+
+GBytes *datastore_get_chunk(BackupSession *session, const ChunkDigest *digest, GError **error);
+gboolean datastore_has_chunk(BackupSession *session, const ChunkDigest *digest);
+gboolean datastore_put_chunk(BackupSession *session, const BackupChunk *chunk, ChunkPut *put,
+                             GError **error);
+gboolean datastore_collect(BackupStore *store, CollectOptions options, const Job *job,
+                           CollectStats *stats, GError **error);
+gboolean datastore_verify(BackupStore *store, const char *node, const Job *job,
+                          VerifyStats *stats, GError **error);

@@ -1,0 +1,259 @@
+/* Reading all that is stored, to find what has been damaged.
+ *
+ * First every chunk is read once. A damaged one is put aside (its name gets ".0.bad" at its
+ * end), so that the next backup that has the same data stores it anew. Then each backup is
+ * looked through for what it lacks. Memory grows only with the damage.
+ *
+ * Only bytes that were read prove damage. A chunk that the disk does not give up (EIO: a bad
+ * sector, a checksum of btrfs or ZFS, or a loose cable) stays where it is; its backups count as
+ * hurt until a later run can read it. Any other failure says nothing about the file, and ends
+ * the run.
+ *
+ * A chunk does not say which key it needs, so an encrypted one is tried with each. If none fits
+ * and its checksum is right, it is noted: it is damaged only if a backup names it whose key is
+ * here.
+ */
+#include "backend/backup/backup.h"
+#include "backend/backup/blob.h"
+#include "backend/backup/datastore/private.h"
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { BAD_MAX = 10 };
+
+typedef struct {
+    BackupStore *store;
+    const char *node;
+    const Job *job;
+    guint8 *data;
+    GHashTable *unopened; /* names of the encrypted chunks that no key has decrypted */
+    GHashTable *unusable; /* names of the chunks that are in place and of no use */
+    VerifyStats stats;
+} Verify;
+
+/* ---- chunks ---- */
+
+static gboolean holds_its_data(const Verify *verify, const BackupKey *key, GBytes *blob,
+                               const char *name)
+{
+    size_t size;
+    ChunkDigest digest;
+    char text[CHUNK_DIGEST_TEXT];
+    if (!blob_open(key, g_bytes_get_data(blob, NULL), g_bytes_get_size(blob), verify->data,
+                   CHUNK_MAX, &size, NULL))
+        return FALSE;
+    backup_key_digest(key, verify->data, size, &digest);
+    chunk_digest_print(&digest, text);
+    return g_str_equal(text, name);
+}
+
+static gboolean chunk_is_good(Verify *verify, GBytes *blob, const char *name)
+{
+    const GPtrArray *keys = verify->store->keys;
+    verify->stats.bytes += g_bytes_get_size(blob);
+    if (!blob_is_encrypted(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob)))
+        return holds_its_data(verify, NULL, blob, name);
+    for (guint i = 0; keys && i < keys->len; i++)
+        if (holds_its_data(verify, keys->pdata[i], blob, name))
+            return TRUE;
+    if (keys && keys->len > 0)
+        g_hash_table_add(verify->unopened, g_strdup(name));
+    return blob_is_whole(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob));
+}
+
+/* Relative to .chunks. The caller frees it. */
+static char *path_of(const char *name)
+{
+    return g_strdup_printf("%.4s/%s", name, name);
+}
+
+static void put_aside(Verify *verify, const char *name)
+{
+    const int chunks = datastore_of(verify->store)->chunks;
+    g_autofree char *path = path_of(name);
+    verify->stats.bad++;
+    job_log(verify->job, "chunk %s is damaged", name);
+    for (int i = 0; i < BAD_MAX; i++) {
+        g_autofree char *bad = g_strdup_printf("%s.%d.bad", path, i);
+        if (renameat2(chunks, path, chunks, bad, RENAME_NOREPLACE) == 0)
+            return;
+    }
+    g_hash_table_add(verify->unusable, g_strdup(name)); /* a storage that is read-only */
+}
+
+static gboolean verify_chunk(Verify *verify, const char *name, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autofree char *path = path_of(name);
+    g_autoptr(GBytes) blob = datastore_file_read(datastore_of(verify->store)->chunks, path,
+                                                 blob_bound(CHUNK_MAX), &failure);
+    verify->stats.chunks++;
+    if (blob ? chunk_is_good(verify, blob, name)
+             : wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
+        return TRUE;
+    if (blob || wire_error_code(failure) == WIRE_ERROR_PARSE) {
+        put_aside(verify, name);
+        return TRUE;
+    }
+    if (!backup_error_is_damage(failure))
+        return wire_pass(error, &failure);
+    verify->stats.unread++;
+    g_hash_table_add(verify->unusable, g_strdup(name));
+    job_log(verify->job, "%s", failure->message);
+    return TRUE;
+}
+
+static gboolean verify_chunks(Verify *verify, GError **error)
+{
+    const Datastore *store = datastore_of(verify->store);
+    g_autoptr(GPtrArray) folders = datastore_folders(store, error);
+    for (guint i = 0; folders && i < folders->len; i++) {
+        if (i % 64 == 0)
+            job_progress(verify->job, 95.0 * i / folders->len, "reading all chunks");
+        g_autofree char *path = g_strconcat(".chunks/", folders->pdata[i], NULL);
+        g_autoptr(GPtrArray) names = datastore_names(store, path, error);
+        if (!names)
+            return FALSE;
+        for (guint k = 0; k < names->len; k++)
+            if (strlen(names->pdata[k]) == CHUNK_DIGEST_TEXT - 1 &&
+                g_str_has_prefix(names->pdata[k], folders->pdata[i]) &&
+                (!verify_chunk(verify, names->pdata[k], error) ||
+                 !job_continue(verify->job, error)))
+                return FALSE;
+    }
+    return folders != NULL;
+}
+
+/* ---- backups ---- */
+
+/* Adds to *missing if a restore would fail at that chunk. */
+static gboolean count_missing(Verify *verify, const BackupIndex *index, guint place,
+                              guint *missing, GError **error)
+{
+    char name[CHUNK_DIGEST_TEXT];
+    chunk_digest_print(backup_index_digest(index, place), name);
+    g_autofree char *path = path_of(name);
+    if (faccessat(datastore_of(verify->store)->chunks, path, F_OK, AT_SYMLINK_NOFOLLOW) != 0) {
+        if (datastore_error_code(errno) == WIRE_ERROR_UNAVAILABLE)
+            return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "can't read %s: %s", path,
+                             g_strerror(errno));
+        ++*missing;
+    } else if (index->key && g_hash_table_remove(verify->unopened, name)) {
+        put_aside(verify, name);
+        ++*missing;
+    } else if (g_hash_table_contains(verify->unusable, name)) {
+        ++*missing;
+    }
+    return TRUE;
+}
+
+static gboolean file_is_good(Verify *verify, const BackupReader *reader, const char *name,
+                             GError **error)
+{
+    if (g_str_has_suffix(name, ".blob")) {
+        g_autoptr(GBytes) content = backup_reader_is_locked(reader)
+                                        ? backup_reader_stored_blob(reader, name, error)
+                                        : backup_reader_blob(reader, name, error);
+        return content != NULL;
+    }
+    g_autoptr(BackupIndex) index = backup_reader_index(reader, name, error);
+    guint missing = 0;
+    for (guint i = 0; index && i < index->count; i++)
+        if (!count_missing(verify, index, i, &missing, error))
+            return FALSE;
+    if (missing > 0)
+        wire_error_set(error, WIRE_ERROR_PARSE,
+                       "%u of %u chunks of %s are damaged, missing or unreadable", missing,
+                       index->count, name);
+    return index && missing == 0;
+}
+
+/* As Proxmox's server notes it; it wants the name of a task of its own kind. */
+static json_t *state_json(const Verify *verify, const char *state)
+{
+    g_autofree char *task = g_strdup_printf(
+        "UPID:%s:%08X:%08X:%08X:%08X:verify:gantry:root@pam:", verify->node, (unsigned)getpid(),
+        0u, 0u, (unsigned)(g_get_real_time() / G_USEC_PER_SEC));
+    return json_pack("{s:s,s:s}", "upid", task, "state", state);
+}
+
+/* Takes the failure over. FALSE if it says nothing about the backup. */
+static gboolean add_damage(GPtrArray *damage, GError **failure, GError **error)
+{
+    if (!backup_error_is_damage(*failure))
+        return wire_pass(error, failure);
+    g_ptr_array_add(damage, g_strdup((*failure)->message));
+    g_clear_error(failure);
+    return TRUE;
+}
+
+/* Adds a line for each file that is damaged. WIRE_ERROR_NOT_FOUND: it is unfinished, or has
+ * been deleted. */
+static gboolean find_damage(Verify *verify, const char *name, GPtrArray *damage, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(BackupReader) reader =
+        backup_reader_open_stored(verify->store, name, verify->job, &failure);
+    if (!reader)
+        return wire_error_code(failure) == WIRE_ERROR_NOT_FOUND
+                   ? wire_pass(error, &failure)
+                   : add_damage(damage, &failure, error);
+    verify->stats.locked += backup_reader_is_locked(reader);
+    JSON_EACH (file, json_object_get(reader->manifest, "files"))
+        if (!file_is_good(verify, reader, wire_get_string(file, "filename", ""), &failure) &&
+            !add_damage(damage, &failure, error))
+            return FALSE;
+    return TRUE;
+}
+
+static gboolean verify_backup(Verify *verify, const Backup *backup, GError **error)
+{
+    g_autoptr(GPtrArray) damage = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(GError) failure = NULL;
+    if (!find_damage(verify, backup->name, damage, &failure))
+        return wire_error_code(failure) == WIRE_ERROR_NOT_FOUND || wire_pass(error, &failure);
+    if (backup->manifest &&
+        !datastore_annotate(verify->store, backup->name, "verify_state",
+                            state_json(verify, damage->len ? "failed" : "ok"), &failure)) {
+        if (wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
+            return TRUE; /* it was deleted while it was read */
+        job_log(verify->job, "%s", failure->message);
+    }
+    verify->stats.backups += backup->manifest != NULL;
+    verify->stats.hurt += damage->len > 0;
+    for (guint i = 0; i < damage->len; i++)
+        job_log(verify->job, "backup %s is damaged: %s", backup->name,
+                (char *)damage->pdata[i]);
+    return TRUE;
+}
+
+gboolean datastore_verify(BackupStore *store, const char *node, const Job *job,
+                          VerifyStats *stats, GError **error)
+{
+    int lock = datastore_lock(datastore_of(store), FALSE, TRUE, job, error);
+    if (lock < 0)
+        return FALSE;
+    g_autofree guint8 *data = g_malloc(CHUNK_MAX);
+    g_autoptr(GHashTable) unopened =
+        g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    g_autoptr(GHashTable) unusable =
+        g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    Verify verify = {store, node, job, data, unopened, unusable};
+    g_autoptr(GPtrArray) all =
+        verify_chunks(&verify, error) ? backup_list(store, NULL, error) : NULL;
+    gboolean good = all != NULL;
+    for (guint i = 0; good && i < all->len; i++)
+        good = verify_backup(&verify, all->pdata[i], error);
+    (void)close(lock);
+    if (good)
+        *stats = verify.stats;
+    else
+        g_prefix_error(error, "%s was not verified to its end: ", store->label);
+    return good;
+}

@@ -1,0 +1,321 @@
+/* Listing and changing the backups on a server, by its API. */
+#include "backend/backup/backup.h"
+#include "backend/backup/blob.h"
+#include "backend/backup/name.h"
+#include "backend/backup/pbs/server_private.h"
+#include "backend/base/error.h"
+
+#include <string.h>
+
+enum { NAMESPACES_MAX = 1000, GROUPS_MAX = 100000 };
+enum { CACHE_BYTES = 32 << 20, CACHE_S = 3600 };
+
+/* ---- names ---- */
+
+json_t *server_address(const BackupStore *store, const char *group, gint64 time)
+{
+    g_auto(GStrv) words = g_strsplit(group, "/", -1);
+    g_autoptr(GString) space = g_string_new(client_of(store)->namespace);
+    char **word = words;
+    for (; word[2]; word += 2)
+        g_string_append_printf(space, "%s%s", space->len ? "/" : "", word[1]);
+    return json_pack("{s:s*,s:s,s:s,s:o*}", "ns", space->len ? space->str : NULL, "backup-type",
+                     word[0], "backup-id", word[1], "backup-time",
+                     time ? json_integer(time) : NULL);
+}
+
+json_t *server_address_of(const BackupStore *store, const char *name, GError **error)
+{
+    gint64 time;
+    g_autofree char *group = NULL;
+    return backup_name_split(name, &group, &time, error) ? server_address(store, group, time)
+                                                         : NULL;
+}
+
+/* "ns/b/" of the server's "a/b" in the store of "a". NULL: it lies outside. Caller frees. */
+static char *prefix_of(const char *own, const char *space)
+{
+    if (!g_str_has_prefix(space, own))
+        return NULL;
+    const char *rest = space + strlen(own);
+    if (*own && *rest && *rest++ != '/')
+        return NULL;
+    g_auto(GStrv) levels = g_strsplit(rest, "/", -1);
+    GString *prefix = g_string_new(NULL);
+    for (char **level = levels; *level; level++)
+        g_string_append_printf(prefix, "ns/%s/", *level);
+    return g_string_free(prefix, FALSE);
+}
+
+/* ---- groups ---- */
+
+static gboolean add_groups(PbsClient *client, const char *space, GPtrArray *groups,
+                           GError **error)
+{
+    g_autofree char *prefix = prefix_of(client->namespace, space);
+    if (!prefix)
+        return TRUE;
+    g_autoptr(json_t) rows = pbs_client_list(
+        client, "groups", json_pack("{s:s*}", "ns", *space ? space : NULL), error);
+    if (rows && groups->len + json_array_size(rows) > GROUPS_MAX)
+        return pbs_client_refuse_answer(client, error);
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        g_autofree char *group =
+            g_strdup_printf("%s%s/%s", prefix, wire_get_string(row, "backup-type", ""),
+                            wire_get_string(row, "backup-id", ""));
+        if (!backup_group_is_good(group))
+            return pbs_client_refuse_answer(client, error);
+        g_ptr_array_add(groups, g_steal_pointer(&group));
+    }
+    return rows != NULL;
+}
+
+/* Not WIRE_ERROR_NOT_FOUND, which would pass for a storage that has no backups yet. */
+static gboolean server_groups(BackupStore *store, GPtrArray *groups, GError **error)
+{
+    PbsClient *client = client_of(store);
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(json_t) spaces = pbs_client_list(
+        client, "namespace",
+        json_pack("{s:s*}", "parent", *client->namespace ? client->namespace : NULL), &failure);
+    if (json_array_size(spaces) > NAMESPACES_MAX)
+        return pbs_client_refuse_answer(client, error);
+    for (size_t i = 0; !failure && i < json_array_size(spaces); i++)
+        (void)add_groups(client, wire_get_string(json_array_get(spaces, i), "ns", ""), groups,
+                         &failure);
+    g_ptr_array_sort(groups, wire_compare_strings);
+    if (failure && wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "%s", failure->message);
+    if (!failure)
+        return TRUE;
+    return wire_pass(error, &failure);
+}
+
+/* ---- manifests ---- */
+
+/* The server's list lacks most of a manifest, and each costs a request. So a process keeps
+ * those that it has read, by their row in the list, which has the manifest's size, its last
+ * verification and the first line of its notes. One with further lines is not kept: the result
+ * of a boot test may change there and leave the row as it is. */
+G_LOCK_DEFINE_STATIC(cache);
+static struct {
+    GHashTable *blobs;
+    size_t bytes;
+    gint64 expires; /* monotonic */
+} cache;
+
+static void release_bytes(gpointer bytes)
+{
+    g_bytes_unref(bytes);
+}
+
+static void cache_clear(void)
+{
+    G_LOCK(cache);
+    cache.expires = 0;
+    G_UNLOCK(cache);
+}
+
+static GBytes *cache_get(const char *key)
+{
+    G_LOCK(cache);
+    if (cache.bytes > CACHE_BYTES || g_get_monotonic_time() >= cache.expires) {
+        g_clear_pointer(&cache.blobs, g_hash_table_unref);
+        cache.blobs = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, release_bytes);
+        cache.bytes = 0;
+        cache.expires = g_get_monotonic_time() + (gint64)CACHE_S * G_USEC_PER_SEC;
+    }
+    GBytes *blob = g_hash_table_lookup(cache.blobs, key);
+    blob = blob ? g_bytes_ref(blob) : NULL;
+    G_UNLOCK(cache);
+    return blob;
+}
+
+static void cache_put(const char *key, GBytes *blob)
+{
+    G_LOCK(cache);
+    g_hash_table_insert(cache.blobs, g_strdup(key), g_bytes_ref(blob));
+    cache.bytes += g_bytes_get_size(blob) + strlen(key);
+    G_UNLOCK(cache);
+}
+
+static gboolean has_more_lines(const char *group, gint64 time, GBytes *blob)
+{
+    g_autoptr(Backup) backup = backup_new(group, time, blob);
+    const char *notes = backup_notes(backup->manifest);
+    return notes && strchr(notes, '\n');
+}
+
+static GBytes *read_manifest(BackupStore *store, const char *group, gint64 time,
+                             const json_t *row, GError **error)
+{
+    g_autofree char *text = json_dumps(row, JSON_COMPACT | JSON_SORT_KEYS);
+    g_autofree char *whole = g_strjoin(" ", store->label, group, text, NULL);
+    g_autofree char *key = g_compute_checksum_for_string(G_CHECKSUM_SHA256, whole, -1);
+    GBytes *blob = cache_get(key);
+    if (blob)
+        return blob;
+    json_t *params = server_address(store, group, time);
+    json_object_set_new(params, "file-name", json_string(BACKUP_MANIFEST));
+    blob = pbs_client_download(client_of(store), "download", params,
+                               blob_bound(BACKUP_FILE_MAX), error);
+    if (blob && !has_more_lines(group, time, blob))
+        cache_put(key, blob);
+    return blob;
+}
+
+/* ---- backups ---- */
+
+static gboolean is_finished(const json_t *row)
+{
+    return wire_array_find(json_object_get(row, "files"), "filename", BACKUP_MANIFEST) != NULL;
+}
+
+/* A token may see a backup of another owner that it may not read: the row is all there is. */
+static Backup *read_backup(BackupStore *store, const char *group, gint64 time, json_t *row,
+                           GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(GBytes) blob =
+        is_finished(row) ? read_manifest(store, group, time, row, &failure) : NULL;
+    const WireErrorCode code = failure ? wire_error_code(failure) : WIRE_ERROR_NOT_FOUND;
+    if (code != WIRE_ERROR_NOT_FOUND && code != WIRE_ERROR_NOT_ALLOWED &&
+        code != WIRE_ERROR_FAILED)
+        return wire_pass_null(error, &failure);
+    Backup *backup = backup_new(group, time, blob);
+    backup->is_protected = wire_get_boolean(row, "protected", FALSE);
+    if (code == WIRE_ERROR_FAILED)
+        backup->problem = g_strdup(failure->message);
+    else if (code == WIRE_ERROR_NOT_ALLOWED)
+        backup->manifest =
+            json_pack("{s:O,s:{s:O*,s:O*,s:O*}}", "files", json_object_get(row, "files"),
+                      "unprotected", "notes", json_object_get(row, "comment"), "verify_state",
+                      json_object_get(row, "verification"), "key-fingerprint",
+                      json_object_get(row, "fingerprint"));
+    return backup;
+}
+
+static gint64 time_of(const json_t *row)
+{
+    return wire_get_integer(row, "backup-time", 0);
+}
+
+static gint newest_first(gconstpointer a, gconstpointer b)
+{
+    gint64 first = time_of(*(json_t *const *)a), second = time_of(*(json_t *const *)b);
+    return (first < second) - (first > second);
+}
+
+/* A group that is not there has no backups. */
+static gboolean server_list(BackupStore *store, const char *group, GPtrArray *backups,
+                            GError **error)
+{
+    char text[BACKUP_TIME_LENGTH + 1];
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(json_t) rows = pbs_client_list(client_of(store), "snapshots",
+                                             server_address(store, group, 0), &failure);
+    if (!rows && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
+        return wire_pass(error, &failure);
+    g_autoptr(GPtrArray) sorted = g_ptr_array_new();
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        g_ptr_array_add(sorted, json_array_get(rows, i));
+    g_ptr_array_sort(sorted, newest_first);
+    for (guint i = 0; i < sorted->len; i++) {
+        const gint64 time = time_of(sorted->pdata[i]);
+        backup_time_print(time, text);
+        /* A backup that is listed twice would push itself out of retention. */
+        if (backup_time_parse(text) == 0 || (i > 0 && time == time_of(sorted->pdata[i - 1])))
+            return pbs_client_refuse_answer(client_of(store), error);
+        Backup *backup = read_backup(store, group, time, sorted->pdata[i], error);
+        if (!backup)
+            return FALSE;
+        g_ptr_array_add(backups, backup);
+    }
+    return TRUE;
+}
+
+/* more is taken over, and may be NULL. */
+static gboolean change(BackupStore *store, const char *name, const char *method,
+                       const char *path, json_t *more, GError **error)
+{
+    g_autoptr(json_t) taken = more;
+    g_autoptr(GError) failure = NULL;
+    json_t *params = server_address_of(store, name, error);
+    if (!params)
+        return FALSE;
+    (void)json_object_update(params, taken);
+    g_autoptr(json_t) done = pbs_client_call(client_of(store), method, path, params, &failure);
+    if (done)
+        return TRUE;
+    if (wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
+        return wire_fail(error, WIRE_ERROR_NOT_FOUND, "there is no backup %s", name);
+    if (wire_error_code(failure) == WIRE_ERROR_STATE)
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "the backup %s is protected: end that with 'gantry backup set --protected=no'",
+            name);
+    return wire_pass(error, &failure);
+}
+
+static gboolean server_remove(BackupStore *store, const char *name, GError **error)
+{
+    return change(store, name, "DELETE", "snapshots", NULL, error);
+}
+
+static gboolean server_protect(BackupStore *store, const char *name, gboolean on,
+                               GError **error)
+{
+    return change(store, name, "PUT", "protected", json_pack("{s:b}", "protected", on), error);
+}
+
+static gboolean server_set_notes(BackupStore *store, const char *name, const char *notes,
+                                 GError **error)
+{
+    gboolean good =
+        change(store, name, "PUT", "notes", json_pack("{s:s}", "notes", notes), error);
+    cache_clear();
+    return good;
+}
+
+/* ---- the store ---- */
+
+static void server_close(BackupStore *store)
+{
+    pbs_client_free(client_of(store));
+    g_free(store->label);
+    g_free(store);
+}
+
+static const BackupStoreOps operations = {
+    .close = server_close,
+    .groups = server_groups,
+    .list = server_list,
+    .remove = server_remove,
+    .protect = server_protect,
+    .set_notes = server_set_notes,
+    .collect = server_collect,
+    .verify = server_verify,
+    .open_reader = server_open_reader,
+    .open_writer = server_open_writer,
+    .open_copy = server_open_copy,
+    .close_session = server_close_session,
+    .get_file = server_get_file,
+    .get_chunk = server_get_chunk,
+    .has_chunk = server_has_chunk,
+    .put_chunk = server_put_chunk,
+    .put_blob = server_put_blob,
+    .put_index = server_put_index,
+    .finish = server_finish,
+};
+
+BackupStore *backup_server_open(PbsClient *client)
+{
+    Server *server = g_new(Server, 1);
+    *server = (Server){{&operations,
+                        g_strdup_printf("%s:%s%s%s", client->server, client->datastore,
+                                        *client->namespace ? "/" : "", client->namespace),
+                        CHUNK_SIZE},
+                       client};
+    return &server->base;
+}

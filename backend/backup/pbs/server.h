@@ -1,0 +1,16 @@
+/* pbs/server - the store of backups (store.h) that is a datastore of a Proxmox Backup
+ * Server.
+ *
+ * Names are relative to the client's namespace. The server lets a backup name only the chunks
+ * that it has uploaded and those of its group's last backup, so other chunks are sent although
+ * the server may have them. It takes disks only in chunks of 4 MiB, and no backup that is older
+ * than its group's last. It removes a backup whose session ends unfinished. collect() and
+ * verify() start the server's own tasks, and wait for them.
+ */
+#pragma once
+
+#include "backend/backup/store.h"
+#include "backend/pbs/client.h"
+
+/* Takes the client over. Nothing is asked of the server yet. */
+BackupStore *backup_server_open(PbsClient *client);

@@ -1,0 +1,47 @@
+/* What the files of the store on a server share. */
+#pragma once
+
+#include "backend/backup/pbs/server.h"
+
+typedef struct {
+    BackupStore base;
+    PbsClient *client;
+} Server;
+
+static inline PbsClient *client_of(const BackupStore *store)
+{
+    return ((const Server *)store)->client;
+}
+
+/* ---- server.c ---- */
+
+/* The parameters that name a group, and a backup of it unless time is 0. A new object. */
+json_t *server_address(const BackupStore *store, const char *group, gint64 time);
+/* The same from a backup's name. WIRE_ERROR_PARAMS. */
+json_t *server_address_of(const BackupStore *store, const char *name, GError **error);
+
+/* ---- server_session.c, server_tasks.c: operations of the table ---- */
+
+BackupSession *server_open_reader(BackupStore *store, const char *name, const Job *job,
+                                  GError **error);
+BackupSession *server_open_writer(BackupStore *store, const char *group, gint64 earliest,
+                                  const Job *job, GError **error);
+BackupSession *server_open_copy(BackupStore *store, const char *name, const Job *job,
+                                GError **error);
+void server_close_session(BackupSession *session);
+GBytes *server_get_file(BackupSession *session, const char *file, size_t max, GError **error);
+GBytes *server_get_chunk(BackupSession *session, const ChunkDigest *digest, GError **error);
+gboolean server_has_chunk(BackupSession *session, const ChunkDigest *digest);
+void server_begin_index(BackupSession *session, const char *file);
+gboolean server_put_chunk(BackupSession *session, const BackupChunk *chunk, ChunkPut *put,
+                          GError **error);
+gboolean server_put_blob(BackupSession *session, const char *file, GBytes *blob,
+                         gboolean secret, GError **error);
+gboolean server_put_index(BackupSession *session, const char *file, const BackupIndex *index,
+                          GError **error);
+gboolean server_finish(BackupSession *session, GBytes *manifest, GError **error);
+
+gboolean server_collect(BackupStore *store, CollectOptions options, const Job *job,
+                        CollectStats *stats, GError **error);
+gboolean server_verify(BackupStore *store, const char *node, const Job *job, VerifyStats *stats,
+                       GError **error);

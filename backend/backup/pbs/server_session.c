@@ -1,0 +1,387 @@
+/* Reading and writing one backup on a server.
+ *
+ * The server takes a chunk only for an index that is open, but then lets every index of the
+ * session name it. Which file a chunk is for is not known when it is stored, and a container's
+ * first pass is for none. So all chunks go up for one index of their own, UPLOAD, which in the
+ * end names the first of them and is not in the manifest.
+ */
+#include "backend/backup/blob.h"
+#include "backend/backup/name.h"
+#include "backend/backup/pbs/server_private.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#define UPLOAD "upload.didx"
+#define SPOOL  "/var/tmp/gantry-chunks-XXXXXX"
+
+/* The server reads 64 KiB of parameters, and has so many indexes in a session. */
+enum { APPEND_MAX = 512, FILES_MAX = 256 };
+
+typedef struct {
+    off_t offset;
+    size_t length;
+} Spooled;
+
+typedef struct {
+    BackupSession base;
+    PbsHttp2 *connection; /* NULL after finish() */
+    gboolean writes;
+    GMutex mutex;        /* over all below */
+    GHashTable *known;   /* digests that an index may name */
+    gint64 upload;       /* the server's number for UPLOAD; 0: it is not open */
+    BackupIndex *first;  /* what UPLOAD will be */
+    GHashTable *spooled; /* Spooled by digest: a writer cannot download */
+    int spool;           /* a file without a name; -1: none yet */
+} Session;
+
+static GBytes *call(const Session *session, PbsSessionCall what, GError **error)
+{
+    return pbs_session_call(client_of(session->base.store), session->connection, what, error);
+}
+
+static gboolean tell(const Session *session, PbsSessionCall what, GError **error)
+{
+    g_autoptr(json_t) data =
+        pbs_client_parse(client_of(session->base.store), call(session, what, error), error);
+    return data != NULL;
+}
+
+static json_t *digest_json(const ChunkDigest *digest)
+{
+    char text[CHUNK_DIGEST_TEXT];
+    chunk_digest_print(digest, text);
+    return json_string(text);
+}
+
+/* ---- opening ---- */
+
+void server_close_session(BackupSession *base)
+{
+    Session *session = (Session *)base;
+    pbs_http2_free(session->connection);
+    g_hash_table_unref(session->known);
+    g_hash_table_unref(session->spooled);
+    backup_index_free(session->first);
+    if (session->spool >= 0)
+        (void)close(session->spool);
+    g_mutex_clear(&session->mutex);
+    g_free(base->name);
+    g_free(session);
+}
+
+static Session *open_session(BackupStore *store, const char *name, gboolean writes,
+                             const Job *job, GError **error)
+{
+    json_t *params = server_address_of(store, name, error);
+    PbsHttp2 *connection =
+        params ? pbs_session_open(client_of(store), writes, params, job, error) : NULL;
+    if (!connection)
+        return NULL;
+    Session *session = g_new(Session, 1);
+    *session = (Session){{store, g_strdup(name)},
+                         connection,
+                         writes,
+                         .known = chunk_table_new(),
+                         .first = backup_index_new_dynamic(),
+                         .spooled = chunk_table_new(),
+                         .spool = -1};
+    g_mutex_init(&session->mutex);
+    return session;
+}
+
+BackupSession *server_open_reader(BackupStore *store, const char *name, const Job *job,
+                                  GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    Session *session = open_session(store, name, FALSE, job, &failure);
+    if (session)
+        return &session->base;
+    if (wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "there is no backup %s", name);
+    return wire_pass_null(error, &failure);
+}
+
+/* *content stays NULL when the server has no such file, or no last backup that it trusts. */
+static gboolean get_previous(const Session *session, const char *file, size_t max,
+                             GBytes **content, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    *content = call(session,
+                    (PbsSessionCall){"GET", "/previous",
+                                     json_pack("{s:s}", "archive-name", file), .max = max},
+                    &failure);
+    if (*content || wire_error_code(failure) == WIRE_ERROR_FAILED ||
+        wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
+        return TRUE;
+    return wire_pass(error, &failure);
+}
+
+static json_t *parse_manifest(GBytes *blob)
+{
+    size_t size = 0;
+    g_autofree char *text = g_malloc(BACKUP_FILE_MAX);
+    return blob_read(g_bytes_get_data(blob, NULL), g_bytes_get_size(blob), text,
+                     BACKUP_FILE_MAX, &size, NULL)
+               ? json_loadb(text, size, 0, NULL)
+               : NULL;
+}
+
+/* Downloading an index of the last backup is what allows this one to name its chunks. */
+static gboolean learn_previous(const Session *session, GError **error)
+{
+    g_autoptr(GBytes) blob = NULL;
+    if (!get_previous(session, BACKUP_MANIFEST, blob_bound(BACKUP_FILE_MAX), &blob, error))
+        return FALSE;
+    g_autoptr(json_t) manifest = blob ? parse_manifest(blob) : NULL;
+    const json_t *files = json_object_get(manifest, "files");
+    for (size_t i = 0; i < MIN(json_array_size(files), FILES_MAX); i++) {
+        const char *file = wire_get_string(json_array_get(files, i), "filename", "");
+        g_autoptr(GBytes) content = NULL;
+        if (g_str_has_suffix(file, "idx") && backup_word_is_good(file, strlen(file)) &&
+            !get_previous(session, file, INDEX_FILE_MAX, &content, error))
+            return FALSE;
+        g_autoptr(BackupIndex) index = content
+                                           ? backup_index_read(g_bytes_get_data(content, NULL),
+                                                               g_bytes_get_size(content), NULL)
+                                           : NULL;
+        for (guint k = 0;
+             index && k < index->count && g_hash_table_size(session->known) < CHUNK_COUNT_MAX;
+             k++)
+            chunk_table_add(session->known, backup_index_digest(index, k), NULL, 0);
+    }
+    return TRUE;
+}
+
+/* Each level of the backup's namespace that lies below the store's. */
+static gboolean make_namespace(BackupStore *store, const char *name, GError **error)
+{
+    g_auto(GStrv) words = g_strsplit(name, "/", -1);
+    g_autoptr(GString) parent = g_string_new(client_of(store)->namespace);
+    for (char **word = words; g_str_equal(*word, "ns"); word += 2) {
+        g_autoptr(GError) failure = NULL;
+        g_autoptr(json_t) made =
+            pbs_client_call(client_of(store), "POST", "namespace",
+                            json_pack("{s:s,s:s*}", "name", word[1], "parent",
+                                      parent->len ? parent->str : NULL),
+                            &failure);
+        g_string_append_printf(parent, "%s%s", parent->len ? "/" : "", word[1]);
+        if (!made && wire_error_code(failure) != WIRE_ERROR_CONFLICT)
+            return wire_fail(error, wire_error_code(failure),
+                             "the namespace %s can't be made, so add it on the server: %s",
+                             parent->str, failure->message);
+    }
+    return TRUE;
+}
+
+BackupSession *server_open_copy(BackupStore *store, const char *name, const Job *job,
+                                GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    Session *session = open_session(store, name, TRUE, job, &failure);
+    if (!session && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
+        g_propagate_error(error, g_steal_pointer(&failure));
+    else if (!session && make_namespace(store, name, error))
+        session = open_session(store, name, TRUE, job, error);
+    if (!session)
+        return NULL;
+    if (learn_previous(session, error))
+        return &session->base;
+    server_close_session(&session->base);
+    return NULL;
+}
+
+BackupSession *server_open_writer(BackupStore *store, const char *group, gint64 earliest,
+                                  const Job *job, GError **error)
+{
+    g_autofree char *name = backup_name_join(group, MAX(earliest, wire_now()));
+    return server_open_copy(store, name, job, error);
+}
+
+/* ---- reading ---- */
+
+GBytes *server_get_file(BackupSession *session, const char *file, size_t max, GError **error)
+{
+    return call(
+        (Session *)session,
+        (PbsSessionCall){"GET", "/download", json_pack("{s:s}", "file-name", file), .max = max},
+        error);
+}
+
+static GBytes *read_spooled(Session *session, const ChunkDigest *digest, GError **error)
+{
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&session->mutex);
+    const Spooled *spooled = g_hash_table_lookup(session->spooled, digest);
+    if (!spooled)
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "it was not kept");
+    g_autofree guint8 *blob = g_malloc(spooled->length);
+    if (lseek(session->spool, spooled->offset, SEEK_SET) < 0 ||
+        !io_read_all(session->spool, blob, spooled->length))
+        return wire_fail_null(error, WIRE_ERROR_STORAGE,
+                              "its copy in /var/tmp can't be read: %s", g_strerror(errno));
+    return g_bytes_new_take(g_steal_pointer(&blob), spooled->length);
+}
+
+GBytes *server_get_chunk(BackupSession *base, const ChunkDigest *digest, GError **error)
+{
+    Session *session = (Session *)base;
+    if (session->writes)
+        return read_spooled(session, digest, error);
+    return call(session,
+                (PbsSessionCall){"GET", "/chunk",
+                                 json_pack("{s:o}", "digest", digest_json(digest)),
+                                 .max = blob_bound(CHUNK_MAX)},
+                error);
+}
+
+/* ---- indexes ---- */
+
+/* The server's number for it; 0: it has failed. */
+static gint64 create_index(const Session *session, const char *file, const BackupIndex *index,
+                           GError **error)
+{
+    const PbsClient *client = client_of(session->base.store);
+    const PbsSessionCall what = {
+        "POST", index->fixed ? "/fixed_index" : "/dynamic_index",
+        json_pack("{s:s,s:o*}", "archive-name", file, "size",
+                  index->fixed ? json_integer((json_int_t)index->size) : NULL)};
+    g_autoptr(json_t) number = pbs_client_parse(client, call(session, what, error), error);
+    return number && (json_integer_value(number) > 0 || pbs_client_refuse_answer(client, error))
+               ? json_integer_value(number)
+               : 0;
+}
+
+static gboolean fill_index(const Session *session, gint64 number, const BackupIndex *index,
+                           GError **error)
+{
+    ChunkDigest sum;
+    for (guint from = 0; from < index->count; from += APPEND_MAX) {
+        json_t *digests = json_array(), *offsets = json_array();
+        for (guint i = from; i < MIN(from + APPEND_MAX, index->count); i++) {
+            json_array_append_new(digests, digest_json(backup_index_digest(index, i)));
+            json_array_append_new(offsets,
+                                  json_integer((json_int_t)backup_index_start(index, i)));
+        }
+        if (!tell(session,
+                  (PbsSessionCall){"PUT", index->fixed ? "/fixed_index" : "/dynamic_index",
+                                   json_pack("{s:I,s:o,s:o}", "wid", (json_int_t)number,
+                                             "digest-list", digests, "offset-list", offsets)},
+                  error))
+            return FALSE;
+    }
+    backup_index_sum(index, &sum);
+    return tell(session,
+                (PbsSessionCall){"POST", index->fixed ? "/fixed_close" : "/dynamic_close",
+                                 json_pack("{s:I,s:I,s:I,s:o}", "wid", (json_int_t)number,
+                                           "chunk-count", (json_int_t)index->count, "size",
+                                           (json_int_t)index->size, "csum", digest_json(&sum))},
+                error);
+}
+
+gboolean server_put_index(BackupSession *base, const char *file, const BackupIndex *index,
+                          GError **error)
+{
+    const Session *session = (Session *)base;
+    gint64 number = backup_store_takes(base->store, index, error)
+                        ? create_index(session, file, index, error)
+                        : 0;
+    return number > 0 && fill_index(session, number, index, error);
+}
+
+/* ---- chunks ---- */
+
+gboolean server_has_chunk(BackupSession *base, const ChunkDigest *digest)
+{
+    Session *session = (Session *)base;
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&session->mutex);
+    return g_hash_table_contains(session->known, digest);
+}
+
+static gboolean spool(Session *session, const ChunkDigest *digest, GBytes *blob, GError **error)
+{
+    char path[] = SPOOL;
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&session->mutex);
+    if (g_hash_table_contains(session->spooled, digest))
+        return TRUE;
+    if (session->spool < 0 && (session->spool = mkostemp(path, O_CLOEXEC)) >= 0)
+        (void)unlink(path);
+    const Spooled spooled = {session->spool < 0 ? -1 : lseek(session->spool, 0, SEEK_END),
+                             g_bytes_get_size(blob)};
+    if (spooled.offset < 0 ||
+        !io_write_all(session->spool, g_bytes_get_data(blob, NULL), spooled.length))
+        return wire_fail(error, WIRE_ERROR_STORAGE,
+                         "the list of the container's files can't be kept in /var/tmp: %s",
+                         g_strerror(errno));
+    chunk_table_add(session->spooled, digest, &spooled, sizeof spooled);
+    return TRUE;
+}
+
+/* The number of UPLOAD; 0: it has failed. */
+static gint64 open_upload(Session *session, const BackupChunk *chunk, GError **error)
+{
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&session->mutex);
+    BackupIndex *first = session->first;
+    if (!session->upload && (session->upload = create_index(session, UPLOAD, first, error)))
+        *backup_index_digest(first, backup_index_append(first, chunk->length)) = chunk->digest;
+    return session->upload;
+}
+
+gboolean server_put_chunk(BackupSession *base, const BackupChunk *chunk, ChunkPut *put,
+                          GError **error)
+{
+    Session *session = (Session *)base;
+    const gboolean known = server_has_chunk(base, &chunk->digest);
+    *put = (ChunkPut){0};
+    if (known && !chunk->reread)
+        return TRUE;
+    g_autoptr(GBytes) blob = backup_chunk_blob(base, chunk, error);
+    if (!blob || (chunk->reread && !spool(session, &chunk->digest, blob, error)))
+        return FALSE;
+    if (known)
+        return TRUE;
+    const gint64 number = open_upload(session, chunk, error);
+    if (!number ||
+        !tell(session,
+              (PbsSessionCall){"POST", "/dynamic_chunk",
+                               json_pack("{s:I,s:o,s:I,s:I}", "wid", (json_int_t)number,
+                                         "digest", digest_json(&chunk->digest), "size",
+                                         (json_int_t)chunk->length, "encoded-size",
+                                         (json_int_t)g_bytes_get_size(blob)),
+                               blob},
+              error))
+        return FALSE;
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&session->mutex);
+    chunk_table_add(session->known, &chunk->digest, NULL, 0);
+    put->stored = g_bytes_get_size(blob);
+    return TRUE;
+}
+
+/* ---- the rest of a backup ---- */
+
+/* Who may read a file is for the server's permissions to say. */
+gboolean server_put_blob(BackupSession *session, const char *file, GBytes *blob,
+                         gboolean secret, GError **error)
+{
+    return tell((Session *)session,
+                (PbsSessionCall){"POST", "/blob",
+                                 json_pack("{s:s,s:I}", "file-name", file, "encoded-size",
+                                           (json_int_t)g_bytes_get_size(blob)),
+                                 blob},
+                error);
+}
+
+/* The connection ends at once: while it lasts, the server keeps the backup locked. */
+gboolean server_finish(BackupSession *base, GBytes *manifest, GError **error)
+{
+    Session *session = (Session *)base;
+    if ((session->upload && !fill_index(session, session->upload, session->first, error)) ||
+        !server_put_blob(base, BACKUP_MANIFEST, manifest, FALSE, error) ||
+        !tell(session, (PbsSessionCall){"POST", "/finish", .slow = TRUE}, error))
+        return FALSE;
+    g_clear_pointer(&session->connection, pbs_http2_free);
+    return TRUE;
+}

@@ -1,0 +1,115 @@
+/* Cleaning up and verifying, which a server does by tasks of its own. */
+#include "backend/backup/backup.h"
+#include "backend/backup/pbs/server_private.h"
+#include "backend/base/error.h"
+
+enum { POLL_FIRST_US = 100000, POLL_MAX_US = 2000000 };
+
+/* Starts a task and waits for its end. *outcome is "OK", "WARNINGS: N" or why it failed, and
+ * *upid (optional) the task's ID; the caller frees both. params is taken over. */
+static gboolean run_task(PbsClient *client, const char *path, json_t *params, const Job *job,
+                         char **outcome, char **upid, GError **error)
+{
+    g_autoptr(json_t) id = pbs_client_call(client, "POST", path, params, error);
+    if (!id || (!json_is_string(id) && !pbs_client_refuse_answer(client, error)))
+        return FALSE;
+    g_autofree char *escaped = g_uri_escape_string(json_string_value(id), NULL, FALSE);
+    g_autofree char *task = g_strconcat("/nodes/localhost/tasks/", escaped, NULL);
+    g_autofree char *status = g_strconcat(task, "/status", NULL);
+    job_log(job, "the server runs the task %.200s", json_string_value(id));
+    job_progress(job, -1, "waiting for the server's task");
+    for (gulong pause = POLL_FIRST_US; job_continue(job, error);
+         pause = MIN(2 * pause, POLL_MAX_US)) {
+        g_usleep(pause);
+        g_autoptr(json_t) state = pbs_client_call(client, "GET", status, NULL, error);
+        if (!state)
+            return FALSE;
+        if (!g_str_equal(wire_get_string(state, "status", ""), "running")) {
+            *outcome =
+                g_strdup_printf("%.400s", wire_get_string(state, "exitstatus", "unknown"));
+            if (upid)
+                *upid = g_strdup(json_string_value(id));
+            return TRUE;
+        }
+    }
+    json_decref(pbs_client_call(client, "DELETE", task, NULL, NULL));
+    return FALSE;
+}
+
+static gboolean check_outcome(const PbsClient *client, const char *outcome, const Job *job,
+                              GError **error)
+{
+    if (g_str_has_prefix(outcome, "WARNINGS"))
+        job_warn(job, "the server's task has ended with warnings: see its log there");
+    else if (!g_str_equal(outcome, "OK"))
+        return wire_fail(error, WIRE_ERROR_FAILED, "backup server %s: its task has failed: %s",
+                         client->server, outcome);
+    return TRUE;
+}
+
+static guint64 count_of(const json_t *status, const char *name)
+{
+    return (guint64)MAX(wire_get_integer(status, name, 0), 0);
+}
+
+/* It takes hours and is about all who use the datastore, so only a person starts it. */
+gboolean server_collect(BackupStore *store, CollectOptions options, const Job *job,
+                        CollectStats *stats, GError **error)
+{
+    PbsClient *client = client_of(store);
+    g_autofree char *outcome = NULL;
+    if (!options.wait)
+        return wire_fail(error, WIRE_ERROR_BUSY,
+                         "the server collects garbage on its own schedule");
+    g_autoptr(json_t) status = run_task(client, "gc", NULL, job, &outcome, NULL, error) &&
+                                       check_outcome(client, outcome, job, error)
+                                   ? pbs_client_call(client, "GET", "gc", NULL, error)
+                                   : NULL;
+    if (!status)
+        return FALSE;
+    g_autofree char *pending =
+        g_format_size_full(count_of(status, "pending-bytes"), G_FORMAT_SIZE_IEC_UNITS);
+    if (count_of(status, "pending-bytes") > 0)
+        job_log(job, "the server keeps another %s until they have been unused for a day",
+                pending);
+    *stats =
+        (CollectStats){count_of(status, "disk-chunks"), count_of(status, "disk-bytes"),
+                       count_of(status, "removed-chunks"), count_of(status, "removed-bytes")};
+    return TRUE;
+}
+
+/* The task fails when it finds damage, and notes in each manifest what it has found. */
+gboolean server_verify(BackupStore *store, const char *node, const Job *job, VerifyStats *stats,
+                       GError **error)
+{
+    PbsClient *client = client_of(store);
+    g_autofree char *outcome = NULL, *upid = NULL;
+    json_t *params =
+        json_pack("{s:s*,s:b}", "ns", *client->namespace ? client->namespace : NULL,
+                  "ignore-verified", FALSE);
+    g_autoptr(GPtrArray) all = run_task(client, "verify", params, job, &outcome, &upid, error)
+                                   ? backup_list(store, NULL, error)
+                                   : NULL;
+    VerifyStats found = {0};
+    for (guint i = 0; all && i < all->len; i++) {
+        const Backup *backup = all->pdata[i];
+        const char *state = backup_verify_state(backup->manifest);
+        const gboolean hurt = backup->problem || g_strcmp0(state, "failed") == 0;
+        /* A result of an earlier task says nothing about the backup's state today. */
+        const gboolean read = g_strcmp0(backup_verify_task(backup->manifest), upid) == 0;
+        found.backups += read;
+        found.skipped += !read;
+        found.locked += read && backup_is_encrypted(backup->manifest);
+        if (!read)
+            job_log(job, "the server did not verify backup %s", backup->name);
+        found.hurt += hurt;
+        if (hurt)
+            job_log(job, "backup %s is damaged: %s", backup->name,
+                    backup->problem ? backup->problem
+                                    : "the log of the server's task says how");
+    }
+    if (!all || (found.hurt == 0 && !check_outcome(client, outcome, job, error)))
+        return FALSE;
+    *stats = found;
+    return TRUE;
+}

@@ -1,0 +1,176 @@
+#include "backend/backup/pxar/private.h"
+
+#include <string.h>
+#include <sys/stat.h>
+
+/* The kernel's attribute: version 2 as 4 bytes, then entries of 8 bytes. See
+ * linux/posix_acl_xattr.h. */
+enum { VERSION = 2, ENTRY = 8, ENTRIES_MAX = 4096 };
+enum {
+    USER_OBJECT = 0x01,
+    USER = 0x02,
+    GROUP_OBJECT = 0x04,
+    GROUP = 0x08,
+    MASK = 0x10,
+    OTHER = 0x20,
+};
+static const guint32 NO_ID = G_MAXUINT32;
+static const guint64 NO_MASK = G_MAXUINT64;
+
+typedef struct {
+    guint16 tag, permissions;
+    guint32 id;
+} AclEntry;
+
+/* ---- writing ---- */
+
+static void put_item(GByteArray *items, guint64 type, const guint64 *numbers, size_t count)
+{
+    archive_put_number(items, type);
+    archive_put_number(items, ITEM_HEAD + count * sizeof *numbers);
+    for (size_t i = 0; i < count; i++)
+        archive_put_number(items, numbers[i]);
+}
+
+static GArray *parse(const guint8 *value, size_t length)
+{
+    if (length < 4 || (length - 4) % ENTRY != 0 || value[0] != VERSION)
+        return NULL;
+    GArray *entries = g_array_new(FALSE, FALSE, sizeof(AclEntry));
+    for (const guint8 *at = value + 4; at < value + length; at += ENTRY) {
+        AclEntry entry = {.tag = (guint16)(at[0] | at[1] << 8),
+                          .permissions = (guint16)(at[2] | at[3] << 8),
+                          .id = at[4] | (guint32)at[5] << 8 | (guint32)at[6] << 16 |
+                                (guint32)at[7] << 24};
+        g_array_append_val(entries, entry);
+    }
+    return entries;
+}
+
+static guint64 permissions_of(const GArray *entries, guint16 tag, guint64 otherwise)
+{
+    for (guint i = 0; i < entries->len; i++)
+        if (g_array_index(entries, AclEntry, i).tag == tag)
+            return g_array_index(entries, AclEntry, i).permissions;
+    return otherwise;
+}
+
+static void put_named(GByteArray *items, const GArray *entries, guint16 tag, guint64 type)
+{
+    for (guint i = 0; i < entries->len; i++) {
+        const AclEntry *entry = &g_array_index(entries, AclEntry, i);
+        if (entry->tag == tag)
+            put_item(items, type, (guint64[]){entry->id, entry->permissions}, 2);
+    }
+}
+
+void archive_acl_write(GByteArray *items, const char *name, const guint8 *value, size_t length)
+{
+    g_autoptr(GArray) entries = parse(value, length);
+    if (!entries)
+        return;
+    if (g_str_equal(name, ACL_ACCESS)) {
+        /* Owner and others are in the mode, whose middle bits are the mask. */
+        put_named(items, entries, USER, ITEM_ACL_USER);
+        put_named(items, entries, GROUP, ITEM_ACL_GROUP);
+        put_item(items, ITEM_ACL_GROUP_OBJECT,
+                 (guint64[]){permissions_of(entries, GROUP_OBJECT, 0)}, 1);
+        return;
+    }
+    put_item(items, ITEM_ACL_DEFAULT,
+             (guint64[]){permissions_of(entries, USER_OBJECT, 0),
+                         permissions_of(entries, GROUP_OBJECT, 0),
+                         permissions_of(entries, OTHER, 0),
+                         permissions_of(entries, MASK, NO_MASK)},
+             4);
+    put_named(items, entries, USER, ITEM_ACL_DEFAULT_USER);
+    put_named(items, entries, GROUP, ITEM_ACL_DEFAULT_GROUP);
+}
+
+/* ---- reading ---- */
+
+void archive_acl_clear(ArchiveAcl *acl)
+{
+    g_clear_pointer(&acl->access, g_array_unref);
+    g_clear_pointer(&acl->fallback, g_array_unref);
+}
+
+static gboolean add(GArray **entries, guint16 tag, guint64 permissions, guint64 id)
+{
+    if (permissions > 7 || id > NO_ID || (*entries && (*entries)->len >= ENTRIES_MAX))
+        return FALSE;
+    if (!*entries)
+        *entries = g_array_new(FALSE, FALSE, sizeof(AclEntry));
+    AclEntry entry = {.tag = tag, .permissions = (guint16)permissions, .id = (guint32)id};
+    g_array_append_val(*entries, entry);
+    return TRUE;
+}
+
+gboolean archive_acl_add(ArchiveAcl *acl, guint64 type, const guint8 *content, size_t length)
+{
+    guint64 numbers[4] = {0};
+    size_t count = type == ITEM_ACL_DEFAULT ? 4 : type == ITEM_ACL_GROUP_OBJECT ? 1 : 2;
+    if (length != count * sizeof *numbers)
+        return FALSE;
+    for (size_t i = 0; i < count; i++)
+        numbers[i] = archive_number(content + i * sizeof *numbers);
+    switch (type) {
+    case ITEM_ACL_USER:
+        return add(&acl->access, USER, numbers[1], numbers[0]);
+    case ITEM_ACL_GROUP:
+        return add(&acl->access, GROUP, numbers[1], numbers[0]);
+    case ITEM_ACL_GROUP_OBJECT:
+        return add(&acl->access, GROUP_OBJECT, numbers[0], NO_ID);
+    case ITEM_ACL_DEFAULT_USER:
+        return add(&acl->fallback, USER, numbers[1], numbers[0]);
+    case ITEM_ACL_DEFAULT_GROUP:
+        return add(&acl->fallback, GROUP, numbers[1], numbers[0]);
+    default:
+        return add(&acl->fallback, USER_OBJECT, numbers[0], NO_ID) &&
+               add(&acl->fallback, GROUP_OBJECT, numbers[1], NO_ID) &&
+               add(&acl->fallback, OTHER, numbers[2], NO_ID) &&
+               (numbers[3] == NO_MASK || add(&acl->fallback, MASK, numbers[3], NO_ID));
+    }
+}
+
+/* The kernel wants them by tag, and those of one tag by their number. */
+static gint compare(gconstpointer a, gconstpointer b)
+{
+    const AclEntry *first = a, *second = b;
+    if (first->tag != second->tag)
+        return first->tag < second->tag ? -1 : 1;
+    return first->id < second->id ? -1 : first->id > second->id;
+}
+
+static void put_attribute(GPtrArray *attributes, const char *name, GArray *entries)
+{
+    GByteArray *bytes = g_byte_array_new();
+    g_byte_array_append(bytes, (const guint8 *)name, (guint)strlen(name) + 1);
+    g_byte_array_append(bytes, (const guint8[]){VERSION, 0, 0, 0}, 4);
+    g_array_sort(entries, compare);
+    for (guint i = 0; i < entries->len; i++) {
+        const AclEntry *entry = &g_array_index(entries, AclEntry, i);
+        const guint8 packed[ENTRY] = {
+            (guint8)entry->tag,         (guint8)(entry->tag >> 8),
+            (guint8)entry->permissions, (guint8)(entry->permissions >> 8),
+            (guint8)entry->id,          (guint8)(entry->id >> 8),
+            (guint8)(entry->id >> 16),  (guint8)(entry->id >> 24),
+        };
+        g_byte_array_append(bytes, packed, sizeof packed);
+    }
+    g_ptr_array_add(attributes, g_byte_array_free_to_bytes(bytes));
+}
+
+void archive_acl_read(ArchiveAcl *acl, mode_t mode, GPtrArray *attributes)
+{
+    if (acl->access) {
+        (void)add(&acl->access, USER_OBJECT, mode >> 6 & 7, NO_ID);
+        (void)add(&acl->access, MASK, mode >> 3 & 7, NO_ID);
+        (void)add(&acl->access, OTHER, mode & 7, NO_ID);
+        if (permissions_of(acl->access, GROUP_OBJECT, NO_MASK) == NO_MASK)
+            (void)add(&acl->access, GROUP_OBJECT, mode >> 3 & 7, NO_ID);
+        put_attribute(attributes, ACL_ACCESS, acl->access);
+    }
+    if (acl->fallback)
+        put_attribute(attributes, ACL_DEFAULT, acl->fallback);
+}

@@ -1,0 +1,118 @@
+/* A file's owner and attributes as the items of its entry. */
+#include "backend/backup/pxar/private.h"
+
+#include <errno.h>
+#include <linux/limits.h>
+#include <string.h>
+#include <sys/xattr.h>
+
+/* Where an attribute belongs; 0: it is none of the file's own. */
+static guint64 type_of(const char *name)
+{
+    if (g_str_equal(name, CAPABILITIES))
+        return ITEM_FCAPS;
+    if (g_str_equal(name, ACL_ACCESS) || g_str_equal(name, ACL_DEFAULT))
+        return ITEM_ACL_USER;
+    if (g_str_has_prefix(name, "trusted.SGI_ACL_")) /* XFS shows its ACLs a second time */
+        return 0;
+    return g_str_has_prefix(name, "user.") || g_str_has_prefix(name, "security.") ||
+                   g_str_has_prefix(name, "trusted.") || g_str_has_prefix(name, ARCHIVE_NODE)
+               ? ITEM_XATTR
+               : 0;
+}
+
+static GBytes *attribute_new(const char *prefix, const char *name, const void *value,
+                             size_t length)
+{
+    GString *bytes = g_string_append(g_string_new(prefix), name);
+    g_string_append_len(g_string_append_c(bytes, '\0'), value, (gssize)length);
+    return g_string_free_to_bytes(bytes);
+}
+
+/* As the container sees it, and as the node does unless that follows from the first. */
+static void add(GPtrArray *attributes, const ArchiveIds *ids, const char *name,
+                const guint8 *value, size_t length)
+{
+    gboolean whole;
+    g_autoptr(GBytes) node = attribute_new("", name, value, length);
+    const gboolean hidden =
+        ids->count && type_of(name) == ITEM_XATTR && !g_str_has_prefix(name, "user.");
+    GBytes *inside =
+        hidden ? NULL : archive_attribute_map(ids, ARCHIVE_TO_INSIDE, node, &whole);
+    g_autoptr(GBytes) back =
+        inside ? archive_attribute_map(ids, ARCHIVE_TO_NODE, inside, &whole) : NULL;
+    if (inside)
+        g_ptr_array_add(attributes, inside);
+    if (!back || !g_bytes_equal(back, node))
+        g_ptr_array_add(attributes, attribute_new(ARCHIVE_NODE, name, value, length));
+}
+
+static gboolean read_attributes(const ArchiveFile *file, const ArchiveIds *ids, guint8 *room,
+                                GPtrArray *attributes)
+{
+    char *names = (char *)room;
+    guint8 *value = room + XATTR_LIST_MAX;
+    g_autofree char *path =
+        file->open < 0 ? g_strdup_printf("/proc/self/fd/%d/%s", file->parent, file->name)
+                       : NULL;
+    const ssize_t all = path ? llistxattr(path, names, XATTR_LIST_MAX)
+                             : flistxattr(file->open, names, XATTR_LIST_MAX);
+    if (all < 0)
+        return errno == ENOTSUP || errno == ENOENT;
+    for (const char *name = names; name < names + all; name += strlen(name) + 1) {
+        if (!type_of(name) || g_str_has_prefix(name, ARCHIVE_NODE))
+            continue;
+        const ssize_t length = path ? lgetxattr(path, name, value, XATTR_SIZE_MAX)
+                                    : fgetxattr(file->open, name, value, XATTR_SIZE_MAX);
+        if (length >= 0)
+            add(attributes, ids, name, value, (size_t)length);
+        else if (errno != ENODATA && errno != ENOENT)
+            return FALSE;
+    }
+    return TRUE;
+}
+
+static void put_attribute(GByteArray *items, guint64 type, GBytes *attribute)
+{
+    gsize length;
+    const char *name = g_bytes_get_data(attribute, &length);
+    const size_t head = type == ITEM_XATTR ? 0 : strlen(name) + 1;
+    if (type == ITEM_ACL_USER)
+        archive_acl_write(items, name, (const guint8 *)name + head, length - head);
+    else
+        archive_put_item(items, type, name + head, length - head);
+}
+
+static void put_status(GByteArray *items, const struct stat *status, guint64 flags,
+                       guint32 user, guint32 group)
+{
+    archive_put_head(items, ITEM_ENTRY, 40);
+    archive_put_number(items, status->st_mode);
+    archive_put_number(items, flags);
+    archive_put_number(items, user | (guint64)group << 32);
+    archive_put_number(items, (guint64)status->st_mtim.tv_sec);
+    archive_put_number(items, (guint64)status->st_mtim.tv_nsec);
+}
+
+gboolean archive_put_entry(GByteArray *items, const ArchiveFile *file, guint64 flags,
+                           const ArchiveIds *ids, guint8 *room)
+{
+    static const guint64 order[] = {ITEM_XATTR, ITEM_ACL_USER, ITEM_FCAPS};
+    g_autoptr(GPtrArray) attributes =
+        g_ptr_array_new_with_free_func((GDestroyNotify)g_bytes_unref);
+    guint32 user = file->status.st_uid, group = file->status.st_gid;
+    const guint32 owner[] = {GUINT32_TO_LE(user), GUINT32_TO_LE(group)};
+    const gboolean has_user = archive_id_map(ids, ARCHIVE_TO_INSIDE, FALSE, &user),
+                   has_group = archive_id_map(ids, ARCHIVE_TO_INSIDE, TRUE, &group);
+    if (!has_user || !has_group)
+        g_ptr_array_add(attributes, attribute_new("", ARCHIVE_NODE_OWNER, owner, sizeof owner));
+    if ((file->open >= 0 || file->parent >= 0) && !read_attributes(file, ids, room, attributes))
+        return FALSE;
+    put_status(items, &file->status, flags, has_user ? user : ARCHIVE_NOBODY,
+               has_group ? group : ARCHIVE_NOBODY);
+    for (size_t i = 0; i < G_N_ELEMENTS(order); i++)
+        for (guint k = 0; k < attributes->len; k++)
+            if (type_of(g_bytes_get_data(attributes->pdata[k], NULL)) == order[i])
+                put_attribute(items, order[i], attributes->pdata[k]);
+    return TRUE;
+}

@@ -1,0 +1,229 @@
+#include "backend/backup/pxar/before.h"
+
+#include "backend/backup/pxar/tree.h"
+
+#include <linux/magic.h>
+#include <string.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+/* A file as large as this is named again even where other parts of its first and last
+ * chunk are of no use any more. */
+static const guint64 LARGE = 64u << 20;
+
+struct BeforeWalk {
+    ChunkReader *metadata, *payload, *stamps;
+    guint64 files; /* regular ones so far, the present entry included */
+    ArchiveReader *reader;
+    ArchiveEvent event;
+    const ArchiveEntry *entry;
+};
+
+/* A damaged archive has nothing more to say: the rest of the files is read. */
+static void go_on(BeforeWalk *walk)
+{
+    if (walk->event != ARCHIVE_END &&
+        !archive_reader_next(walk->reader, &walk->event, &walk->entry, NULL))
+        walk->event = ARCHIVE_END;
+    if (walk->event == ARCHIVE_ENTRY && S_ISREG(walk->entry->mode))
+        walk->files++;
+}
+
+BeforeWalk *before_walk_new(const Archive *before)
+{
+    if (!before)
+        return NULL;
+    BeforeWalk *walk = g_new0(BeforeWalk, 1);
+    walk->metadata = chunk_reader_new(before->session, before->metadata);
+    walk->payload = chunk_reader_new(before->session, before->payload);
+    walk->stamps = chunk_reader_new(before->session, before->stamps);
+    walk->reader = archive_reader_new(walk->metadata, walk->payload);
+    archive_reader_trust_payload(walk->reader); /* or it would read all of the last backup */
+    go_on(walk);
+    return walk;
+}
+
+void before_walk_free(BeforeWalk *walk)
+{
+    if (!walk)
+        return;
+    archive_reader_free(walk->reader);
+    chunk_reader_free(walk->metadata);
+    chunk_reader_free(walk->payload);
+    chunk_reader_free(walk->stamps);
+    g_free(walk);
+}
+
+const ArchiveEntry *before_walk_find(BeforeWalk *walk, guint depth, const char *name)
+{
+    for (; walk->event != ARCHIVE_END; go_on(walk)) {
+        if (walk->entry->depth != depth)
+            continue;
+        if (walk->event == ARCHIVE_LEAVE)
+            return NULL;
+        int order = strcmp(walk->entry->name, name);
+        if (order >= 0)
+            return order == 0 ? walk->entry : NULL;
+    }
+    return NULL;
+}
+
+void before_walk_enter(BeforeWalk *walk)
+{
+    go_on(walk);
+}
+
+void before_walk_leave(BeforeWalk *walk, guint depth)
+{
+    while (walk->event != ARCHIVE_END &&
+           (walk->event != ARCHIVE_LEAVE || walk->entry->depth != depth))
+        go_on(walk);
+    go_on(walk);
+}
+
+/* ---- the proof ---- */
+
+guint64 archive_volume(int directory)
+{
+    struct statfs status;
+    guint64 volume = 0;
+    G_STATIC_ASSERT(sizeof status.f_fsid == sizeof volume);
+    if (fstatfs(directory, &status) == 0)
+        memcpy(&volume, &status.f_fsid, sizeof volume);
+    return volume;
+}
+
+/* Others keep no ctime (FAT), write no pages back (tmpfs) or promise nothing (FUSE). */
+static gboolean keeps_ctime(int directory)
+{
+    static const guint32 ZFS_MAGIC = 0x2fc12fc1, CEPH_MAGIC = 0x00c36400;
+    const guint32 known[] = {EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC, BTRFS_SUPER_MAGIC, ZFS_MAGIC,
+                             F2FS_SUPER_MAGIC, NFS_SUPER_MAGIC, CEPH_MAGIC};
+    struct statfs status;
+    if (fstatfs(directory, &status) != 0)
+        return FALSE;
+    for (size_t i = 0; i < G_N_ELEMENTS(known); i++)
+        if ((guint32)status.f_type == known[i])
+            return TRUE;
+    return FALSE;
+}
+
+gint64 archive_settle(int directory)
+{
+    /* File times come from a clock that is a tick behind, and may be cut to whole seconds. */
+    const gint64 margin = 1100000;
+    gint64 now = g_get_real_time();
+    return keeps_ctime(directory) && syncfs(directory) == 0 ? now - margin : 0;
+}
+
+Stamp before_stamp(const struct stat *status, guint64 volume, dev_t device)
+{
+    guint64 changed =
+        (guint64)status->st_ctim.tv_sec * 1000000000 + (guint64)status->st_ctim.tv_nsec;
+    if (status->st_dev != device)
+        return (Stamp){0}; /* a single file that is mounted there */
+    return (Stamp){GUINT64_TO_LE(volume), GUINT64_TO_LE(status->st_ino),
+                   GUINT64_TO_LE(changed)};
+}
+
+gboolean before_walk_is_same(BeforeWalk *walk, const struct stat *status, const Stamp *stamp)
+{
+    const ArchiveEntry *entry = walk->entry;
+    Stamp old;
+    return stamp->changed && S_ISREG(status->st_mode) && S_ISREG(entry->mode) &&
+           entry->size == (guint64)status->st_size &&
+           entry->modified.tv_sec == status->st_mtim.tv_sec &&
+           entry->modified.tv_nsec == status->st_mtim.tv_nsec &&
+           chunk_reader_read(walk->stamps, walk->files * sizeof old, &old, sizeof old, NULL) &&
+           memcmp(&old, stamp, sizeof old) == 0;
+}
+
+/* ---- what is still used ---- */
+
+typedef struct {
+    const ArchiveSource *source;
+    BeforeWalk *walk;
+    GString *path;
+    guint64 *used; /* bytes of each chunk */
+} Survey;
+
+static void count_file(const Survey *survey, const ArchiveEntry *entry)
+{
+    const BackupIndex *payload = survey->source->before->payload;
+    guint64 start = entry->content - ITEM_HEAD, end = entry->content + entry->size;
+    for (guint i = backup_index_find(payload, start);
+         i < payload->count && backup_index_start(payload, i) < end; i++) {
+        guint64 from = backup_index_start(payload, i);
+        guint64 length = backup_index_length(payload, i);
+        survey->used[i] +=
+            entry->size >= LARGE ? length : MIN(end, from + length) - MAX(start, from);
+    }
+}
+
+static void survey_directory(const Survey *survey, int directory, dev_t device, guint64 volume,
+                             guint depth);
+
+static void survey_volume(const Survey *survey, const ArchiveVolume *volume, guint depth)
+{
+    struct stat status;
+    if (fstat(volume->directory, &status) == 0)
+        survey_directory(survey, volume->directory, status.st_dev, volume->volume, depth);
+}
+
+/* What was a directory in the last backup. */
+static void survey_inner(const Survey *survey, int parent, const char *name, dev_t device,
+                         guint64 volume, guint depth)
+{
+    struct stat status;
+    gboolean leads;
+    const ArchiveVolume *mounted = tree_volume_at(survey->source, survey->path->str, &leads);
+    int inner = mounted ? -1 : tree_open_directory(parent, name);
+    before_walk_enter(survey->walk);
+    if (mounted)
+        survey_volume(survey, mounted, depth);
+    else if (inner >= 0 && fstat(inner, &status) == 0 && !tree_is_mount(inner, &status, device))
+        survey_directory(survey, inner, status.st_dev,
+                         status.st_dev == device ? volume : archive_volume(inner), depth);
+    else if (leads)
+        survey_directory(survey, -1, device, volume, depth);
+    before_walk_leave(survey->walk, depth);
+    if (inner >= 0)
+        (void)close(inner);
+}
+
+static void survey_directory(const Survey *survey, int directory, dev_t device, guint64 volume,
+                             guint depth)
+{
+    struct stat status;
+    const gsize length = survey->path->len;
+    g_autoptr(GPtrArray) names = tree_names_at(survey->source, survey->path->str, directory);
+    for (guint i = 0; names && i < names->len; i++) {
+        const char *name = names->pdata[i];
+        const ArchiveEntry *entry = before_walk_find(survey->walk, depth, name);
+        if (entry && S_ISDIR(entry->mode)) {
+            g_string_append_printf(survey->path, "%s%s", length ? "/" : "", name);
+            survey_inner(survey, directory, name, device, volume, depth + 1);
+            g_string_truncate(survey->path, length);
+        } else if (entry && fstatat(directory, name, &status, AT_SYMLINK_NOFOLLOW) == 0) {
+            const Stamp stamp = before_stamp(&status, volume, device);
+            if (before_walk_is_same(survey->walk, &status, &stamp))
+                count_file(survey, entry);
+        }
+    }
+}
+
+gboolean *before_survey(const ArchiveSource *source)
+{
+    const BackupIndex *payload = source->before->payload;
+    g_autofree guint64 *used = g_new0(guint64, payload->count);
+    g_autoptr(BeforeWalk) walk = before_walk_new(source->before);
+    g_autoptr(GString) path = g_string_new(NULL);
+    const Survey survey = {source, walk, path, used};
+    before_walk_enter(walk);
+    if (!source->use_all)
+        survey_volume(&survey, source->volumes, 1);
+    gboolean *worth = g_new0(gboolean, payload->count + 1);
+    for (guint i = 0; i < payload->count; i++)
+        worth[i] = source->use_all || 2 * used[i] >= backup_index_length(payload, i);
+    return worth;
+}

@@ -1,0 +1,93 @@
+#include "backend/backup/pxar/ids.h"
+
+#include <string.h>
+
+/* linux/posix_acl_xattr.h */
+enum { ACL_HEAD = 4, ACL_ROW = 8, ACL_ID_AT = 4, NAMED_USER = 2, NAMED_GROUP = 8 };
+/* linux/capability.h: version 3 is version 2 and the root whose capabilities they are. */
+enum { CAPS_VERSION_AT = 3, CAPS_2 = 20, CAPS_3 = 24 };
+
+ArchiveIds archive_ids_simple(guint32 first, guint32 count)
+{
+    return (ArchiveIds){first ? 2 : 0, {{FALSE, 0, first, count}, {TRUE, 0, first, count}}};
+}
+
+ArchiveIdRange archive_ids_root(const ArchiveIds *ids)
+{
+    for (guint i = 0; i < ids->count; i++)
+        if (!ids->ranges[i].groups && ids->ranges[i].inside == 0)
+            return ids->ranges[i];
+    return (ArchiveIdRange){0};
+}
+
+gboolean archive_id_map(const ArchiveIds *ids, ArchiveWay way, gboolean group, guint32 *id)
+{
+    for (const ArchiveIdRange *range = ids->ranges; range < ids->ranges + ids->count; range++) {
+        const guint32 from = way == ARCHIVE_TO_NODE ? range->inside : range->first,
+                      to = way == ARCHIVE_TO_NODE ? range->first : range->inside;
+        if (range->groups == group && *id >= from && *id - from < range->count) {
+            *id = *id - from + to;
+            return TRUE;
+        }
+    }
+    return ids->count == 0;
+}
+
+static gboolean map_at(const ArchiveIds *ids, ArchiveWay way, gboolean group, guint8 *at)
+{
+    guint32 id;
+    memcpy(&id, at, sizeof id);
+    id = GUINT32_FROM_LE(id);
+    gboolean known = archive_id_map(ids, way, group, &id);
+    id = GUINT32_TO_LE(id);
+    memcpy(at, &id, sizeof id);
+    return known;
+}
+
+/* head: the length of its name, with the NUL. */
+static gboolean map_acl(const ArchiveIds *ids, ArchiveWay way, GByteArray *acl, guint head)
+{
+    const guint length = acl->len;
+    for (guint at = head + ACL_HEAD; at + ACL_ROW <= acl->len;) {
+        const guint8 tag = acl->data[at];
+        if ((tag != NAMED_USER && tag != NAMED_GROUP) ||
+            map_at(ids, way, tag == NAMED_GROUP, acl->data + at + ACL_ID_AT))
+            at += ACL_ROW;
+        else
+            g_byte_array_remove_range(acl, at, ACL_ROW);
+    }
+    return acl->len == length;
+}
+
+/* Inside, those of the container's own root have version 2. On the node that version would
+ * count for everybody. */
+static gboolean map_capabilities(const ArchiveIds *ids, ArchiveWay way, GByteArray *caps,
+                                 guint head)
+{
+    static const guint8 root[CAPS_3 - CAPS_2];
+    if (caps->len == head + CAPS_2 && way == ARCHIVE_TO_INSIDE)
+        return TRUE;
+    if (caps->len == head + CAPS_2)
+        g_byte_array_append(caps, root, sizeof root);
+    if (caps->len != head + CAPS_3 || !map_at(ids, way, FALSE, caps->data + head + CAPS_2))
+        return FALSE;
+    const gboolean own =
+        way == ARCHIVE_TO_INSIDE && memcmp(caps->data + head + CAPS_2, root, sizeof root) == 0;
+    caps->data[head + CAPS_VERSION_AT] = own ? 2 : 3;
+    g_byte_array_set_size(caps, head + (own ? CAPS_2 : CAPS_3));
+    return TRUE;
+}
+
+GBytes *archive_attribute_map(const ArchiveIds *ids, ArchiveWay way, GBytes *attribute,
+                              gboolean *whole)
+{
+    const char *name = g_bytes_get_data(attribute, NULL);
+    const gboolean is_acl = g_str_equal(name, ACL_ACCESS) || g_str_equal(name, ACL_DEFAULT);
+    const guint head = (guint)strlen(name) + 1;
+    *whole = TRUE;
+    if (ids->count == 0 || (!is_acl && !g_str_equal(name, CAPABILITIES)))
+        return g_bytes_ref(attribute);
+    g_autoptr(GByteArray) copy = g_bytes_unref_to_array(g_bytes_ref(attribute));
+    *whole = is_acl ? map_acl(ids, way, copy, head) : map_capabilities(ids, way, copy, head);
+    return *whole || is_acl ? g_byte_array_free_to_bytes(g_steal_pointer(&copy)) : NULL;
+}

@@ -1,0 +1,49 @@
+/* pxar/ids - users and groups between the node and an unprivileged container.
+ *
+ * An archive has them as the container sees them, because Proxmox VE unpacks it as the
+ * container's root. What that root could not see or set (an owner that the container does not
+ * have, attributes such as trusted.*) is kept as the node has it, in an attribute whose name
+ * begins with ARCHIVE_NODE. Proxmox skips such names; a restore here puts the values back.
+ *
+ * An attribute is a name, a NUL and a value. Pure.
+ */
+#pragma once
+
+#include <glib.h>
+
+#define ARCHIVE_NODE "gantry.node."
+#define ARCHIVE_NODE_OWNER                                                                     \
+    ARCHIVE_NODE "owner"      /* user and group, 4 bytes each, little-endian */
+#define ARCHIVE_NOBODY 65534u /* what a container sees for an ID that it lacks */
+
+/* The attributes that the kernel keeps access lists in; the archive has items for them. */
+#define ACL_ACCESS   "system.posix_acl_access"
+#define ACL_DEFAULT  "system.posix_acl_default"
+#define CAPABILITIES "security.capability"
+
+/* A line of lxc.idmap. */
+typedef struct {
+    gboolean groups;
+    guint32 inside, first, count; /* first: on the node */
+} ArchiveIdRange;
+
+/* Without ranges every ID is itself, as in a privileged container. */
+typedef struct {
+    guint count;
+    ArchiveIdRange ranges[64];
+} ArchiveIds;
+
+typedef enum { ARCHIVE_TO_NODE, ARCHIVE_TO_INSIDE } ArchiveWay;
+
+/* `count` users and groups from `first` on; first 0: no ranges. */
+ArchiveIds archive_ids_simple(guint32 first, guint32 count);
+/* The range that begins with the container's root; all zeros if there is none. */
+ArchiveIdRange archive_ids_root(const ArchiveIds *ids);
+
+/* FALSE, and *id stays, when the container has no such one. */
+gboolean archive_id_map(const ArchiveIds *ids, ArchiveWay way, gboolean group, guint32 *id);
+/* The attribute with the users and groups of an access list, or the root of capabilities, on
+ * the other side. An access list loses the entries that have no ID there, and such capabilities
+ * give NULL; *whole says whether nothing was lost. A new reference. */
+GBytes *archive_attribute_map(const ArchiveIds *ids, ArchiveWay way, GBytes *attribute,
+                              gboolean *whole);

@@ -1,0 +1,87 @@
+#include "backend/backup/pxar/private.h"
+
+#include <openssl/core_names.h>
+#include <openssl/evp.h>
+#include <string.h>
+
+guint64 archive_number(const guint8 *at)
+{
+    guint64 number;
+    memcpy(&number, at, sizeof number);
+    return GUINT64_FROM_LE(number);
+}
+
+void archive_put_number(GByteArray *bytes, guint64 number)
+{
+    number = GUINT64_TO_LE(number);
+    g_byte_array_append(bytes, (const guint8 *)&number, sizeof number);
+}
+
+void archive_put_head(GByteArray *items, guint64 type, guint64 length)
+{
+    archive_put_number(items, type);
+    archive_put_number(items, ITEM_HEAD + length);
+}
+
+void archive_put_item(GByteArray *items, guint64 type, const void *content, size_t length)
+{
+    archive_put_head(items, type, length);
+    g_byte_array_append(items, content, (guint)length);
+}
+
+static EVP_MAC_CTX *hasher(void)
+{
+    static GPrivate kept = G_PRIVATE_INIT((GDestroyNotify)EVP_MAC_CTX_free);
+    EVP_MAC_CTX *context = g_private_get(&kept);
+    if (!context) {
+        EVP_MAC *siphash = EVP_MAC_fetch(NULL, "SIPHASH", NULL);
+        context = siphash ? EVP_MAC_CTX_new(siphash) : NULL;
+        EVP_MAC_free(siphash);
+        if (!context)
+            g_error("OpenSSL has no SipHash");
+        g_private_set(&kept, context);
+    }
+    return context;
+}
+
+guint64 archive_name_hash(const char *name)
+{
+    static const guint64 keys[] = {0x83ac3f1cfbb450db, 0xaa4f1b6879369fbd};
+    guint8 key[16], hash[8] = {0};
+    size_t size = sizeof hash, length;
+    for (size_t i = 0; i < sizeof key; i++)
+        key[i] = (guint8)(keys[i / 8] >> 8 * (i % 8));
+    OSSL_PARAM parameters[] = {OSSL_PARAM_construct_size_t(OSSL_MAC_PARAM_SIZE, &size),
+                               OSSL_PARAM_construct_end()};
+    EVP_MAC_CTX *context = hasher();
+    (void)(EVP_MAC_init(context, key, sizeof key, parameters) &&
+           EVP_MAC_update(context, (const guint8 *)name, strlen(name)) &&
+           EVP_MAC_final(context, hash, &length, sizeof hash));
+    return archive_number(hash);
+}
+
+static gint compare_rows(gconstpointer a, gconstpointer b)
+{
+    guint64 first = ((const GoodbyeRow *)a)->hash, second = ((const GoodbyeRow *)b)->hash;
+    return first < second ? -1 : first > second;
+}
+
+/* The children of node i are 2i+1 and 2i+2; walking the tree from left to right meets the
+ * rows in their sorted order. */
+static void place(const GoodbyeRow *sorted, guint *next, GoodbyeRow *tree, guint node,
+                  guint count)
+{
+    if (node >= count)
+        return;
+    place(sorted, next, tree, 2 * node + 1, count);
+    tree[node] = sorted[(*next)++];
+    place(sorted, next, tree, 2 * node + 2, count);
+}
+
+void archive_goodbye_arrange(GArray *rows)
+{
+    guint next = 0;
+    g_array_sort(rows, compare_rows);
+    g_autofree GoodbyeRow *sorted = g_memdup2(rows->data, rows->len * sizeof(GoodbyeRow));
+    place(sorted, &next, (GoodbyeRow *)(void *)rows->data, 0, rows->len);
+}

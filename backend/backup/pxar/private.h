@@ -1,0 +1,96 @@
+/* The items of a pxar archive: a type of 8 bytes, the full size of 8 bytes, then content. */
+#pragma once
+
+#include "backend/backup/pxar/archive.h"
+
+#include <sys/stat.h>
+
+#define ITEM_HEAD 16
+
+#define ITEM_VERSION           0x730f6c75df16a40dull
+#define ITEM_PRELUDE           0xe309d79d9f7b771bull
+#define ITEM_ENTRY             0xd5956474e588acefull
+#define ITEM_ENTRY_OLD         0x11da850a1c1cceffull
+#define ITEM_NAME              0x16701121063917b3ull
+#define ITEM_SYMLINK           0x27f971e7dbf5dc5full
+#define ITEM_HARDLINK          0x51269c8422bd7275ull
+#define ITEM_DEVICE            0x9fc9e906586d5ce9ull
+#define ITEM_XATTR             0x0dab0229b57dcd03ull
+#define ITEM_FCAPS             0x2da9dd9db5f7fb67ull
+#define ITEM_ACL_USER          0x2ce8540a457d55b8ull
+#define ITEM_ACL_GROUP         0x136e3eceb04c03abull
+#define ITEM_ACL_GROUP_OBJECT  0x10868031e9582876ull
+#define ITEM_ACL_DEFAULT       0xbbbb13415a6896f5ull
+#define ITEM_ACL_DEFAULT_USER  0xc89357b40532cd1full
+#define ITEM_ACL_DEFAULT_GROUP 0xf90a8a5816038ffeull
+#define ITEM_PROJECT           0xe07540e82f7d1cbbull
+#define ITEM_PAYLOAD           0x28147a1b0b7c1a25ull
+#define ITEM_PAYLOAD_REF       0x419d3d6bc4ba977eull
+#define ITEM_GOODBYE           0x2fec4fa642d5731dull
+#define ITEM_GOODBYE_TAIL      0xef5eed5b753e1555ull
+#define ITEM_PAYLOAD_START     0x834c68c2194a4ed2ull
+#define ITEM_PAYLOAD_TAIL      0x6c72b78b984c81b5ull
+
+/* Deeper than any path of PATH_MAX bytes reaches. A directory stays open for each level. */
+#define ARCHIVE_DEPTH_MAX 2050
+
+/* One row of the table at the end of a directory. */
+typedef struct {
+    guint64 hash, offset, size;
+} GoodbyeRow;
+
+/* SipHash-2-4 of a name, under the format's key. */
+guint64 archive_name_hash(const char *name);
+/* Puts rows into the order in which readers search: a binary tree, its levels one after the
+ * other. rows becomes sorted by hash on the way. */
+void archive_goodbye_arrange(GArray *rows);
+
+guint64 archive_number(const guint8 *at);
+void archive_put_number(GByteArray *bytes, guint64 number);
+void archive_put_head(GByteArray *items, guint64 type, guint64 length);
+void archive_put_item(GByteArray *items, guint64 type, const void *content, size_t length);
+
+/* A file of the node. One that is made up has neither `open` nor `parent`. */
+typedef struct {
+    const char *name; /* in parent */
+    int parent, open; /* or -1 */
+    struct stat status;
+} ArchiveFile;
+
+/* Appends its entry and its attributes. room: XATTR_LIST_MAX + XATTR_SIZE_MAX bytes, too many
+ * for the stack of a deep tree. FALSE and errno. */
+gboolean archive_put_entry(GByteArray *items, const ArchiveFile *file, guint64 flags,
+                           const ArchiveIds *ids, guint8 *room);
+
+/* ---- flags ---- */
+
+#define ARCHIVE_SUBVOLUME           0x04000000u
+#define ARCHIVE_SUBVOLUME_READ_ONLY 0x08000000u
+/* No copy-on-write, and compression on or off: a file must have these before its content. */
+#define ARCHIVE_FLAGS_EARLY 0x010c0000u
+/* Append only, immutable, read-only subvolume: these forbid further links and the removal. */
+#define ARCHIVE_FLAGS_LOCKS (0x00410000u | ARCHIVE_SUBVOLUME_READ_ONLY)
+
+/* The chattr attributes of an open file or directory; for a subvolume's top, that it is one. */
+guint64 archive_flags_read(int file, gboolean subvolume);
+/* Adds them to an open file or directory. FALSE when its file system refuses one. */
+gboolean archive_flags_apply(int file, guint64 flags);
+
+/* The reader does not look into the payload before it is asked for a file's content. */
+void archive_reader_trust_payload(ArchiveReader *reader);
+
+/* ---- access lists ---- */
+
+/* Appends the items for the kernel's attribute of that name. Values that are no access
+ * list are left out. */
+void archive_acl_write(GByteArray *items, const char *name, const guint8 *value, size_t length);
+
+typedef struct {
+    GArray *access, *fallback; /* of AclEntry, as the kernel's attributes have them */
+} ArchiveAcl;
+
+void archive_acl_clear(ArchiveAcl *acl);
+/* Takes one of the ITEM_ACL items. FALSE when it is none that makes sense. */
+gboolean archive_acl_add(ArchiveAcl *acl, guint64 type, const guint8 *content, size_t length);
+/* The attributes (name, NUL, value) that come of it and of the file's mode. */
+void archive_acl_read(ArchiveAcl *acl, mode_t mode, GPtrArray *attributes);

@@ -1,0 +1,399 @@
+#include "backend/backup/pxar/find.h"
+#include "backend/backup/pxar/private.h"
+#include "backend/base/error.h"
+
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+enum {
+    ENTRY_SIZE = 40,
+    ITEM_MAX = 256 << 10, /* content of one that is read into memory */
+    ATTRIBUTES_MAX = 1024,
+};
+
+struct ArchiveReader {
+    ChunkReader *metadata, *payload;
+    guint64 position; /* in the metadata: the next item */
+    guint depth;      /* directories that are open */
+    gboolean begun, trusting;
+    char *top; /* "etc/ssl/": the directory that it has entered; NULL: it reads all */
+    ArchiveEntry entry;
+    ArchiveAcl acl;
+    GByteArray *content; /* of the last item */
+};
+
+typedef struct {
+    guint64 type, size; /* of the content */
+} Item;
+
+ArchiveReader *archive_reader_new(ChunkReader *metadata, ChunkReader *payload)
+{
+    ArchiveReader *reader = g_new0(ArchiveReader, 1);
+    reader->metadata = metadata;
+    reader->payload = payload;
+    reader->content = g_byte_array_new();
+    reader->entry.attributes = g_ptr_array_new_with_free_func((GDestroyNotify)g_bytes_unref);
+    return reader;
+}
+
+void archive_reader_free(ArchiveReader *reader)
+{
+    if (!reader)
+        return;
+    g_byte_array_unref(reader->content);
+    g_ptr_array_unref(reader->entry.attributes);
+    archive_acl_clear(&reader->acl);
+    g_free(reader->entry.name);
+    g_free(reader->entry.target);
+    g_free(reader->top);
+    g_free(reader);
+}
+
+void archive_reader_trust_payload(ArchiveReader *reader)
+{
+    reader->trusting = TRUE;
+}
+
+static gboolean damaged(const ArchiveReader *reader, const char *what, GError **error)
+{
+    return wire_fail(error, WIRE_ERROR_PARSE,
+                     "the archive is damaged at byte %" G_GUINT64_FORMAT " of its metadata: %s",
+                     reader->position, what);
+}
+
+/* ---- items ---- */
+
+static gboolean peek(ArchiveReader *reader, Item *item, GError **error)
+{
+    guint8 head[ITEM_HEAD];
+    if (!chunk_reader_read(reader->metadata, reader->position, head, sizeof head, error))
+        return FALSE;
+    item->type = archive_number(head);
+    guint64 size = archive_number(head + 8);
+    if (size < ITEM_HEAD || size > chunk_reader_size(reader->metadata) - reader->position)
+        return damaged(reader, "an item's size makes no sense", error);
+    item->size = size - ITEM_HEAD;
+    return TRUE;
+}
+
+static void skip(ArchiveReader *reader, const Item *item)
+{
+    reader->position += ITEM_HEAD + item->size;
+}
+
+/* Reads its content, with a NUL after it. */
+static gboolean take(ArchiveReader *reader, const Item *item, GError **error)
+{
+    if (item->size > ITEM_MAX)
+        return damaged(reader, "an item is too large", error);
+    g_byte_array_set_size(reader->content, (guint)item->size + 1);
+    reader->content->data[item->size] = 0;
+    if (!chunk_reader_read(reader->metadata, reader->position + ITEM_HEAD,
+                           reader->content->data, item->size, error))
+        return FALSE;
+    skip(reader, item);
+    return TRUE;
+}
+
+/* The content as a string that fills it, to the NUL that the format puts at its end. */
+static char *text_in(const ArchiveReader *reader, size_t from, size_t size)
+{
+    const char *text = (const char *)reader->content->data + from;
+    return size > from + 1 && strlen(text) == size - from - 1 ? g_strdup(text) : NULL;
+}
+
+/* ---- an entry ---- */
+
+static void clear_entry(ArchiveReader *reader)
+{
+    ArchiveEntry *entry = &reader->entry;
+    GPtrArray *attributes = entry->attributes;
+    g_ptr_array_set_size(attributes, 0);
+    archive_acl_clear(&reader->acl);
+    g_free(entry->name);
+    g_free(entry->target);
+    *entry = (ArchiveEntry){.attributes = attributes, .depth = reader->depth};
+}
+
+static gboolean take_name(ArchiveReader *reader, const Item *item, GError **error)
+{
+    reader->entry.position = reader->position;
+    if (!take(reader, item, error))
+        return FALSE;
+    char *name = reader->entry.name = text_in(reader, 0, item->size);
+    if (!name || strlen(name) > 255 || strchr(name, '/') || g_str_equal(name, ".") ||
+        g_str_equal(name, ".."))
+        return damaged(reader, "a file has a name that can't be", error);
+    return TRUE;
+}
+
+static gboolean take_status(ArchiveReader *reader, const Item *item, GError **error)
+{
+    gboolean old = item->type == ITEM_ENTRY_OLD;
+    if (item->size != (old ? ENTRY_SIZE - 8 : ENTRY_SIZE))
+        return damaged(reader, "an entry is cut", error);
+    if (!take(reader, item, error))
+        return FALSE;
+    const guint8 *at = reader->content->data;
+    ArchiveEntry *entry = &reader->entry;
+    guint64 owners = archive_number(at + 16), time = archive_number(at + 24);
+    entry->mode = (mode_t)archive_number(at);
+    entry->flags = archive_number(at + 8);
+    entry->uid = (uid_t)(owners & G_MAXUINT32);
+    entry->gid = (gid_t)(owners >> 32);
+    entry->modified.tv_sec = old ? (time_t)(time / 1000000000) : (time_t)time;
+    entry->modified.tv_nsec =
+        old ? (long)(time % 1000000000) : (long)(archive_number(at + 32) & G_MAXUINT32);
+    if (entry->modified.tv_nsec >= 1000000000 || (entry->mode & S_IFMT) == 0)
+        return damaged(reader, "a file's type or time makes no sense", error);
+    return TRUE;
+}
+
+static gboolean add_attribute(ArchiveReader *reader, const Item *item, const char *name)
+{
+    const guint8 *content = reader->content->data;
+    GByteArray *bytes = g_byte_array_new();
+    if (name)
+        g_byte_array_append(bytes, (const guint8 *)name, (guint)strlen(name) + 1);
+    g_byte_array_append(bytes, content, (guint)item->size);
+    g_ptr_array_add(reader->entry.attributes, g_byte_array_free_to_bytes(bytes));
+    return reader->entry.attributes->len <= ATTRIBUTES_MAX &&
+           (name || memchr(content, 0, item->size) != NULL);
+}
+
+/* Where a file's bytes are: here, or in the other stream behind a head that says the same. */
+static gboolean find_content(ArchiveReader *reader, const Item *item, GError **error)
+{
+    ArchiveEntry *entry = &reader->entry;
+    if (item->type == ITEM_PAYLOAD) {
+        entry->content = reader->position + ITEM_HEAD;
+        entry->size = item->size;
+        skip(reader, item);
+        return !reader->payload || damaged(reader, "content is where none may be", error);
+    }
+    guint8 head[ITEM_HEAD];
+    if (!reader->payload || item->size != 16)
+        return damaged(reader, "content is said to be elsewhere, and is not", error);
+    if (!take(reader, item, error))
+        return FALSE;
+    guint64 offset = archive_number(reader->content->data);
+    entry->size = archive_number(reader->content->data + 8);
+    entry->content = offset + ITEM_HEAD;
+    guint64 end = chunk_reader_size(reader->payload);
+    if (offset > end || entry->content > end || entry->size > end - entry->content)
+        return damaged(reader, "a file's content is past the end", error);
+    if (reader->trusting)
+        return TRUE;
+    if (!chunk_reader_read(reader->payload, offset, head, sizeof head, error))
+        return FALSE;
+    if (archive_number(head) != ITEM_PAYLOAD ||
+        archive_number(head + 8) != entry->size + ITEM_HEAD)
+        return damaged(reader, "a file's content is not where it should be", error);
+    return TRUE;
+}
+
+/* Takes one item of an entry; *last when the entry ends with it. */
+static gboolean take_detail(ArchiveReader *reader, const Item *item, gboolean *last,
+                            GError **error)
+{
+    ArchiveEntry *entry = &reader->entry;
+    switch (item->type) {
+    case ITEM_XATTR:
+    case ITEM_FCAPS:
+        return take(reader, item, error) &&
+               (add_attribute(reader, item, item->type == ITEM_FCAPS ? CAPABILITIES : NULL) ||
+                damaged(reader, "an attribute is wrong", error));
+    case ITEM_ACL_USER:
+    case ITEM_ACL_GROUP:
+    case ITEM_ACL_GROUP_OBJECT:
+    case ITEM_ACL_DEFAULT:
+    case ITEM_ACL_DEFAULT_USER:
+    case ITEM_ACL_DEFAULT_GROUP:
+        return take(reader, item, error) &&
+               (archive_acl_add(&reader->acl, item->type, reader->content->data, item->size) ||
+                damaged(reader, "an access list is wrong", error));
+    case ITEM_PROJECT:
+        skip(reader, item);
+        return TRUE;
+    case ITEM_SYMLINK:
+        *last = TRUE;
+        return take(reader, item, error) && ((entry->target = text_in(reader, 0, item->size)) ||
+                                             damaged(reader, "a link leads nowhere", error));
+    case ITEM_DEVICE:
+        *last = TRUE;
+        if (item->size != 16)
+            return damaged(reader, "a device has no number", error);
+        if (!take(reader, item, error))
+            return FALSE;
+        entry->device = makedev((unsigned)archive_number(reader->content->data),
+                                (unsigned)archive_number(reader->content->data + 8));
+        return TRUE;
+    case ITEM_PAYLOAD:
+    case ITEM_PAYLOAD_REF:
+        *last = TRUE;
+        return find_content(reader, item, error);
+    default:
+        return damaged(reader, "an item is not known", error);
+    }
+}
+
+/* What must follow an entry of that type did. */
+static gboolean is_complete(const ArchiveReader *reader, guint64 last)
+{
+    switch (reader->entry.mode & S_IFMT) {
+    case S_IFREG:
+        return last == ITEM_PAYLOAD || last == ITEM_PAYLOAD_REF;
+    case S_IFLNK:
+        return last == ITEM_SYMLINK;
+    case S_IFBLK:
+    case S_IFCHR:
+        return last == ITEM_DEVICE;
+    case S_IFDIR:
+    case S_IFIFO:
+    case S_IFSOCK:
+        return last == ITEM_NAME || last == ITEM_GOODBYE;
+    default:
+        return FALSE;
+    }
+}
+
+static gboolean take_entry(ArchiveReader *reader, GError **error);
+
+/* A further link says how far before its own name the first one's is. */
+static gboolean take_link(ArchiveReader *reader, const Item *link, GError **error)
+{
+    ArchiveEntry *entry = &reader->entry;
+    Item item;
+    if (!take(reader, link, error))
+        return FALSE;
+    g_autofree char *target = text_in(reader, 8, link->size);
+    if (!target)
+        return damaged(reader, "a link leads nowhere", error);
+    if (!reader->top || g_str_has_prefix(target, reader->top)) {
+        entry->target = g_strdup(target + (reader->top ? strlen(reader->top) : 0));
+        return TRUE;
+    }
+    const guint64 next = reader->position, back = archive_number(reader->content->data);
+    reader->position = entry->position - MIN(back, entry->position);
+    if (!peek(reader, &item, error))
+        return FALSE;
+    const gboolean named = item.type == ITEM_NAME;
+    skip(reader, &item);
+    if (!peek(reader, &item, error))
+        return FALSE;
+    if (!named || item.type == ITEM_HARDLINK)
+        return damaged(reader, "a link leads nowhere", error);
+    if (!take_entry(reader, error))
+        return FALSE;
+    reader->position = next;
+    return !S_ISDIR(entry->mode) || damaged(reader, "a link leads to a directory", error);
+}
+
+static gboolean take_entry(ArchiveReader *reader, GError **error)
+{
+    Item item;
+    gboolean last = FALSE;
+    if (!peek(reader, &item, error))
+        return FALSE;
+    if (item.type == ITEM_HARDLINK)
+        return take_link(reader, &item, error);
+    if (item.type != ITEM_ENTRY && item.type != ITEM_ENTRY_OLD)
+        return damaged(reader, "an entry is missing", error);
+    if (!take_status(reader, &item, error))
+        return FALSE;
+    while (!last) {
+        if (!peek(reader, &item, error))
+            return FALSE;
+        if (item.type == ITEM_NAME || item.type == ITEM_GOODBYE)
+            break;
+        if (!take_detail(reader, &item, &last, error))
+            return FALSE;
+    }
+    if (!is_complete(reader, item.type))
+        return damaged(reader, "an entry is not complete", error);
+    archive_acl_read(&reader->acl, reader->entry.mode, reader->entry.attributes);
+    if (S_ISDIR(reader->entry.mode) && ++reader->depth > ARCHIVE_DEPTH_MAX)
+        return damaged(reader, "directories are nested too deeply", error);
+    return TRUE;
+}
+
+static gboolean take_root(ArchiveReader *reader, GError **error)
+{
+    Item item;
+    reader->begun = TRUE;
+    for (;;) {
+        if (!peek(reader, &item, error))
+            return FALSE;
+        if (item.type != ITEM_VERSION && item.type != ITEM_PRELUDE &&
+            !(reader->top && item.type == ITEM_NAME))
+            break;
+        skip(reader, &item);
+    }
+    reader->entry.name = g_strdup("");
+    return take_entry(reader, error) &&
+           (S_ISDIR(reader->entry.mode) || damaged(reader, "it has no root", error));
+}
+
+gboolean archive_reader_next(ArchiveReader *reader, ArchiveEvent *event,
+                             const ArchiveEntry **entry, GError **error)
+{
+    Item item;
+    *entry = &reader->entry;
+    *event = ARCHIVE_ENTRY;
+    clear_entry(reader);
+    if (!reader->begun)
+        return take_root(reader, error);
+    if (reader->depth == 0) {
+        *event = ARCHIVE_END;
+        return TRUE;
+    }
+    if (!peek(reader, &item, error))
+        return FALSE;
+    if (item.type == ITEM_GOODBYE) {
+        *event = ARCHIVE_LEAVE;
+        reader->depth--;
+        skip(reader, &item);
+        return TRUE;
+    }
+    if (item.type != ITEM_NAME)
+        return damaged(reader, "a name is missing", error);
+    return take_name(reader, &item, error) && take_entry(reader, error);
+}
+
+void archive_reader_enter(ArchiveReader *reader, guint64 start, const char *path)
+{
+    g_free(reader->top);
+    reader->top = g_strconcat(path, *path ? "/" : "", NULL);
+    reader->position = start;
+    reader->depth = 0;
+    reader->begun = FALSE;
+}
+
+const ArchiveEntry *archive_reader_entry_at(ArchiveReader *reader, guint64 start,
+                                            GError **error)
+{
+    ArchiveEvent event;
+    const ArchiveEntry *entry;
+    archive_reader_enter(reader, start, "."); /* no link leads there, so each is followed */
+    reader->begun = start > 0;
+    reader->depth = start > 0;
+    if (!archive_reader_next(reader, &event, &entry, error) ||
+        !((event == ARCHIVE_ENTRY && entry->mode) ||
+          damaged(reader, "an entry is missing", error)))
+        return NULL;
+    return entry;
+}
+
+gboolean archive_reader_content(ArchiveReader *reader, guint64 offset, void *data,
+                                size_t length, GError **error)
+{
+    return chunk_reader_read(reader->payload ? reader->payload : reader->metadata,
+                             reader->entry.content + offset, data, length, error);
+}
+
+guint64 archive_reader_run(ArchiveReader *reader, guint64 offset, guint64 length, gboolean hole)
+{
+    return chunk_reader_run(reader->payload ? reader->payload : reader->metadata,
+                            reader->entry.content + offset, length, hole);
+}

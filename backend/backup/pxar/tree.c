@@ -1,0 +1,112 @@
+#include "backend/backup/pxar/tree.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+static gint compare(gconstpointer a, gconstpointer b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+GPtrArray *tree_names(int directory)
+{
+    int again = openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *stream = again < 0 ? NULL : fdopendir(again);
+    const struct dirent *entry;
+    if (!stream) {
+        if (again >= 0)
+            (void)close(again);
+        return NULL;
+    }
+    GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
+    while (errno = 0, (entry = readdir(stream)) != NULL)
+        if (!g_str_equal(entry->d_name, ".") && !g_str_equal(entry->d_name, ".."))
+            g_ptr_array_add(names, g_strdup(entry->d_name));
+    int problem = errno;
+    (void)closedir(stream);
+    g_ptr_array_sort(names, compare);
+    if (problem)
+        g_clear_pointer(&names, g_ptr_array_unref);
+    errno = problem;
+    return names;
+}
+
+/* What a volume's path has beyond that of a directory; NULL: it is not below it. */
+static const char *rest_below(const ArchiveVolume *volume, const char *path)
+{
+    const size_t length = strlen(path);
+    if (length == 0)
+        return *volume->path ? volume->path : NULL;
+    return g_str_has_prefix(volume->path, path) && volume->path[length] == '/'
+               ? volume->path + length + 1
+               : NULL;
+}
+
+GPtrArray *tree_names_at(const ArchiveSource *source, const char *path, int directory)
+{
+    GPtrArray *names =
+        directory < 0 ? g_ptr_array_new_with_free_func(g_free) : tree_names(directory);
+    for (guint i = 1; names && i < source->volume_count; i++) {
+        const char *rest = rest_below(&source->volumes[i], path);
+        g_autofree char *name = rest ? g_strndup(rest, strcspn(rest, "/")) : NULL;
+        if (!name || g_ptr_array_find_with_equal_func(names, name, g_str_equal, NULL))
+            continue;
+        g_ptr_array_add(names, g_steal_pointer(&name));
+        g_ptr_array_sort(names, compare);
+    }
+    return names;
+}
+
+const ArchiveVolume *tree_volume_at(const ArchiveSource *source, const char *path,
+                                    gboolean *leads)
+{
+    const ArchiveVolume *found = NULL;
+    *leads = FALSE;
+    for (guint i = 1; i < source->volume_count; i++) {
+        if (g_str_equal(source->volumes[i].path, path))
+            found = &source->volumes[i];
+        *leads = *leads || found || rest_below(&source->volumes[i], path);
+    }
+    return found;
+}
+
+int tree_open_directory(int parent, const char *name)
+{
+    return openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+}
+
+int tree_open_parent(int root, const char *path, const char **name)
+{
+    int directory = tree_open_directory(root, ".");
+    for (const char *slash; directory >= 0 && (slash = strchr(path, '/')); path = slash + 1) {
+        g_autofree char *step = g_strndup(path, (gsize)(slash - path));
+        int inner = tree_open_directory(directory, g_str_equal(step, "..") ? "" : step);
+        int problem = errno;
+        (void)close(directory);
+        errno = problem;
+        directory = inner;
+    }
+    *name = path;
+    return directory;
+}
+
+gboolean tree_is_mount(int directory, const struct stat *status, dev_t device)
+{
+    struct statx more;
+    return status->st_dev != device && (statx(directory, "", AT_EMPTY_PATH, 0, &more) != 0 ||
+                                        !(more.stx_attributes_mask & STATX_ATTR_MOUNT_ROOT) ||
+                                        more.stx_attributes & STATX_ATTR_MOUNT_ROOT);
+}
+
+void tree_allow_depth(void)
+{
+    const rlim_t wanted = 4096;
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= wanted)
+        return;
+    limit.rlim_cur = MIN(wanted, limit.rlim_max);
+    (void)setrlimit(RLIMIT_NOFILE, &limit);
+}

@@ -1,0 +1,472 @@
+#include "backend/backup/pxar/private.h"
+#include "backend/backup/pxar/tree.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/storage/tree/subvolume.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+enum { BLOCK = 1 << 20, HOLE = 4096 };
+
+/* A directory that is being filled. What its files would inherit (the default ACL, flags) and
+ * its time are set when that is done. */
+typedef struct {
+    int file;
+    gsize path_length; /* of Unpacker.path, with this directory's name */
+    GBytes *default_acl;
+    guint64 flags;
+    struct timespec modified;
+} Level;
+
+/* Flags that are set last of all: a tree that has them can't be filled, nor easily removed. */
+typedef struct {
+    char *path;
+    guint64 flags;
+} Lock;
+
+/* Files that did not come back as they were. */
+typedef struct {
+    guint count;
+    char *first;
+} Loss;
+
+typedef struct {
+    ArchiveReader *reader;
+    const ArchiveTarget *target;
+    const ArchiveIds *ids;
+    GArray *levels, *locks;
+    GString *path; /* of the present entry: "" for the root, "/etc/hosts" */
+    guint8 *block;
+    Loss attributes, flags, content, devices;
+} Unpacker;
+
+static const char *path_of(const Unpacker *unpacker)
+{
+    return unpacker->path->len ? unpacker->path->str : "/";
+}
+
+static gboolean refuse(const Unpacker *unpacker, GError **error)
+{
+    int reason = errno;
+    return wire_fail(
+        error, reason == ENOSPC || reason == EDQUOT ? WIRE_ERROR_STORAGE : WIRE_ERROR_FAILED,
+        "can't restore %.500s: %s", path_of(unpacker), g_strerror(reason));
+}
+
+static void count_loss(Loss *loss, const char *path)
+{
+    if (loss->count++ == 0)
+        loss->first = g_strdup(path);
+}
+
+static void report_loss(const Unpacker *unpacker, const Loss *loss, const char *what)
+{
+    if (loss->count)
+        job_warn(unpacker->target->job, "%s: %.300s%s (%u in all)", what, loss->first,
+                 loss->count > 1 ? " and others" : "", loss->count);
+}
+
+static Level *top(const Unpacker *unpacker)
+{
+    return &g_array_index(unpacker->levels, Level, unpacker->levels->len - 1);
+}
+
+/* The mount that is the directory at a path without its first slash (`below`: that holds it,
+ * the innermost one), or NULL. */
+static const ArchiveMount *find_mount(const Unpacker *unpacker, const char *path,
+                                      gboolean below)
+{
+    const ArchiveMount *found = NULL;
+    for (guint i = 0; i < unpacker->target->mount_count; i++) {
+        const ArchiveMount *mount = &unpacker->target->mounts[i];
+        size_t length = strlen(mount->path + 1);
+        if (g_str_has_prefix(path, mount->path + 1) && path[length] == (below ? '/' : '\0') &&
+            (!found || length >= strlen(found->path)))
+            found = mount;
+    }
+    return found;
+}
+
+/* As tree_open_parent(), in whichever directory has that path of the archive. */
+static int open_parent(const Unpacker *unpacker, const char *path, const char **name)
+{
+    const ArchiveMount *mount = find_mount(unpacker, path, TRUE);
+    return mount ? tree_open_parent(mount->directory, path + strlen(mount->path), name)
+                 : tree_open_parent(unpacker->target->directory, path, name);
+}
+
+/* ---- what a file is besides its content ---- */
+
+/* attribute: name, NUL, value. Some file systems have no place for it, or for none of that
+ * size: the files are worth more. */
+static gboolean set_attribute(Unpacker *unpacker, const char *path, GBytes *attribute,
+                              GError **error)
+{
+    gsize length;
+    const char *key = g_bytes_get_data(attribute, &length);
+    size_t head = strlen(key) + 1;
+    if (lsetxattr(path, key, key + head, length - head, 0) == 0)
+        return TRUE;
+    if (errno != ENOTSUP && errno != E2BIG && errno != ERANGE &&
+        !(errno == EPERM && g_str_has_prefix(key, "trusted.")))
+        return refuse(unpacker, error);
+    count_loss(&unpacker->attributes, path_of(unpacker));
+    return TRUE;
+}
+
+static gboolean refuse_id(const Unpacker *unpacker, GError **error)
+{
+    return wire_fail(error, WIRE_ERROR_LIMIT,
+                     "can't restore %.500s: it names a user or group beyond the %u of an "
+                     "unprivileged container",
+                     path_of(unpacker), archive_ids_root(unpacker->ids).count);
+}
+
+/* What the node had for the attribute of that name, if the archive says so. */
+static GBytes *find_node_value(const Unpacker *unpacker, const ArchiveEntry *entry,
+                               const char *name)
+{
+    for (guint i = 0; !unpacker->target->foreign && i < entry->attributes->len; i++) {
+        const char *other = g_bytes_get_data(entry->attributes->pdata[i], NULL);
+        if (g_str_has_prefix(other, ARCHIVE_NODE) &&
+            g_str_equal(other + strlen(ARCHIVE_NODE), name))
+            return entry->attributes->pdata[i];
+    }
+    return NULL;
+}
+
+static gboolean find_owner(const Unpacker *unpacker, const ArchiveEntry *entry,
+                           guint32 owner[2])
+{
+    GBytes *exact = find_node_value(unpacker, entry, &ARCHIVE_NODE_OWNER[strlen(ARCHIVE_NODE)]);
+    const gboolean has_exact =
+        exact && g_bytes_get_size(exact) == sizeof ARCHIVE_NODE_OWNER + sizeof(guint64);
+    const guint64 both = has_exact
+                             ? archive_number((const guint8 *)g_bytes_get_data(exact, NULL) +
+                                              sizeof ARCHIVE_NODE_OWNER)
+                             : 0;
+    owner[0] = entry->uid;
+    owner[1] = entry->gid;
+    /* Each by itself: the one that the container has follows its map, which may be a new one.
+     */
+    for (int group = 0; group < 2; group++)
+        if (has_exact && owner[group] == ARCHIVE_NOBODY)
+            owner[group] = (guint32)(both >> 32 * group);
+        else if (!archive_id_map(unpacker->ids, ARCHIVE_TO_NODE, group, &owner[group]))
+            return FALSE;
+    return TRUE;
+}
+
+/* NULL: it is not to be set. */
+static GBytes *for_node(const Unpacker *unpacker, const ArchiveEntry *entry, GBytes *saved,
+                        gboolean *whole)
+{
+    const char *name = g_bytes_get_data(saved, NULL);
+    const size_t prefix = strlen(ARCHIVE_NODE);
+    *whole = TRUE;
+    if (!g_str_has_prefix(name, ARCHIVE_NODE))
+        return find_node_value(unpacker, entry, name)
+                   ? NULL
+                   : archive_attribute_map(unpacker->ids, ARCHIVE_TO_NODE, saved, whole);
+    return unpacker->target->foreign || g_str_equal(name, ARCHIVE_NODE_OWNER)
+               ? NULL
+               : g_bytes_new_from_bytes(saved, prefix, g_bytes_get_size(saved) - prefix);
+}
+
+/* Attributes after the owner, whose change takes capabilities away. */
+static gboolean set_details(Unpacker *unpacker, int directory, const char *name,
+                            const ArchiveEntry *entry, GError **error)
+{
+    guint32 owner[2];
+    g_autofree char *path = g_strdup_printf("/proc/self/fd/%d/%s", directory, name);
+    if (!find_owner(unpacker, entry, owner))
+        return refuse_id(unpacker, error);
+    if (fchownat(directory, name, owner[0], owner[1], AT_SYMLINK_NOFOLLOW) != 0 ||
+        (!S_ISLNK(entry->mode) && fchmodat(directory, name, entry->mode & 07777, 0) != 0))
+        return refuse(unpacker, error);
+    for (guint i = 0; i < entry->attributes->len; i++) {
+        gboolean whole;
+        g_autoptr(GBytes) attribute =
+            for_node(unpacker, entry, entry->attributes->pdata[i], &whole);
+        if (!whole)
+            return refuse_id(unpacker, error);
+        if (!attribute)
+            continue;
+        if (S_ISDIR(entry->mode) &&
+            g_str_equal(g_bytes_get_data(attribute, NULL), ACL_DEFAULT)) {
+            g_bytes_unref(top(unpacker)->default_acl);
+            top(unpacker)->default_acl = g_bytes_ref(attribute);
+        } else if (!set_attribute(unpacker, path, attribute, error)) {
+            return FALSE;
+        }
+    }
+    const struct timespec times[] = {entry->modified, entry->modified};
+    return utimensat(directory, name, times, AT_SYMLINK_NOFOLLOW) == 0 ||
+           refuse(unpacker, error);
+}
+
+static void set_flags(Unpacker *unpacker, int file, guint64 flags)
+{
+    if (!archive_flags_apply(file, flags & ~(guint64)ARCHIVE_FLAGS_LOCKS))
+        count_loss(&unpacker->flags, path_of(unpacker));
+    if (flags & ARCHIVE_FLAGS_LOCKS) {
+        const char *path = unpacker->path->str;
+        const gboolean is_top = !*path || find_mount(unpacker, path + 1, FALSE);
+        Lock lock = {g_strconcat(path, is_top ? "/." : "", NULL), flags & ARCHIVE_FLAGS_LOCKS};
+        g_array_append_val(unpacker->locks, lock);
+    }
+}
+
+/* They are in the order in which they were finished, so a directory comes after its files. */
+static void set_locks(Unpacker *unpacker)
+{
+    for (guint i = 0; i < unpacker->locks->len; i++) {
+        const Lock *lock = &g_array_index(unpacker->locks, Lock, i);
+        const char *name;
+        int parent = open_parent(unpacker, lock->path + 1, &name);
+        int file = parent < 0 ? -1 : openat(parent, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+        if (file < 0 || !archive_flags_apply(file, lock->flags))
+            count_loss(&unpacker->flags, lock->path);
+        if (file >= 0)
+            (void)close(file);
+        if (parent >= 0)
+            (void)close(parent);
+    }
+}
+
+/* ---- content ---- */
+
+static gboolean is_empty(const guint8 *data, size_t length)
+{
+    return data[0] == 0 && memcmp(data, data + 1, length - 1) == 0;
+}
+
+/* Leaves holes for zeros. */
+static gboolean write_block(int file, const guint8 *data, size_t length, guint64 offset)
+{
+    for (size_t from = 0; from < length;) {
+        size_t part = MIN(length - from, HOLE);
+        if (is_empty(data + from, part)) {
+            from += part;
+            continue;
+        }
+        size_t end = from + part;
+        while (end < length && !is_empty(data + end, MIN(length - end, HOLE)))
+            end += MIN(length - end, HOLE);
+        if (!io_write_all_at(file, data + from, end - from, (off_t)(offset + from)))
+            return FALSE;
+        from = end;
+    }
+    return TRUE;
+}
+
+/* Half a file would pass for a whole one, so none is left. */
+static gboolean leave_out(Unpacker *unpacker, const ArchiveEntry *entry, const char *why)
+{
+    (void)unlinkat(top(unpacker)->file, entry->name, 0);
+    job_log(unpacker->target->job, "%s is not restored: %s", path_of(unpacker), why);
+    count_loss(&unpacker->content, path_of(unpacker));
+    return TRUE;
+}
+
+static gboolean make_file(Unpacker *unpacker, const ArchiveEntry *entry, GError **error)
+{
+    g_autoptr(GError) damage = NULL;
+    int file = openat(top(unpacker)->file, entry->name,
+                      O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (file < 0)
+        return refuse(unpacker, error);
+    set_flags(unpacker, file, entry->flags & ARCHIVE_FLAGS_EARLY);
+    gboolean good = ftruncate(file, (off_t)entry->size) == 0 || refuse(unpacker, error);
+    for (guint64 offset = 0; good && offset < entry->size; offset += BLOCK) {
+        offset += archive_reader_run(unpacker->reader, offset, entry->size - offset, TRUE);
+        size_t length = MIN(entry->size - offset, BLOCK);
+        job_pace(unpacker->target->job, length);
+        good = job_continue(unpacker->target->job, error) &&
+               archive_reader_content(unpacker->reader, offset, unpacker->block, length,
+                                      &damage) &&
+               (write_block(file, unpacker->block, length, offset) || refuse(unpacker, error));
+    }
+    if (good)
+        set_flags(unpacker, file, entry->flags & ~(guint64)ARCHIVE_FLAGS_EARLY);
+    if (close(file) != 0 && good)
+        good = refuse(unpacker, error);
+    if (damage)
+        return unpacker->target->salvage && backup_error_is_damage(damage)
+                   ? leave_out(unpacker, entry, damage->message)
+                   : backup_fail_damaged(error, g_steal_pointer(&damage));
+    return good && set_details(unpacker, top(unpacker)->file, entry->name, entry, error);
+}
+
+/* A further link to a file that was made before. The way to it may not lead through links
+ * that the archive has made: they can point anywhere. */
+static gboolean make_link(Unpacker *unpacker, const ArchiveEntry *entry, GError **error)
+{
+    const char *name;
+    int parent = open_parent(unpacker, entry->target, &name);
+    gboolean good =
+        parent >= 0 && linkat(parent, name, top(unpacker)->file, entry->name, 0) == 0;
+    if (!good)
+        good = errno == ENOENT && unpacker->content.count
+                   ? leave_out(unpacker, entry, "it is a hard link to a damaged file")
+                   : refuse(unpacker, error);
+    if (parent >= 0)
+        (void)close(parent);
+    return good;
+}
+
+/* ---- directories ---- */
+
+/* Off btrfs a subvolume becomes a directory, and *flags no longer say that it is one. */
+static int make_directory(int parent, const char *name, guint64 *flags)
+{
+    if (*flags & ARCHIVE_SUBVOLUME && subvolume_is_here(parent) &&
+        subvolume_make(parent, name) == 0)
+        return tree_open_directory(parent, name);
+    *flags &= ~(guint64)ARCHIVE_SUBVOLUME_READ_ONLY;
+    return mkdirat(parent, name, 0700) == 0 ? tree_open_directory(parent, name) : -1;
+}
+
+static gboolean enter(Unpacker *unpacker, const ArchiveEntry *entry, GError **error)
+{
+    gboolean is_root = unpacker->levels->len == 0;
+    const ArchiveMount *mount =
+        is_root ? NULL : find_mount(unpacker, unpacker->path->str + 1, FALSE);
+    Level level = {
+        .path_length = unpacker->path->len, .flags = entry->flags, .modified = entry->modified};
+    level.file = is_root ? tree_open_directory(unpacker->target->directory, ".")
+                         : make_directory(top(unpacker)->file, entry->name, &level.flags);
+    if (mount && level.file >= 0) { /* that is the mount point */
+        const guint32 root = archive_ids_root(unpacker->ids).first;
+        gboolean good = fchown(level.file, root, root) == 0 && fchmod(level.file, 0755) == 0;
+        (void)close(level.file);
+        level.file = good ? tree_open_directory(mount->directory, ".") : -1;
+    }
+    if (level.file < 0)
+        return refuse(unpacker, error);
+    g_array_append_val(unpacker->levels, level);
+    if (is_root || mount) { /* it may have inherited these from the storage */
+        (void)fremovexattr(level.file, ACL_DEFAULT);
+        (void)fremovexattr(level.file, ACL_ACCESS);
+    }
+    return set_details(unpacker, level.file, ".", entry, error);
+}
+
+static gboolean leave(Unpacker *unpacker, GError **error)
+{
+    const Level *level = top(unpacker);
+    const struct timespec times[] = {level->modified, level->modified};
+    g_autofree char *path = g_strdup_printf("/proc/self/fd/%d/.", level->file);
+    set_flags(unpacker, level->file, level->flags);
+    gboolean good =
+        (!level->default_acl || set_attribute(unpacker, path, level->default_acl, error)) &&
+        (futimens(level->file, times) == 0 || refuse(unpacker, error));
+    g_array_set_size(unpacker->levels, unpacker->levels->len - 1);
+    return good;
+}
+
+static gboolean make_entry(Unpacker *unpacker, const ArchiveEntry *entry, GError **error)
+{
+    if (*entry->name)
+        g_string_append_printf(unpacker->path, "/%s", entry->name);
+    if (S_ISDIR(entry->mode))
+        return enter(unpacker, entry, error);
+    if (entry->mode == 0)
+        return make_link(unpacker, entry, error);
+    if (S_ISREG(entry->mode))
+        return make_file(unpacker, entry, error);
+    /* The container's root could not have made it; device 0 is overlayfs's whiteout. */
+    if (unpacker->target->foreign && unpacker->ids->count && entry->device) {
+        count_loss(&unpacker->devices, path_of(unpacker));
+        return TRUE;
+    }
+    int parent = top(unpacker)->file;
+    int made = S_ISLNK(entry->mode)
+                   ? symlinkat(entry->target, parent, entry->name)
+                   : mknodat(parent, entry->name, (entry->mode & S_IFMT) | 0600, entry->device);
+    return made == 0 ? set_details(unpacker, parent, entry->name, entry, error)
+                     : refuse(unpacker, error);
+}
+
+/* Behind damaged metadata nothing can be found; what came before it stays. */
+static gboolean give_up(Unpacker *unpacker, const GError *damage, GError **error)
+{
+    job_warn(unpacker->target->job,
+             "the list of files is damaged in %.300s; files that sort after those restored "
+             "there are lost: %s",
+             path_of(unpacker), damage->message);
+    while (unpacker->levels->len > 0) {
+        g_string_truncate(unpacker->path, top(unpacker)->path_length);
+        if (!leave(unpacker, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+static gboolean unpack(Unpacker *unpacker, GError **error)
+{
+    ArchiveEvent event;
+    const ArchiveEntry *entry;
+    g_autoptr(GError) damage = NULL;
+    for (;;) {
+        gboolean inside = unpacker->levels->len > 0;
+        g_string_truncate(unpacker->path, inside ? top(unpacker)->path_length : 0);
+        if (!archive_reader_next(unpacker->reader, &event, &entry, inside ? &damage : error))
+            return damage && (unpacker->target->salvage && backup_error_is_damage(damage)
+                                  ? give_up(unpacker, damage, error)
+                                  : backup_fail_damaged(error, g_steal_pointer(&damage)));
+        if (event == ARCHIVE_END)
+            return TRUE;
+        if (event == ARCHIVE_LEAVE ? !leave(unpacker, error)
+                                   : !make_entry(unpacker, entry, error))
+            return FALSE;
+    }
+}
+
+static void level_clear(gpointer data)
+{
+    Level *level = data;
+    (void)close(level->file);
+    g_bytes_unref(level->default_acl);
+}
+
+static void lock_clear(gpointer data)
+{
+    g_free(((Lock *)data)->path);
+}
+
+gboolean archive_unpack(ArchiveReader *reader, const ArchiveTarget *target, GError **error)
+{
+    g_autoptr(GArray) levels = g_array_new(FALSE, FALSE, sizeof(Level));
+    g_autoptr(GArray) locks = g_array_new(FALSE, FALSE, sizeof(Lock));
+    g_autoptr(GString) path = g_string_new(NULL);
+    g_autofree guint8 *block = g_malloc(BLOCK);
+    static const ArchiveIds as_node;
+    Unpacker unpacker = {reader, target, target->ids ? target->ids : &as_node, levels, locks,
+                         path,   block};
+    g_array_set_clear_func(levels, level_clear);
+    g_array_set_clear_func(locks, lock_clear);
+    tree_allow_depth();
+    if (target->salvage)
+        archive_reader_trust_payload(reader);
+    gboolean good = unpack(&unpacker, error);
+    if (good) {
+        set_locks(&unpacker);
+        report_loss(&unpacker, &unpacker.content, "damaged files are left out (see the log)");
+        report_loss(&unpacker, &unpacker.devices,
+                    "an unprivileged container gets no device files");
+        report_loss(&unpacker, &unpacker.attributes,
+                    "this storage can't hold the ACLs or extended attributes of");
+        report_loss(&unpacker, &unpacker.flags,
+                    "this storage can't hold the chattr attributes of");
+    }
+    g_free(unpacker.attributes.first);
+    g_free(unpacker.flags.first);
+    g_free(unpacker.devices.first);
+    g_free(unpacker.content.first);
+    return good;
+}

@@ -1,0 +1,562 @@
+#include "backend/backup/pxar/before.h"
+#include "backend/backup/pxar/exclude.h"
+#include "backend/backup/pxar/private.h"
+#include "backend/backup/pxar/tree.h"
+#include "backend/base/error.h"
+
+#include <errno.h>
+#include <linux/limits.h>
+#include <linux/magic.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+enum { VERSION = 2, LEASE_POLL_US = 50000 };
+/* btrfs: the inode of a subvolume's top, and of what a snapshot has in the place of one. */
+enum { SUBVOLUME_INODE = 256, HOLLOW_INODE = 2 };
+
+/* The first of several links to a file. */
+typedef struct {
+    guint64 position;
+    char *path;
+} FirstLink;
+
+typedef struct {
+    const ArchiveSource *source;
+    ChunkStream *metadata, *payload, *stamps;
+    ArchiveStats *stats;
+    BeforeWalk *walk;
+    gboolean *worth;   /* chunks of the last payload that may be named again */
+    gint64 named;      /* place of the chunk that was just named again; -1: none */
+    guint64 named_end; /* in the old payload: where the last file taken from it ended */
+    guint64 shift;     /* from the old payload's offsets to the new one's */
+    GHashTable *links; /* "volume:device:inode" -> FirstLink */
+    GString *path;
+    GByteArray *items; /* of the entry that is being written */
+    const ArchiveIds *ids;
+    guint8 *room; /* for attributes and links */
+} Writer;
+
+typedef struct {
+    const char *name; /* NULL: the root */
+    int parent, file; /* open, or -1; a volume's top and what is made up have no parent */
+    struct stat status;
+    const ArchiveEntry *before;
+    dev_t device;              /* of its parent, */
+    guint64 volume;            /* and that one's archive_volume() */
+    const ArchiveVolume *home; /* that it is in */
+} Node;
+
+static gboolean write_tree(Writer *writer, const Node *node, guint depth, GError **error);
+
+static gboolean unreadable(const Writer *writer, GError **error)
+{
+    return wire_fail(error, WIRE_ERROR_FAILED, "can't read /%s: %s", writer->path->str,
+                     g_strerror(errno));
+}
+
+/* ---- items ---- */
+
+static void put_text(GByteArray *items, guint64 type, const char *text)
+{
+    archive_put_item(items, type, text, strlen(text) + 1);
+}
+
+static gboolean put_entry(const Writer *writer, const Node *node, guint64 flags, GError **error)
+{
+    const ArchiveFile file = {node->name, node->parent, node->file, node->status};
+    return archive_put_entry(writer->items, &file, flags, writer->ids, writer->room) ||
+           unreadable(writer, error);
+}
+
+static gboolean flush_items(Writer *writer, GError **error)
+{
+    gboolean good =
+        chunk_stream_write(writer->metadata, writer->items->data, writer->items->len, error);
+    g_byte_array_set_size(writer->items, 0);
+    return good;
+}
+
+/* ---- content ---- */
+
+/* The new offset of a file whose chunks the last backup has; FALSE: read it. */
+static gboolean name_again(Writer *writer, const Node *node, const Stamp *stamp,
+                           guint64 *offset, GError **error)
+{
+    const Archive *before = writer->source->before;
+    const ArchiveEntry *entry = node->before;
+    if (!entry || !before_walk_is_same(writer->walk, &node->status, stamp))
+        return FALSE;
+    guint64 start = entry->content - ITEM_HEAD, end = entry->content + entry->size;
+    guint first = backup_index_find(before->payload, start);
+    guint last = backup_index_find(before->payload, end - 1);
+    for (guint i = first; i <= last; i++)
+        if (!writer->worth[i])
+            return FALSE;
+    if (writer->named != first || start < writer->named_end) {
+        if (!chunk_stream_cut(writer->payload, error))
+            return FALSE;
+        writer->shift =
+            chunk_stream_position(writer->payload) - backup_index_start(before->payload, first);
+        writer->named = (gint64)first - 1;
+    }
+    for (guint i = (guint)(writer->named + 1); i <= last; i++)
+        if (!chunk_stream_add_known(writer->payload, backup_index_digest(before->payload, i),
+                                    backup_index_length(before->payload, i), error))
+            return FALSE;
+    writer->named = last;
+    writer->named_end = end;
+    *offset = start + writer->shift;
+    return TRUE;
+}
+
+/* What a file has lost meanwhile is zeros, and sets *ended. */
+static gboolean read_data(Writer *writer, const Node *node, guint64 from, guint64 to,
+                          gboolean *ended, GError **error)
+{
+    while (from < to && !*ended) {
+        size_t room;
+        guint8 *buffer = chunk_stream_room(writer->payload, &room, error);
+        if (!buffer || !job_continue(writer->source->job, error))
+            return FALSE;
+        ssize_t got = pread(node->file, buffer, MIN(room, to - from), (off_t)from);
+        if (got < 0 && errno == EINTR)
+            continue;
+        if (got < 0)
+            return unreadable(writer, error);
+        *ended = got == 0;
+        chunk_stream_filled(writer->payload, (size_t)got);
+        from += (guint64)got;
+        writer->stats->read += (guint64)got;
+        job_pace(writer->source->job, (guint64)got);
+    }
+    return chunk_stream_write_zeros(writer->payload, to - from, error);
+}
+
+/* Where the next data (SEEK_DATA) or hole begins, at most at the file's end. */
+static guint64 seek(const Node *node, guint64 from, int what)
+{
+    const off_t size = node->status.st_size;
+    const gboolean sparse = size >= CHUNK_SIZE && node->status.st_blocks < size / 512;
+    off_t found = sparse ? lseek(node->file, (off_t)from, what) : -1;
+    if (found < 0 && what == SEEK_DATA && !(sparse && errno == ENXIO))
+        return from;
+    return (guint64)(found < 0 ? size : MIN(found, size));
+}
+
+/* Writes just as many bytes as the head has promised. */
+static gboolean read_content(Writer *writer, const Node *node, GError **error)
+{
+    gboolean ended = FALSE;
+    struct stat after;
+    for (guint64 done = 0, size = (guint64)node->status.st_size; done < size;) {
+        const guint64 data = seek(node, done, SEEK_DATA);
+        const guint64 hole = data < size ? MAX(seek(node, data, SEEK_HOLE), data + 1) : size;
+        if (!chunk_stream_write_zeros(writer->payload, data - done, error) ||
+            !read_data(writer, node, data, hole, &ended, error))
+            return FALSE;
+        done = hole;
+    }
+    if (ended || fstat(node->file, &after) != 0 || after.st_size != node->status.st_size ||
+        after.st_mtim.tv_sec != node->status.st_mtim.tv_sec ||
+        after.st_mtim.tv_nsec != node->status.st_mtim.tv_nsec)
+        writer->stats->torn++;
+    return TRUE;
+}
+
+static void tell_progress(const Writer *writer)
+{
+    const ArchiveSource *source = writer->source;
+    double part = source->expected > 0
+                      ? MIN(1, (double)writer->stats->bytes / (double)source->expected)
+                      : 0;
+    job_progress(source->job, source->from + (source->to - source->from) * part,
+                 "saving files");
+}
+
+static gint64 change_time(const struct stat *status)
+{
+    return (gint64)status->st_ctim.tv_sec * G_USEC_PER_SEC + status->st_ctim.tv_nsec / 1000;
+}
+
+static gboolean write_content(Writer *writer, const Node *node, GError **error)
+{
+    guint64 offset, size = (guint64)node->status.st_size;
+    GError *failure = NULL;
+    Stamp stamp = {0};
+    if (change_time(&node->status) < node->home->settled)
+        stamp = before_stamp(&node->status, node->volume, node->device);
+    if (!chunk_stream_write(writer->stamps, &stamp, sizeof stamp, error))
+        return FALSE;
+    if (!name_again(writer, node, &stamp, &offset, &failure)) {
+        g_autoptr(GByteArray) head = g_byte_array_new();
+        if (failure) {
+            g_propagate_error(error, failure);
+            return FALSE;
+        }
+        writer->named = -1;
+        offset = chunk_stream_position(writer->payload);
+        archive_put_head(head, ITEM_PAYLOAD, size);
+        if (!chunk_stream_write(writer->payload, head->data, head->len, error) ||
+            !read_content(writer, node, error))
+            return FALSE;
+    }
+    archive_put_head(writer->items, ITEM_PAYLOAD_REF, 16);
+    archive_put_number(writer->items, offset);
+    archive_put_number(writer->items, size);
+    writer->stats->bytes += size;
+    tell_progress(writer);
+    return TRUE;
+}
+
+/* ---- nodes ---- */
+
+static void first_link_free(gpointer data)
+{
+    FirstLink *first = data;
+    g_free(first->path);
+    g_free(first);
+}
+
+/* Whether the file is there already under another name; else it is noted for the next. */
+static gboolean write_link(Writer *writer, const Node *node, guint64 position)
+{
+    if (S_ISDIR(node->status.st_mode) || node->status.st_nlink < 2)
+        return FALSE;
+    char *key = g_strdup_printf("%td:%" G_GUINT64_FORMAT ":%" G_GUINT64_FORMAT,
+                                node->home - writer->source->volumes,
+                                (guint64)node->status.st_dev, (guint64)node->status.st_ino);
+    FirstLink *first = g_hash_table_lookup(writer->links, key);
+    if (!first) {
+        first = g_new0(FirstLink, 1);
+        first->position = position;
+        first->path = g_strdup(writer->path->str);
+        g_hash_table_insert(writer->links, key, first);
+        return FALSE;
+    }
+    g_free(key);
+    archive_put_head(writer->items, ITEM_HARDLINK, 8 + strlen(first->path) + 1);
+    archive_put_number(writer->items, position - first->position);
+    g_byte_array_append(writer->items, (const guint8 *)first->path,
+                        (guint)strlen(first->path) + 1);
+    return TRUE;
+}
+
+static gboolean write_target(Writer *writer, const Node *node, GError **error)
+{
+    char *target = (char *)writer->room;
+    ssize_t length = readlinkat(node->parent, node->name, target, PATH_MAX - 1);
+    if (length <= 0)
+        return wire_fail(error, WIRE_ERROR_FAILED, "can't read the link %s: %s",
+                         writer->path->str, g_strerror(errno));
+    target[length] = '\0';
+    put_text(writer->items, ITEM_SYMLINK, target);
+    return TRUE;
+}
+
+static void note_change(const Writer *writer, const struct stat *status)
+{
+    writer->stats->newest = MAX(writer->stats->newest, change_time(status));
+}
+
+static gboolean write_node(Writer *writer, const Node *node, guint depth, GError **error)
+{
+    note_change(writer, &node->status);
+    put_text(writer->items, ITEM_NAME, node->name);
+    writer->stats->files++;
+    if (write_link(writer, node, chunk_stream_position(writer->metadata)))
+        return flush_items(writer, error);
+    if (S_ISDIR(node->status.st_mode))
+        return write_tree(writer, node, depth, error);
+    if (!put_entry(writer, node, node->file < 0 ? 0 : archive_flags_read(node->file, FALSE),
+                   error))
+        return FALSE;
+    if (S_ISREG(node->status.st_mode) && !write_content(writer, node, error))
+        return FALSE;
+    if (S_ISLNK(node->status.st_mode) && !write_target(writer, node, error))
+        return FALSE;
+    if (S_ISCHR(node->status.st_mode) || S_ISBLK(node->status.st_mode)) {
+        archive_put_head(writer->items, ITEM_DEVICE, 16);
+        archive_put_number(writer->items, major(node->status.st_rdev));
+        archive_put_number(writer->items, minor(node->status.st_rdev));
+    }
+    return flush_items(writer, error);
+}
+
+/* Opens what has content. FALSE and errno; see has_gone(). */
+static gboolean open_node(Node *node)
+{
+    node->file = -1;
+    if (fstatat(node->parent, node->name, &node->status, AT_SYMLINK_NOFOLLOW) != 0)
+        return FALSE;
+    if (!S_ISREG(node->status.st_mode) && !S_ISDIR(node->status.st_mode))
+        return TRUE;
+    int flags = O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
+    node->file = openat(node->parent, node->name, flags | O_NOATIME);
+    if (node->file < 0 && errno == EPERM)
+        node->file = openat(node->parent, node->name, flags);
+    if (node->file < 0)
+        return FALSE;
+    /* It may have become another one between the two. */
+    errno = ENOENT;
+    return fstat(node->file, &node->status) == 0 &&
+           (S_ISREG(node->status.st_mode) || S_ISDIR(node->status.st_mode));
+}
+
+/* It was removed or replaced since its name was read. */
+static gboolean has_gone(int problem)
+{
+    return problem == ENOENT || problem == ELOOP || problem == ENXIO || problem == ESTALE;
+}
+
+/* A file server may hold a lease on it, which the kernel ends after a while. */
+static gboolean open_patiently(const Writer *writer, Node *node)
+{
+    while (!open_node(node)) {
+        if (errno != EWOULDBLOCK || !job_continue(writer->source->job, NULL))
+            return FALSE;
+        g_usleep(LEASE_POLL_US);
+    }
+    return TRUE;
+}
+
+static void note_omitted(const Writer *writer, const char *why)
+{
+    if (writer->source->omitted)
+        g_ptr_array_add(writer->source->omitted,
+                        g_strdup_printf("%.300s: %s", writer->path->str, why));
+}
+
+static gboolean open_volume(Node *node, const ArchiveVolume *volume)
+{
+    node->parent = -1;
+    node->file = tree_open_directory(volume->directory, ".");
+    if (node->file < 0 || fstat(node->file, &node->status) != 0)
+        return FALSE;
+    node->home = volume;
+    node->volume = volume->volume;
+    node->device = node->status.st_dev;
+    return TRUE;
+}
+
+/* The place of a volume, or the way to one. LXC makes those directories at the first start. */
+static gboolean open_way(const Writer *writer, Node *node, const ArchiveVolume *volume)
+{
+    const gboolean there = node->parent >= 0 && open_patiently(writer, node);
+    const gboolean directory = there && S_ISDIR(node->status.st_mode);
+    if ((!there && node->parent >= 0 && !has_gone(errno)) || (directory && !volume))
+        return there;
+    g_autoptr(GPtrArray) covered = directory ? tree_names(node->file) : NULL;
+    if (there && (!covered || covered->len > 0))
+        note_omitted(writer, "a volume hides it, and is saved in its place");
+    if (node->file >= 0)
+        (void)close(node->file);
+    if (volume)
+        return open_volume(node, volume);
+    node->parent = node->file = -1;
+    node->status = (struct stat){.st_mode = S_IFDIR | 0755, .st_dev = node->device};
+    (void)archive_id_map(writer->ids, ARCHIVE_TO_NODE, FALSE, &node->status.st_uid);
+    (void)archive_id_map(writer->ids, ARCHIVE_TO_NODE, TRUE, &node->status.st_gid);
+    return TRUE;
+}
+
+static gboolean is_excluded(const Writer *writer)
+{
+    const WireStrings patterns = writer->source->exclude;
+    g_autofree char *path = patterns.count ? g_strconcat("/", writer->path->str, NULL) : NULL;
+    return path && exclude_matches(patterns, path);
+}
+
+static gboolean write_child(Writer *writer, Node node, gboolean known, guint depth,
+                            GArray *rows, GError **error)
+{
+    gsize length = writer->path->len;
+    const char *name = node.name;
+    g_string_append_printf(writer->path, "%s%s", length ? "/" : "", name);
+    gboolean good = TRUE, leads;
+    const ArchiveVolume *volume = tree_volume_at(writer->source, writer->path->str, &leads);
+    if (!leads && is_excluded(writer)) {
+        g_string_truncate(writer->path, length);
+        return TRUE;
+    }
+    if (leads ? open_way(writer, &node, volume) : open_patiently(writer, &node)) {
+        GoodbyeRow row = {archive_name_hash(name), chunk_stream_position(writer->metadata), 0};
+        node.before = known ? before_walk_find(writer->walk, depth, name) : NULL;
+        good = write_node(writer, &node, depth, error);
+        row.size = chunk_stream_position(writer->metadata) - row.offset;
+        g_array_append_val(rows, row);
+    } else if (!leads && has_gone(errno)) {
+        writer->stats->torn++;
+    } else {
+        good = unreadable(writer, error);
+    }
+    if (node.file >= 0)
+        (void)close(node.file);
+    g_string_truncate(writer->path, length);
+    return good;
+}
+
+static void put_goodbye(Writer *writer, GArray *rows, guint64 entry)
+{
+    guint64 start = chunk_stream_position(writer->metadata);
+    guint64 length = (rows->len + 1) * sizeof(GoodbyeRow);
+    archive_goodbye_arrange(rows);
+    archive_put_head(writer->items, ITEM_GOODBYE, length);
+    for (guint i = 0; i < rows->len; i++) {
+        const GoodbyeRow *row = &g_array_index(rows, GoodbyeRow, i);
+        archive_put_number(writer->items, row->hash);
+        archive_put_number(writer->items, start - row->offset);
+        archive_put_number(writer->items, row->size);
+    }
+    archive_put_number(writer->items, ITEM_GOODBYE_TAIL);
+    archive_put_number(writer->items, start - entry);
+    archive_put_number(writer->items, ITEM_HEAD + length);
+}
+
+static gboolean is_btrfs_inode(const Node *node, ino_t inode)
+{
+    struct statfs status;
+    return node->parent >= 0 && node->status.st_ino == inode &&
+           fstatfs(node->file, &status) == 0 && (guint32)status.f_type == BTRFS_SUPER_MAGIC;
+}
+
+/* Why the content of a directory stays out of the archive, or NULL. */
+static const char *reason_to_omit(const Node *node, guint depth)
+{
+    if (tree_is_mount(node->file, &node->status, node->device))
+        return "another file system is mounted there";
+    return depth + 1 >= ARCHIVE_DEPTH_MAX ? "directories are nested too deeply" : NULL;
+}
+
+/* omit: only the volumes that are further down. */
+static gboolean write_children(Writer *writer, const Node *node, gboolean known, gboolean omit,
+                               guint depth, GArray *rows, GError **error)
+{
+    struct stat listed;
+    Node child = {.parent = omit ? -1 : node->file,
+                  .file = -1,
+                  .device = node->status.st_dev,
+                  .volume = node->status.st_dev == node->device ? node->volume
+                                                                : archive_volume(node->file),
+                  .home = node->home};
+    g_autoptr(GPtrArray) names = tree_names_at(writer->source, writer->path->str, child.parent);
+    if (!names)
+        return has_gone(errno) || unreadable(writer, error);
+    /* The directory may have changed between its status and its names. */
+    if (child.parent >= 0 && fstat(child.parent, &listed) == 0)
+        note_change(writer, &listed);
+    for (guint i = 0; i < names->len; i++) {
+        child.name = names->pdata[i];
+        if (!write_child(writer, child, known, depth + 1, rows, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* A directory, behind its name if it has one. */
+static gboolean write_tree(Writer *writer, const Node *node, guint depth, GError **error)
+{
+    g_autoptr(GArray) rows = g_array_new(FALSE, FALSE, sizeof(GoodbyeRow));
+    guint64 entry = chunk_stream_position(writer->metadata) + writer->items->len;
+    gboolean known = writer->walk && node->before && S_ISDIR(node->before->mode);
+    const char *omit = reason_to_omit(node, depth);
+    writer->stats->hollow += !omit && is_btrfs_inode(node, HOLLOW_INODE);
+    const guint64 flags =
+        omit || node->file < 0
+            ? 0
+            : archive_flags_read(node->file, is_btrfs_inode(node, SUBVOLUME_INODE));
+    if (!put_entry(writer, node, flags, error) || !flush_items(writer, error) ||
+        !job_continue(writer->source->job, error))
+        return FALSE;
+    if (omit)
+        note_omitted(writer, omit);
+    if (known)
+        before_walk_enter(writer->walk);
+    if (!write_children(writer, node, known, omit != NULL, depth, rows, error))
+        return FALSE;
+    if (known)
+        before_walk_leave(writer->walk, depth + 1);
+    put_goodbye(writer, rows, entry);
+    return flush_items(writer, error);
+}
+
+/* ---- the whole ---- */
+
+static gboolean write_root(Writer *writer, GError **error)
+{
+    static const ArchiveEntry root_before = {.mode = S_IFDIR};
+    Node root = {.before = writer->walk ? &root_before : NULL};
+    gboolean good = open_volume(&root, writer->source->volumes)
+                        ? write_tree(writer, &root, 0, error)
+                        : unreadable(writer, error);
+    if (root.file >= 0)
+        (void)close(root.file);
+    return good;
+}
+
+static gboolean write_streams(Writer *writer, GError **error)
+{
+    archive_put_head(writer->items, ITEM_VERSION, 8);
+    archive_put_number(writer->items, VERSION);
+    if (!flush_items(writer, error))
+        return FALSE;
+    archive_put_head(writer->items, ITEM_PAYLOAD_START, 0);
+    gboolean good =
+        chunk_stream_write(writer->payload, writer->items->data, writer->items->len, error);
+    g_byte_array_set_size(writer->items, 0);
+    /* A stamp for the root comes first, so that the stream is never empty. */
+    good = good && chunk_stream_write(writer->stamps, &(Stamp){0}, sizeof(Stamp), error) &&
+           write_root(writer, error);
+    archive_put_head(writer->items, ITEM_PAYLOAD_TAIL, 0);
+    return good &&
+           chunk_stream_write(writer->payload, writer->items->data, writer->items->len,
+                              error) &&
+           chunk_stream_cut(writer->payload, error) &&
+           chunk_stream_cut(writer->stamps, error) && chunk_stream_cut(writer->metadata, error);
+}
+
+void archive_clear(Archive *archive)
+{
+    g_clear_pointer(&archive->metadata, backup_index_free);
+    g_clear_pointer(&archive->payload, backup_index_free);
+    g_clear_pointer(&archive->stamps, backup_index_free);
+}
+
+gboolean archive_write(const ArchiveSource *source, Archive *archive, ArchiveStats *stats,
+                       GError **error)
+{
+    static const ArchiveIds as_node;
+    ArchiveStats found = {0};
+    tree_allow_depth();
+    *archive = (Archive){backup_index_new_dynamic(), backup_index_new_dynamic(),
+                         backup_index_new_dynamic(), source->session};
+    g_autoptr(ChunkStream) first = chunk_stream_new(source->packer, archive->metadata, TRUE);
+    g_autoptr(ChunkStream) second = chunk_stream_new(source->packer, archive->payload, FALSE);
+    g_autoptr(ChunkStream) third = chunk_stream_new(source->packer, archive->stamps, TRUE);
+    g_autoptr(BeforeWalk) walk = before_walk_new(source->before);
+    g_autofree gboolean *worth = source->before ? before_survey(source) : NULL;
+    Writer writer = {
+        .source = source,
+        .metadata = first,
+        .payload = second,
+        .stamps = third,
+        .ids = source->ids ? source->ids : &as_node,
+        .room = g_malloc(XATTR_LIST_MAX + XATTR_SIZE_MAX),
+        .stats = &found,
+        .walk = walk,
+        .worth = worth,
+        .named = -1,
+        .links = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, first_link_free),
+        .path = g_string_new(NULL),
+        .items = g_byte_array_new()};
+    gboolean good = write_streams(&writer, error);
+    g_hash_table_unref(writer.links);
+    g_string_free(writer.path, TRUE);
+    g_byte_array_unref(writer.items);
+    g_free(writer.room);
+    if (good)
+        *stats = found;
+    return good;
+}

@@ -1,0 +1,11 @@
+# What every program uses: errors, I/O, text, progress, and running other programs.
+base_lib = static_library('base',
+  'directory.c',
+  'error.c',
+  'io.c',
+  'job.c',
+  'proc.c',
+  'program.c',
+  'pump.c',
+  'text.c',
+  include_directories: root_inc, dependencies: [glib, jansson], pic: true)

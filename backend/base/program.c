@@ -1,0 +1,293 @@
+#include "backend/base/program.h"
+
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+enum { PIECE = 16384, COMPLAINT_MAX = 4096, LOOK_MS = 200 };
+
+typedef struct {
+    const char *const *words;
+    GPid process;
+    int pipes[2]; /* its standard output and its standard error; -1: at their end */
+    GString *texts[2];
+    const char *input; /* NULL: nothing to read */
+    guint seconds;
+    gint64 end;     /* monotonic */
+    const Job *job; /* of program_work() */
+    const char *doing;
+    int *status; /* gets its exit status; may be NULL */
+} Program;
+
+/* In the child, between fork and exec: async-signal-safe calls only. */
+static void set_up(gpointer parent)
+{
+    (void)setpgid(0, 0);
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (getppid() != GPOINTER_TO_INT(parent))
+        _exit(1); /* the parent has died just before */
+}
+
+mode_t program_reset_umask(void)
+{
+    return umask(022);
+}
+
+/* A file in memory, so that nobody has to wait until it is read. -1: nothing. */
+static int open_input(const Program *program)
+{
+    return program->input && *program->input ? io_memory_file("input", program->input) : -1;
+}
+
+static const char *program_package(const char *name)
+{
+    static const struct {
+        const char *program, *package;
+    } packages[] = {
+#include "backend/base/packages.inc"
+    };
+    for (size_t i = 0; i < G_N_ELEMENTS(packages); i++)
+        if (g_str_equal(packages[i].program, name))
+            return packages[i].package;
+    return NULL;
+}
+
+gboolean program_start_failed(const char *name, const GError *problem, GError **error)
+{
+    if (!g_error_matches(problem, G_SPAWN_ERROR, G_SPAWN_ERROR_NOENT))
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "can't run %s: %s", name,
+                         problem->message);
+    if (program_package(name))
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                         "the program %s is not installed on %s: run 'apt install %s' there",
+                         name, g_get_host_name(), program_package(name));
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "the program %s is not installed on %s",
+                     name, g_get_host_name());
+}
+
+static gboolean start(Program *program, GError **error)
+{
+    g_autoptr(GError) problem = NULL;
+    g_auto(GStrv) environment = g_environ_setenv(g_get_environ(), "LC_ALL", "C", TRUE);
+    int input = open_input(program);
+    gboolean started = g_spawn_async_with_pipes_and_fds(
+        "/", program->words, (const char *const *)environment,
+        G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD | G_SPAWN_CLOEXEC_PIPES, set_up,
+        GINT_TO_POINTER(getpid()), input, -1, -1, NULL, NULL, 0, &program->process, NULL,
+        &program->pipes[0], &program->pipes[1], &problem);
+    if (input >= 0)
+        (void)close(input);
+    return started || program_start_failed(program->words[0], problem, error);
+}
+
+/* As poll(), until the program's time is over or its job is cancelled: then 0. */
+static int wait_for(const Program *program, struct pollfd *descriptors, nfds_t count)
+{
+    int ready;
+    do {
+        gint64 left = (program->end - g_get_monotonic_time() + 999) / 1000;
+        ready = left > 0 ? poll(descriptors, count, (int)MIN(left, LOOK_MS)) : 0;
+        if (left <= 0 || (program->job && !job_continue(program->job, NULL)))
+            return 0;
+    } while (ready == 0 || (ready < 0 && errno == EINTR));
+    return ready;
+}
+
+/* Why wait_for() gave up. */
+static gboolean set_timeout(const Program *program, GError **error)
+{
+    if (program->job && !job_continue(program->job, error))
+        return FALSE;
+    g_autofree char *line = g_strjoinv(" ", (char **)(gintptr)program->words);
+    return wire_fail(error, WIRE_ERROR_TIMEOUT, "%s: not done after %u s", line,
+                     program->seconds);
+}
+
+/* The last percentage in what it just said; the text itself is not kept. */
+static void take_progress(const Program *program, const char *piece, size_t length)
+{
+    const char *percent = memrchr(piece, '%', length);
+    const char *number = percent;
+    while (number > piece && strchr("0123456789./", number[-1]))
+        number--;
+    if (percent && number < percent)
+        job_progress(program->job, g_ascii_strtod(number, NULL), program->doing);
+}
+
+static void read_piece(Program *program, int which)
+{
+    char piece[PIECE];
+    ssize_t got = read(program->pipes[which], piece, sizeof piece);
+    if (got > 0 && which == 0 && program->doing) {
+        take_progress(program, piece, (size_t)got);
+        return;
+    }
+    if (got < 0 && (errno == EINTR || errno == EAGAIN))
+        return;
+    if (got > 0) {
+        GString *text = program->texts[which];
+        size_t room = which == 0 ? G_MAXSSIZE : COMPLAINT_MAX - MIN(text->len, COMPLAINT_MAX);
+        g_string_append_len(text, piece, (gssize)MIN((size_t)got, room));
+        return;
+    }
+    (void)close(program->pipes[which]);
+    program->pipes[which] = -1;
+}
+
+static gboolean take_output(Program *program, GError **error)
+{
+    while (program->pipes[0] >= 0 || program->pipes[1] >= 0) {
+        struct pollfd both[2] = {{.fd = program->pipes[0], .events = POLLIN},
+                                 {.fd = program->pipes[1], .events = POLLIN}};
+        if (wait_for(program, both, 2) <= 0)
+            return set_timeout(program, error);
+        for (int i = 0; i < 2; i++)
+            if (both[i].fd >= 0 && both[i].revents)
+                read_piece(program, i);
+        if (program->texts[0]->len > PROGRAM_OUTPUT_MAX)
+            return wire_fail(error, WIRE_ERROR_LIMIT, "%s says more than %u bytes",
+                             program->words[0], PROGRAM_OUTPUT_MAX);
+    }
+    return TRUE;
+}
+
+/* One that closed its output may still go on. */
+static gboolean wait_for_end(const Program *program, GError **error)
+{
+    struct pollfd end = {.fd = (int)syscall(SYS_pidfd_open, program->process, 0),
+                         .events = POLLIN};
+    if (end.fd < 0)
+        return TRUE; /* waitpid() will wait */
+    gboolean ended = wait_for(program, &end, 1) > 0;
+    (void)close(end.fd);
+    return ended || set_timeout(program, error);
+}
+
+static void explain(const Program *program, int status, GError **error)
+{
+    g_autoptr(GError) reason = NULL;
+    g_autofree char *line = g_strjoinv(" ", (char **)(gintptr)program->words);
+    const GString *said = program->texts[1]->len ? program->texts[1] : program->texts[0];
+    g_autofree char *text = g_utf8_make_valid(said->str, (gssize)MIN(said->len, COMPLAINT_MAX));
+    g_strdelimit(g_strchomp(text), "\n", ' ');
+    (void)g_spawn_check_wait_status(status, &reason);
+    wire_error_set(error, WIRE_ERROR_FAILED, "%s: %s%s%s", line, reason->message,
+                   *text ? ": " : "", text);
+}
+
+/* Starts it and sees it to its end. */
+static gboolean run(Program *program, GError **error)
+{
+    if (!start(program, error))
+        return FALSE;
+    gboolean whole = take_output(program, error) && wait_for_end(program, error);
+    for (int i = 0; i < 2; i++)
+        if (program->pipes[i] >= 0)
+            (void)close(program->pipes[i]);
+    if (!whole)
+        (void)kill(-program->process, SIGKILL);
+    int status = 0;
+    while (waitpid(program->process, &status, 0) < 0 && errno == EINTR)
+        ;
+    g_spawn_close_pid(program->process);
+    if (whole && program->status && WIFEXITED(status))
+        *program->status = WEXITSTATUS(status);
+    if (whole && status != 0)
+        explain(program, status, error);
+    return whole && status == 0;
+}
+
+gboolean program_run(const char *const *words, guint seconds, char **said, GError **error)
+{
+    return program_feed(words, NULL, seconds, said, error);
+}
+
+gboolean program_feed(const char *const *words, const char *input, guint seconds, char **said,
+                      GError **error)
+{
+    g_autoptr(GString) output = g_string_new(NULL);
+    g_autoptr(GString) complaint = g_string_new(NULL);
+    Program program = {.words = words,
+                       .texts = {output, complaint},
+                       .input = input,
+                       .seconds = seconds,
+                       .end = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC};
+    if (!run(&program, error))
+        return FALSE;
+    if (said)
+        *said = g_strchomp(g_utf8_make_valid(output->str, (gssize)output->len));
+    return TRUE;
+}
+
+gboolean program_feed_status(const char *const *words, const char *input, guint seconds,
+                             int *status, GError **error)
+{
+    g_autoptr(GString) output = g_string_new(NULL), complaint = g_string_new(NULL);
+    *status = -1;
+    return run(&(Program){.words = words,
+                          .texts = {output, complaint},
+                          .input = input,
+                          .seconds = seconds,
+                          .end = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC,
+                          .status = status},
+               error);
+}
+
+gboolean program_read(const char *const *words, guint seconds, char **said, GError **error)
+{
+    g_autoptr(GString) output = g_string_new(NULL), complaint = g_string_new(NULL);
+    g_autoptr(GError) failure = NULL;
+    int status = -1;
+    if (!run(&(Program){.words = words,
+                        .texts = {output, complaint},
+                        .seconds = seconds,
+                        .end = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC,
+                        .status = &status},
+             &failure) &&
+        status < 0)
+        return wire_pass(error, &failure);
+    *said = g_strchomp(g_utf8_make_valid(output->str, (gssize)output->len));
+    return TRUE;
+}
+
+gboolean program_work(const char *const *words, const Job *job, const char *doing,
+                      GError **error)
+{
+    g_autoptr(GString) output = g_string_new(NULL);
+    g_autoptr(GString) complaint = g_string_new(NULL);
+    Program program = {.words = words,
+                       .texts = {output, complaint},
+                       .end = G_MAXINT64,
+                       .job = job,
+                       .doing = doing};
+    job_progress(job, -1, doing);
+    return run(&program, error);
+}
+
+/* The file, and each directory above it: who can write to one can replace the file. */
+static char *find_unsafe(const char *file)
+{
+    g_autofree char *path = g_strdup(file);
+    struct stat status;
+    for (char *slash; (slash = strrchr(path, '/')); *slash = '\0')
+        if (stat(path, &status) != 0 || status.st_uid != 0 ||
+            status.st_mode & (S_IWGRP | S_IWOTH))
+            return g_steal_pointer(&path);
+    return NULL;
+}
+
+char *program_find_unsafe(const char *path)
+{
+    g_autofree char *real = realpath(path, NULL);
+    char *part = real ? find_unsafe(path) : g_strdup(path);
+    return part ? part : find_unsafe(real);
+}

@@ -1,0 +1,63 @@
+#include "backend/base/text.h"
+
+#include "backend/base/error.h"
+
+#include <string.h>
+
+enum { REPLACEMENT = 0xfffd };
+
+char *wire_text_clean(const char *text, gssize length, gboolean lines)
+{
+    g_autofree char *valid = g_utf8_make_valid(text, length);
+    GString *clean = g_string_new(NULL);
+    for (const char *next = valid; *next; next = g_utf8_next_char(next)) {
+        gunichar character = g_utf8_get_char(next);
+        if (character == '\n' || character == '\t')
+            g_string_append_c(clean, lines ? (char)character : ' ');
+        else
+            g_string_append_unichar(clean,
+                                    g_unichar_iscntrl(character) ? REPLACEMENT : character);
+    }
+    return g_string_free(clean, FALSE);
+}
+
+char *wire_text_hide_url_secrets(const char *text)
+{
+    char *valid = g_utf8_make_valid(text, -1);
+    if (!strstr(valid, "://"))
+        return valid;
+    static const char *const rules[][2] = {
+        {"(https?://)[^/?#\\s]*@", "\\1" WIRE_REDACTED "@"},
+        {"(https?://[^?\\s]*\\?)\\S*[^\\s:,]", "\\1" WIRE_REDACTED},
+    };
+    for (size_t i = 0; i < G_N_ELEMENTS(rules); i++) {
+        g_autoptr(GRegex) secret = g_regex_new(rules[i][0], G_REGEX_CASELESS, 0, NULL);
+        g_autofree char *before = valid;
+        valid = g_regex_replace(secret, before, -1, 0, rules[i][1], 0, NULL);
+        if (!valid)
+            return g_strdup(WIRE_REDACTED);
+    }
+    return valid;
+}
+
+char *wire_text_decode(const char *bytes, gsize size)
+{
+    gboolean wide =
+        size >= 2 && (memcmp(bytes, "\xff\xfe", 2) == 0 || memcmp(bytes, "\xfe\xff", 2) == 0);
+    if (!wide && memchr(bytes, '\0', size))
+        return NULL;
+    g_autofree char *text = !wide && g_utf8_validate_len(bytes, size, NULL)
+                                ? g_strndup(bytes, size)
+                                : g_convert(bytes, (gssize)size, "UTF-8",
+                                            wide ? "UTF-16" : "ISO-8859-1", NULL, NULL, NULL);
+    return text && g_str_has_prefix(text, "\xef\xbb\xbf") ? g_strdup(text + 3)
+                                                          : g_steal_pointer(&text);
+}
+
+gboolean wire_text_is_argument(const char *word, GError **error)
+{
+    if (*word != '-')
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_PARAMS,
+                     "'%s' begins with a dash, so a program would take it for an option", word);
+}

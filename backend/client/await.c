@@ -1,0 +1,102 @@
+#include "backend/client/await.h"
+
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+#include "backend/wire/params/task.h"
+
+/* How long the agent is asked to wait at once: so late a cancelled job is noticed. */
+enum { WAIT_SECONDS = 1 };
+
+void task_watch_clear(TaskWatch *watch)
+{
+    g_clear_pointer(&watch->task, json_decref);
+    watch->result = NULL;
+}
+
+static gboolean is_given_up(TaskWatch *watch, const GError *failure)
+{
+    WireErrorCode code = wire_error_code(failure);
+    gint64 now = g_get_monotonic_time();
+    if (!watch->silent_since)
+        watch->silent_since = now;
+    return code == WIRE_ERROR_NOT_FOUND || code == WIRE_ERROR_NOT_ALLOWED ||
+           code == WIRE_ERROR_PARAMS ||
+           now - watch->silent_since >= (gint64)watch->patience * G_USEC_PER_SEC;
+}
+
+/* Steals the agent's answer, which is a task or a failure. */
+static TaskState take(TaskWatch *watch, json_t *task, GError *failure, GError **error)
+{
+    if (!task && !is_given_up(watch, failure)) {
+        g_error_free(failure);
+        return watch->state;
+    }
+    task_watch_clear(watch);
+    watch->task = task;
+    watch->state = task_state_of(task);
+    if (!task) {
+        g_propagate_error(error, failure);
+        return watch->state;
+    }
+    const json_t *result = json_object_get(task, "result");
+    watch->result = json_is_object(result) ? result : NULL;
+    watch->percent = wire_get_number(task, "progress", 0);
+    watch->silent_since = 0;
+    /* A guard that only the task can apply refuses in the same way as one of the agent. */
+    gboolean refused =
+        g_str_equal(wire_get_string(task, "code", ""), wire_error_name(WIRE_ERROR_NOT_ALLOWED));
+    if (watch->state == TASK_FAILED || watch->state == TASK_CANCELLED)
+        wire_error_set(error, refused ? WIRE_ERROR_NOT_ALLOWED : WIRE_ERROR_FAILED, "%s",
+                       wire_get_string(task, "error", task_state_name(watch->state)));
+    return watch->state;
+}
+
+TaskState task_poll(TaskWatch *watch, GError **error)
+{
+    GError *failure = NULL;
+    json_t *task =
+        watch->call(watch, "task.show",
+                    task_show_params_json(&(TaskShowParams){.task = watch->id}), &failure);
+    return take(watch, task, failure, error);
+}
+
+gboolean task_await(TaskWatch *watch, guint seconds, const Job *job, GError **error)
+{
+    const TaskWaitParams params = {.task = watch->id, .timeout = WAIT_SECONDS};
+    gint64 deadline = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC;
+    while (job_continue(job, error)) {
+        GError *failure = NULL;
+        json_t *task =
+            watch->call(watch, "task.wait", task_wait_params_json(&params), &failure);
+        if (!task && wire_error_code(failure) == WIRE_ERROR_TIMEOUT) {
+            g_error_free(failure); /* it still runs */
+            watch->silent_since = 0;
+        } else if (task_state_has_ended(take(watch, task, failure, error))) {
+            return watch->state == TASK_DONE;
+        }
+        if (seconds && g_get_monotonic_time() >= deadline)
+            return wire_fail(error, WIRE_ERROR_TIMEOUT,
+                             "task %s did not end within %u seconds: %s", watch->id, seconds,
+                             watch->silent_since ? "its node does not answer"
+                                                 : "it still runs");
+        if (watch->silent_since)
+            g_usleep((gulong)WAIT_SECONDS * G_USEC_PER_SEC);
+    }
+    if (watch->owned)
+        task_cancel(watch);
+    return FALSE;
+}
+
+void task_cancel(const TaskWatch *watch)
+{
+    const TaskCancelParams params = {.task = watch->id};
+    json_decref(watch->call(watch, "task.cancel", task_cancel_params_json(&params), NULL));
+}
+
+void task_pass_warnings(const TaskWatch *watch, const Job *job, const char *subject)
+{
+    WireStrings warnings = wire_strings(json_object_get(watch->result, "warnings"));
+    for (gsize i = 0; i < warnings.count; i++)
+        job_warn(job, "%s%s%s", subject ? subject : "", subject ? ": " : "",
+                 wire_strings_at(warnings, i));
+}

@@ -1,0 +1,366 @@
+#include "backend/formats/backup.h"
+
+#include "backend/backup/name.h"
+#include "backend/base/error.h"
+#include "backend/formats/vzdump/proxmox.h"
+#include "backend/guest/backup/restore.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#define FIREWALL_BLOB "fw.conf.blob"
+
+typedef struct {
+    GuestSource base;
+    BackupReader *reader;
+    gboolean foreign; /* Proxmox has made it */
+    gboolean
+        separate; /* a container of 0.1.0: an archive for each volume, with the node's IDs */
+} Source;
+
+const BackupReader *backup_source_reader(const GuestSource *source)
+{
+    return ((const Source *)source)->reader;
+}
+
+static BackupIndex *read_index(const GuestSource *source, const char *content,
+                               const char *ending, GError **error)
+{
+    g_autofree char *file = g_strconcat(content, ending, NULL);
+    return backup_reader_index(backup_source_reader(source), file, error);
+}
+
+/* ---- a VM ---- */
+
+BackupIndex *backup_source_image(const GuestSource *source, const GuestDiskSpec *disk,
+                                 GError **error)
+{
+    return read_index(source, guest_source_content(source, disk), GUEST_BACKUP_IMAGE, error);
+}
+
+static gboolean data_size(GuestSource *source, const GuestDiskSpec *disk,
+                          const GuestSourceRead *read, guint64 *bytes, GError **error)
+{
+    g_autoptr(BackupIndex) index = backup_source_image(source, disk, error);
+    if (index)
+        *bytes = disk_data_size(index);
+    return index != NULL;
+}
+
+static gboolean read_state_drive(GuestSource *source, const char *drive, GError **error)
+{
+    const BackupReader *reader = backup_source_reader(source);
+    g_autofree char *file = g_strconcat(drive, GUEST_BACKUP_IMAGE, NULL);
+    if (!backup_reader_has(reader, file))
+        return TRUE;
+    g_autoptr(BackupIndex) index = backup_reader_index(reader, file, error);
+    if (!index)
+        return FALSE;
+    const size_t length = MIN(index->size, PROXMOX_STATE_MAX);
+    g_autofree guint8 *data = g_malloc(length);
+    g_autoptr(ChunkReader) chunks = chunk_reader_new(reader->session, index);
+    if (!chunk_reader_read(chunks, 0, data, length, error))
+        return FALSE;
+    proxmox_source_set_state(source, drive, data, length);
+    return TRUE;
+}
+
+static gboolean read_optional(const BackupReader *reader, const char *file, GBytes **content,
+                              GError **error)
+{
+    return !backup_reader_has(reader, file) ||
+           (*content = backup_reader_blob(reader, file, error));
+}
+
+gboolean backup_source_read_state(GuestSource *source, GError **error)
+{
+    const BackupReader *reader = backup_source_reader(source);
+    if (((Source *)source)->foreign)
+        return read_state_drive(source, PROXMOX_EFI_DRIVE, error) &&
+               read_state_drive(source, PROXMOX_TPM_DRIVE, error);
+    return read_optional(reader, GUEST_BACKUP_NVRAM, &source->nvram, error) &&
+           read_optional(reader, GUEST_BACKUP_TPM, &source->tpm, error);
+}
+
+static gboolean read_images(GuestSource *source, const GuestSourceRead *read, GError **error)
+{
+    if (!backup_source_read_state(source, error))
+        return FALSE;
+    for (const GuestSourceTarget *target = read->targets; target < read->targets + read->count;
+         target++) {
+        g_autoptr(BackupIndex) index = backup_source_image(source, target->disk, error);
+        if (!index || !disk_restore(target->image, backup_source_reader(source)->session, index,
+                                    read->salvage, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* ---- a container ---- */
+
+gboolean backup_source_is_one_tree(const GuestSource *source)
+{
+    return !((const Source *)source)->separate;
+}
+
+static ArchiveIds ids_of(const GuestSpec *spec)
+{
+    return guest_driver_of(spec->kind)->saver->restorer->ids(spec->definition);
+}
+
+void backup_source_tar_ids(const GuestSource *source, TarWriter *writer)
+{
+    const ArchiveIds ids =
+        backup_source_is_one_tree(source) ? (ArchiveIds){0} : ids_of(source->spec);
+    writer->first_id = archive_ids_root(&ids).first;
+    writer->id_count = archive_ids_root(&ids).count;
+}
+
+/* Proxmox writes one stream unless it is told to write two. */
+gboolean backup_source_tree(const GuestSource *source, const GuestDiskSpec *disk,
+                            Archive *archive, GError **error)
+{
+    const BackupReader *reader = backup_source_reader(source);
+    const char *content =
+        backup_source_is_one_tree(source) ? PROXMOX_TREE : guest_source_content(source, disk);
+    g_autofree char *single = g_strconcat(content, ".pxar.didx", NULL);
+    archive->session = reader->session;
+    if (backup_reader_has(reader, single))
+        return (archive->metadata = backup_reader_index(reader, single, error)) != NULL;
+    return (archive->metadata = read_index(source, content, GUEST_BACKUP_METADATA, error)) &&
+           (archive->payload = read_index(source, content, GUEST_BACKUP_PAYLOAD, error));
+}
+
+static gboolean unpack(const GuestSource *source, const GuestDiskSpec *disk,
+                       const ArchiveTarget *target, GError **error)
+{
+    g_auto(Archive) archive = {0};
+    if (!backup_source_tree(source, disk, &archive, error))
+        return FALSE;
+    g_autoptr(ChunkReader) metadata = chunk_reader_new(archive.session, archive.metadata);
+    g_autoptr(ChunkReader) payload =
+        archive.payload ? chunk_reader_new(archive.session, archive.payload) : NULL;
+    g_autoptr(ArchiveReader) reader = archive_reader_new(metadata, payload);
+    return archive_unpack(reader, target, error);
+}
+
+static void mount_clear(gpointer mount)
+{
+    (void)close(((ArchiveMount *)mount)->directory);
+}
+
+static gboolean read_trees(const Source *source, const GuestSourceRead *read, GError **error)
+{
+    g_autoptr(GArray) mounts = g_array_new(FALSE, FALSE, sizeof(ArchiveMount));
+    g_autoptr(GPtrArray) paths = g_ptr_array_new_with_free_func(g_free);
+    const ArchiveIds ids = ids_of(source->base.spec);
+    g_array_set_clear_func(mounts, mount_clear);
+    for (guint i = 0; i < read->count; i++) {
+        const char *path = read->targets[i].directory;
+        g_ptr_array_add(paths, g_canonicalize_filename(read->targets[i].disk->path, "/"));
+        ArchiveMount mount = {paths->pdata[i], open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+        if (mount.directory < 0)
+            return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be opened: %s", path,
+                             g_strerror(errno));
+        g_array_append_val(mounts, mount);
+    }
+    for (guint i = 0; i < (source->separate ? read->count : MIN(read->count, 1)); i++) {
+        const ArchiveMount *mount = &g_array_index(mounts, ArchiveMount, i);
+        ArchiveTarget target = {mount->directory, .foreign = source->foreign,
+                                .salvage = read->salvage, .job = read->job};
+        if (!source->separate) {
+            target.mounts = mount + 1;
+            target.mount_count = read->count - 1;
+            target.ids = &ids;
+        }
+        if (!unpack(&source->base, read->targets[i].disk, &target, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* ---- its spec ---- */
+
+static char *read_text(const BackupReader *reader, const char *file, GError **error)
+{
+    g_autoptr(GBytes) blob = backup_reader_blob(reader, file, error);
+    gsize length;
+    const char *data = blob ? g_bytes_get_data(blob, &length) : NULL;
+    return blob ? g_strndup(length ? data : "", length) : NULL;
+}
+
+/* The guest's document in the cluster's store, as guest.json.blob has it. */
+#define DOCUMENT(X)                                                                            \
+    X(STRINGS, tags)                                                                           \
+    X(STRING, notes)                                                                           \
+    X(STRING, description) X(STRING, pool) X(BOOLEAN, template) X(STRING, firewall)
+WIRE_STRUCT(Document, document_of, DOCUMENT)
+
+/* document is taken over. */
+static gboolean fill_native(GuestSource *source, GuestKind kind, const char *definition,
+                            const json_t *manifest, const BackupInfo *info, json_t *document,
+                            GError **error)
+{
+    GuestSpec *spec = source->spec = guest_driver_of(kind)->read_spec(definition, error);
+    if (!spec) {
+        json_decref(document);
+        return FALSE;
+    }
+    const Document saved = document_of(guest_spec_take_json(spec, document));
+    spec->name = guest_spec_keep(spec, info->name ? info->name : "guest");
+    spec->tags = saved.tags;
+    spec->notes = saved.notes;
+    spec->description = saved.description;
+    spec->pool = saved.pool;
+    spec->is_template = saved.template;
+    source->firewall = g_strdup(saved.firewall);
+    source->native = g_strdup(info->native);
+    for (gsize i = 0; i < info->excluded_paths.count; i++)
+        guest_source_warn(source, "paths that match %s were left out of the backup",
+                          wire_strings_at(info->excluded_paths, i));
+    guint place = 0;
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next, place++) {
+        const char *file = disk->name ? wire_get_string(info->disks, disk->name, "") : "";
+        if (disk->name && wire_strings_contain(info->excluded_disks, disk->name)) {
+            guest_source_warn(source, "disk %s was left out of the backup on purpose",
+                              disk->name);
+        } else if (disk->path && disk->own) {
+            char *name = guest_backup_tree_name(place, "");
+            guest_source_add_content(source, disk, name,
+                                     (guint64)MAX(wire_get_integer(info->limits, name, 0), 0));
+        } else if (g_str_has_suffix(file, GUEST_BACKUP_IMAGE) &&
+                   backup_file_size(manifest, file) > 0) {
+            guest_source_add_content(source, disk,
+                                     g_strndup(file, strlen(file) - strlen(GUEST_BACKUP_IMAGE)),
+                                     (guint64)backup_file_size(manifest, file));
+        }
+    }
+    return TRUE;
+}
+
+static gboolean open_native(Source *source, GuestKind kind, GError **error)
+{
+    const BackupReader *reader = source->reader;
+    const BackupInfo info = backup_info(reader->manifest);
+    g_autofree char *definition = read_text(
+        reader,
+        source->separate ? GUEST_BACKUP_LXC_SEPARATE : guest_driver_of(kind)->saver->definition,
+        error);
+    g_autofree char *document = read_text(reader, GUEST_BACKUP_DOCUMENT, NULL);
+    if (definition && !document && backup_reader_has(reader, GUEST_BACKUP_DOCUMENT))
+        guest_source_warn(&source->base, "its tags, notes and pool are damaged, and left out");
+    return definition && fill_native(&source->base, kind, definition, reader->manifest, &info,
+                                     document ? json_loads(document, 0, NULL) : NULL, error);
+}
+
+static gboolean open_foreign(Source *source, GuestKind kind, const char *group, GError **error)
+{
+    const BackupReader *reader = source->reader;
+    const json_t *files = json_object_get(reader->manifest, "files");
+    g_autofree char *file = g_strconcat(proxmox_config_name(kind), ".blob", NULL);
+    g_autofree char *config = read_text(reader, file, error);
+    g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);
+    g_autofree ProxmoxDrive *drives = g_new(ProxmoxDrive, json_array_size(files) + 1);
+    if (!config)
+        return FALSE;
+    for (size_t i = 0; i < json_array_size(files); i++) {
+        const char *name = wire_get_string(json_array_get(files, i), "filename", "");
+        if (!g_str_has_suffix(name, GUEST_BACKUP_IMAGE))
+            continue;
+        char *drive = g_strndup(name, strlen(name) - strlen(GUEST_BACKUP_IMAGE));
+        drives[names->len] = (ProxmoxDrive){
+            drive, (guint64)wire_get_integer(json_array_get(files, i), "size", 0)};
+        g_ptr_array_add(names, drive);
+    }
+    if (backup_reader_has(reader, FIREWALL_BLOB) &&
+        !(source->base.firewall = read_text(reader, FIREWALL_BLOB, NULL)))
+        guest_source_warn(&source->base, "its firewall rules are damaged, and left out");
+    if (proxmox_source_fill(&source->base, kind, group, config, drives, names->len, error))
+        return TRUE;
+    g_prefix_error(error, "backup %s: ", source->base.name);
+    return FALSE;
+}
+
+/* ---- the source ---- */
+
+static gboolean source_read(GuestSource *source, const GuestSourceRead *read, GError **error)
+{
+    return source->spec->kind == GUEST_KIND_VM ? read_images(source, read, error)
+                                               : read_trees((Source *)source, read, error);
+}
+
+static void source_clear(GuestSource *source)
+{
+    backup_reader_close(((Source *)source)->reader);
+}
+
+static const GuestSourceOps operations = {source_read, data_size, source_clear};
+
+GuestSource *backup_source_open(BackupStore *store, const char *name, const Job *job,
+                                GError **error)
+{
+    GuestKind kind;
+    Source *source = guest_source_new(sizeof *source, &operations, name);
+    g_autoptr(GuestSource) base = &source->base;
+    g_autofree char *group = g_path_get_dirname(name);
+    if (!(source->reader = backup_reader_open(store, name, job, error)) ||
+        !guest_backup_kind(group, &kind, error))
+        return NULL;
+    source->separate =
+        kind == GUEST_KIND_CT && backup_reader_has(source->reader, GUEST_BACKUP_LXC_SEPARATE);
+    source->foreign =
+        !source->separate &&
+        !backup_reader_has(source->reader, guest_driver_of(kind)->saver->definition);
+    return (source->foreign ? open_foreign(source, kind, group, error)
+                            : open_native(source, kind, error))
+               ? g_steal_pointer(&base)
+               : NULL;
+}
+
+/* content may be NULL. */
+static gboolean add_drive(const GuestBackup *backup, const char *drive, GBytes *content,
+                          GError **error)
+{
+    if (!content)
+        return TRUE;
+    const guint8 *data = g_bytes_get_data(content, NULL);
+    g_autofree char *file = g_strconcat(drive, GUEST_BACKUP_IMAGE, NULL);
+    g_autoptr(BackupIndex) index =
+        backup_index_new_fixed(g_bytes_get_size(content), CHUNK_SIZE);
+    backup_writer_begin_index(backup->writer, file);
+    for (guint i = 0; i < index->count; i++) {
+        const size_t length = backup_index_length(index, i);
+        guint8 *buffer = packer_take(backup->packer, NULL); /* packer_wait() tells why not */
+        if (!buffer)
+            break;
+        memcpy(buffer, data + backup_index_start(index, i), length);
+        packer_put(backup->packer, index, i, buffer, length, NULL);
+    }
+    return packer_wait(backup->packer, error) &&
+           backup_writer_add_index(backup->writer, file, index, error);
+}
+
+gboolean backup_add_proxmox_config(const GuestBackup *backup, GuestKind kind,
+                                   const json_t *document, GError **error)
+{
+    g_autoptr(GuestSource) source = guest_source_new(sizeof(Source), &operations, NULL);
+    g_autoptr(json_t) manifest = json_pack("{s:O}", "files", backup->writer->files);
+    if (!fill_native(source, kind, backup->definition, manifest, &backup->info,
+                     json_deep_copy(document), error))
+        return FALSE;
+    g_autofree char *group = g_path_get_dirname(backup_writer_name(backup->writer));
+    g_autofree char *file = g_strconcat(proxmox_config_name(kind), ".blob", NULL);
+    g_auto(ProxmoxState) state = proxmox_state_new(backup->nvram, backup->tpm);
+    g_autofree char *config = proxmox_source_config(source, group, &state);
+    if (backup->nvram && !state.efi)
+        job_log(backup->job, "Proxmox VE would restore it without its UEFI variables: they are "
+                             "not those of OVMF with 4 MiB");
+    return add_drive(backup, PROXMOX_EFI_DRIVE, state.efi, error) &&
+           add_drive(backup, PROXMOX_TPM_DRIVE, state.tpm, error) &&
+           (!source->firewall || !*source->firewall ||
+            backup_writer_add_blob(backup->writer, FIREWALL_BLOB, source->firewall,
+                                   strlen(source->firewall), error)) &&
+           backup_writer_add_blob(backup->writer, file, config, strlen(config), error);
+}

@@ -1,0 +1,32 @@
+/* formats/backup - a backup in a store (backup/store.h) as a source of its guest: one that
+ * Gantry has made, by its native definition, or one that Proxmox VE has, by its configuration.
+ */
+#pragma once
+
+#include "backend/formats/vzdump/tar.h"
+#include "backend/guest/backup/backup.h"
+#include "backend/guest/backup/source.h"
+
+/* The store and the job must outlive the source. It reads no index, so it does not wait for a
+ * clean-up. WIRE_ERROR_NOT_FOUND, WIRE_ERROR_PARSE. */
+GuestSource *backup_source_open(BackupStore *store, const char *name, const Job *job,
+                                GError **error);
+
+/* For whoever reads such a source in another way. The indexes are the caller's. */
+const BackupReader *backup_source_reader(const GuestSource *source);
+BackupIndex *backup_source_image(const GuestSource *source, const GuestDiskSpec *disk,
+                                 GError **error);
+/* Whether a container's volumes are all in the tree of its root, with IDs as it sees them. Else
+ * each has a tree, with the node's. */
+gboolean backup_source_is_one_tree(const GuestSource *source);
+/* Tells the writer which IDs the trees have. */
+void backup_source_tar_ids(const GuestSource *source, TarWriter *writer);
+gboolean backup_source_tree(const GuestSource *source, const GuestDiskSpec *disk,
+                            Archive *archive, GError **error);
+/* Sets its nvram and tpm. */
+gboolean backup_source_read_state(GuestSource *source, GError **error);
+
+/* Adds qemu-server.conf or pct.conf, and drives for UEFI variables and a TPM, to a backup that
+ * has all its other files, so that Proxmox VE can restore it. document: its tags and notes. */
+gboolean backup_add_proxmox_config(const GuestBackup *backup, GuestKind kind,
+                                   const json_t *document, GError **error);

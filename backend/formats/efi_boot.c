@@ -1,0 +1,259 @@
+#include "backend/formats/efi_boot.h"
+
+#include "backend/formats/origin.h"
+
+#include <string.h>
+
+#define GLOBAL_GUID "\x61\xdf\xe4\x8b\xca\x93\xd2\x11\xaa\x0d\x00\xe0\x98\x03\x2b\x8c"
+#define SHIM_GUID   "\x50\xab\x5d\x60\x46\xe0\x00\x43\xab\xb6\x3d\xd8\x10\xdd\x8b\x23"
+#define STORE_GUID  "\x78\x2c\xf3\xaa\x7b\x94\x9a\x43\xa1\x80\x2e\x14\x4e\xc3\x77\x92"
+
+enum { GUID_SIZE = 16, VARIABLES_MAX = 256, PLAIN_ATTRIBUTES = 7 };
+enum { VMWARE_LENGTH = 12, VMWARE_FIRST = 16 };
+enum { RECORD_ATTRIBUTES = 16, RECORD_LENGTH = 20, RECORD_NAME_LENGTH = 24, RECORD_NAME = 28 };
+enum { VOLUME_HEAD_LENGTH = 48, VOLUME_HEAD = 56, STORE_LENGTH = 16, STORE_FIRST = 28 };
+enum {
+    SLOT_START = 0x55aa,
+    SLOT_ADDED = 0x3f,
+    SLOT_DELETED = 0x3c,
+    SLOT_STATE = 2,
+    SLOT_ATTRIBUTES = 4,
+    SLOT_NAME_LENGTH = 36,
+    SLOT_DATA_LENGTH = 40,
+    SLOT_GUID = 44,
+    SLOT_NAME = 60,
+};
+/* A boot entry: attributes, the length of its path, a description, the path, and options. */
+enum { ENTRY_PATH_LENGTH = 4, ENTRY_DESCRIPTION = 6, NODE_HEAD = 4 };
+enum { NODE_MEDIA = 4, MEDIA_PARTITION = 1 };
+
+/* It borrows from the bytes that it was read from. */
+typedef struct {
+    const guint8 *guid, *name, *data;
+    size_t name_length, length;
+    guint64 attributes;
+} Variable;
+
+static gboolean is_same(const Variable *one, const Variable *other)
+{
+    return one->name_length == other->name_length &&
+           memcmp(one->guid, other->guid, GUID_SIZE) == 0 &&
+           memcmp(one->name, other->name, one->name_length) == 0;
+}
+
+/* Whether its name has that form, in which # is a hexadecimal digit. */
+static gboolean is_named(const Variable *variable, const char *guid, const char *form)
+{
+    if (variable->name_length != 2 * (strlen(form) + 1) ||
+        memcmp(variable->guid, guid, GUID_SIZE) != 0)
+        return FALSE;
+    for (size_t i = 0; i <= strlen(form); i++) {
+        const char letter = (char)variable->name[2 * i];
+        if (variable->name[2 * i + 1] ||
+            (form[i] == '#' ? !g_ascii_isxdigit(letter) : letter != form[i]))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* Of two with one name the later counts. */
+static void collect(GArray *variables, Variable variable)
+{
+    if (!is_named(&variable, GLOBAL_GUID, "Boot####") &&
+        !is_named(&variable, GLOBAL_GUID, "BootOrder") &&
+        !is_named(&variable, SHIM_GUID, "MokList") &&
+        !is_named(&variable, SHIM_GUID, "MokListX"))
+        return;
+    for (guint i = variables->len; i-- > 0;)
+        if (is_same(&g_array_index(variables, Variable, i), &variable))
+            g_array_remove_index(variables, i);
+    if (variables->len < VARIABLES_MAX)
+        g_array_append_val(variables, variable);
+}
+
+/* ---- VMware's records ---- */
+
+static void read_records(const guint8 *at, size_t left, GArray *variables)
+{
+    while (left >= RECORD_NAME) {
+        const size_t length = import_little_endian(at + RECORD_LENGTH, 4),
+                     name = import_little_endian(at + RECORD_NAME_LENGTH, 4);
+        if (length > left - RECORD_NAME || name > length)
+            return;
+        collect(variables,
+                (Variable){at, at + RECORD_NAME, at + RECORD_NAME + name, name, length - name,
+                           import_little_endian(at + RECORD_ATTRIBUTES, 4)});
+        at += RECORD_NAME + length;
+        left -= RECORD_NAME + length;
+    }
+}
+
+static void add_record(GByteArray *records, const Variable *variable, const GByteArray *data)
+{
+    guint8 head[RECORD_NAME];
+    if (!data->len ||
+        records->len + RECORD_NAME + variable->name_length + data->len > EFI_BOOT_MAX)
+        return;
+    memcpy(head, variable->guid, GUID_SIZE);
+    import_put_little_endian(head + RECORD_ATTRIBUTES, 4, variable->attributes);
+    import_put_little_endian(head + RECORD_LENGTH, 4, variable->name_length + data->len);
+    import_put_little_endian(head + RECORD_NAME_LENGTH, 4, variable->name_length);
+    g_byte_array_append(records, head, sizeof head);
+    g_byte_array_append(records, variable->name, (guint)variable->name_length);
+    g_byte_array_append(records, data->data, data->len);
+}
+
+/* ---- OVMF's slots ---- */
+
+/* Where the first slot is, and where the space for them ends. */
+static gboolean find_slots(const guint8 *store, size_t size, size_t *first, size_t *end)
+{
+    const size_t head =
+        size >= VOLUME_HEAD ? import_little_endian(store + VOLUME_HEAD_LENGTH, 2) : size;
+    if (head + STORE_FIRST > size || memcmp(store + head, STORE_GUID, GUID_SIZE) != 0)
+        return FALSE;
+    *first = head + STORE_FIRST;
+    *end = MIN(size, head + import_little_endian(store + head + STORE_LENGTH, 4));
+    return TRUE;
+}
+
+static size_t slot_size(size_t name_length, size_t length)
+{
+    return (SLOT_NAME + name_length + length + 3) & ~(size_t)3;
+}
+
+/* Its size; 0 behind the last. */
+static size_t read_slot(const guint8 *store, size_t at, size_t end, Variable *variable)
+{
+    const guint8 *slot = store + at;
+    if (at + SLOT_NAME > end || import_little_endian(slot, 2) != SLOT_START)
+        return 0;
+    const size_t name = import_little_endian(slot + SLOT_NAME_LENGTH, 4),
+                 length = import_little_endian(slot + SLOT_DATA_LENGTH, 4);
+    if (slot_size(name, length) > end - at)
+        return 0;
+    *variable = (Variable){slot + SLOT_GUID,
+                           slot + SLOT_NAME,
+                           slot + SLOT_NAME + name,
+                           name,
+                           length,
+                           import_little_endian(slot + SLOT_ATTRIBUTES, 4)};
+    return slot_size(name, length);
+}
+
+static gboolean put_slot(guint8 *store, size_t at, size_t end, const Variable *variable)
+{
+    Variable old;
+    for (size_t size; (size = read_slot(store, at, end, &old)); at += size)
+        if (is_same(&old, variable))
+            store[at + SLOT_STATE] &= SLOT_DELETED;
+    if (at + slot_size(variable->name_length, variable->length) > end)
+        return FALSE;
+    guint8 *slot = memset(store + at, 0, SLOT_NAME);
+    import_put_little_endian(slot, 2, SLOT_START);
+    slot[SLOT_STATE] = SLOT_ADDED;
+    import_put_little_endian(slot + SLOT_ATTRIBUTES, 4,
+                             variable->attributes & PLAIN_ATTRIBUTES);
+    import_put_little_endian(slot + SLOT_NAME_LENGTH, 4, variable->name_length);
+    import_put_little_endian(slot + SLOT_DATA_LENGTH, 4, variable->length);
+    memcpy(slot + SLOT_GUID, variable->guid, GUID_SIZE);
+    memcpy(slot + SLOT_NAME, variable->name, variable->name_length);
+    memcpy(slot + SLOT_NAME + variable->name_length, variable->data, variable->length);
+    return TRUE;
+}
+
+/* ---- what is taken ---- */
+
+/* Adds nothing for an entry without a partition: a firmware makes its own for drives and NICs.
+ */
+static void shorten_entry(const Variable *entry, GByteArray *shorter)
+{
+    const guint8 *data = entry->data;
+    size_t path = ENTRY_DESCRIPTION;
+    while (path + 2 <= entry->length && import_little_endian(data + path, 2))
+        path += 2;
+    if ((path += 2) > entry->length)
+        return;
+    const size_t end = path + import_little_endian(data + ENTRY_PATH_LENGTH, 2);
+    for (size_t node = path; end <= entry->length && node + NODE_HEAD <= end;
+         node += MAX(import_little_endian(data + node + 2, 2), NODE_HEAD)) {
+        if (data[node] != NODE_MEDIA || data[node + 1] != MEDIA_PARTITION)
+            continue;
+        g_byte_array_append(shorter, data, (guint)path);
+        g_byte_array_append(shorter, data + node, (guint)(entry->length - node));
+        import_put_little_endian(shorter->data + ENTRY_PATH_LENGTH, 2, end - node);
+        return;
+    }
+}
+
+static guint16 number_of(const Variable *entry)
+{
+    guint number = 0;
+    for (size_t i = strlen("Boot"); i < strlen("Boot####"); i++)
+        number = number << 4 | (guint)g_ascii_xdigit_value((char)entry->name[2 * i]);
+    return (guint16)number;
+}
+
+static GBytes *choose(const GArray *variables)
+{
+    GByteArray *records = g_byte_array_new();
+    g_autofree guint8 *taken = g_malloc0(G_MAXUINT16 + 1);
+    const Variable *order = NULL;
+    for (guint i = 0; i < variables->len; i++) {
+        const Variable *variable = &g_array_index(variables, Variable, i);
+        g_autoptr(GByteArray) data = g_byte_array_new();
+        if (is_named(variable, GLOBAL_GUID, "BootOrder")) {
+            order = variable;
+        } else if (is_named(variable, GLOBAL_GUID, "Boot####")) {
+            shorten_entry(variable, data);
+            taken[number_of(variable)] = data->len > 0;
+        } else {
+            g_byte_array_append(data, variable->data, (guint)variable->length);
+        }
+        add_record(records, variable, data);
+    }
+    g_autoptr(GByteArray) numbers = g_byte_array_new();
+    for (size_t at = 0; order && at + 2 <= order->length; at += 2)
+        if (taken[import_little_endian(order->data + at, 2)])
+            g_byte_array_append(numbers, order->data + at, 2);
+    if (order)
+        add_record(records, order, numbers);
+    return g_byte_array_free_to_bytes(records);
+}
+
+GBytes *efi_boot_read(GBytes *store)
+{
+    gsize size;
+    const guint8 *bytes = g_bytes_get_data(store, &size);
+    g_autoptr(GArray) variables = g_array_new(FALSE, FALSE, sizeof(Variable));
+    size_t at, end;
+    if (find_slots(bytes, size, &at, &end)) {
+        Variable variable;
+        for (size_t length; (length = read_slot(bytes, at, end, &variable)); at += length)
+            if (bytes[at + SLOT_STATE] == SLOT_ADDED)
+                collect(variables, variable);
+        return choose(variables);
+    }
+    const guint8 *head = size ? memmem(bytes, size, "VMWNVRAM", strlen("VMWNVRAM")) : NULL;
+    const size_t left = head ? size - (size_t)(head - bytes) : 0;
+    if (left < VMWARE_FIRST)
+        return NULL;
+    end = CLAMP(import_little_endian(head + VMWARE_LENGTH, 4), VMWARE_FIRST, left);
+    read_records(head + VMWARE_FIRST, end - VMWARE_FIRST, variables);
+    return choose(variables);
+}
+
+GBytes *efi_boot_write(GBytes *store, GBytes *records)
+{
+    const size_t size = g_bytes_get_size(store);
+    g_autofree guint8 *bytes = g_memdup2(g_bytes_get_data(store, NULL), size);
+    g_autoptr(GArray) variables = g_array_new(FALSE, FALSE, sizeof(Variable));
+    size_t first, end;
+    if (!find_slots(bytes, size, &first, &end))
+        return NULL;
+    read_records(g_bytes_get_data(records, NULL), g_bytes_get_size(records), variables);
+    for (guint i = 0; i < variables->len; i++)
+        if (!put_slot(bytes, first, end, &g_array_index(variables, Variable, i)))
+            return NULL;
+    return g_bytes_new_take(g_steal_pointer(&bytes), size);
+}

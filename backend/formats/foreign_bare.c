@@ -1,0 +1,121 @@
+/* A disk image as a guest. Its file says nothing of the VM, so the rest is guessed. */
+#include "backend/base/text.h"
+#include "backend/formats/foreign_vm.h"
+#include "backend/formats/format.h"
+
+#include <string.h>
+
+/* ---- files beside it ---- */
+
+static gboolean matches(const char *pattern, const char *text)
+{
+    return g_regex_match_simple(pattern, text, G_REGEX_CASELESS | G_REGEX_RAW, 0);
+}
+
+/* How many of the names are the stem, and then what the pattern says. */
+static guint count_named(GStrv names, const char *stem, const char *pattern)
+{
+    g_autofree char *whole = g_strconcat("^", pattern, "$", NULL);
+    guint count = 0;
+    for (char **name = names; name && *name; name++)
+        if (g_ascii_strncasecmp(*name, stem, strlen(stem)) == 0 &&
+            matches(whole, *name + strlen(stem)))
+            count++;
+    return count;
+}
+
+static gboolean has_virtualbox_snapshots(const ImportFile *file)
+{
+    ImportOrigin *origin = file->origin;
+    g_auto(GStrv) names =
+        origin && origin->ops->list ? origin->ops->list(origin, "Snapshots", NULL) : NULL;
+    return count_named(names, "", "\\{[-0-9a-f]{36}\\}\\.(vdi|vmdk|vhd)") > 0;
+}
+
+/* From its first snapshot on, a hypervisor writes to other files. The disk that a person would
+ * pick by its name then boots, but lacks all that has happened since. */
+static void check_newest(GuestSource *source, const ImportFile *file, const ForeignDisk *disk,
+                         GStrv names)
+{
+    g_autofree char *name = g_path_get_basename(file->name);
+    g_auto(GStrv) parts = g_regex_split_simple("(?:-flat|-\\d{6})?\\.[^.]*$", name,
+                                               G_REGEX_CASELESS | G_REGEX_RAW, 0);
+    g_autofree char *shown = wire_text_clean(name, -1, FALSE);
+    const char *stem = parts && parts[0] ? parts[0] : name, *remedy = NULL;
+    const guint deltas = count_named(names, stem, "-\\d{6}\\.vmdk");
+    if (disk->layers > 1 && deltas >= disk->layers)
+        guest_source_warn(source,
+                          "%s may not be the newest of the snapshots in its folder: the .vmx "
+                          "file knows which one is",
+                          shown);
+    else if (disk->layers == 1 && deltas && matches("\\.vmdk$", name))
+        remedy = "import the .vmx file, or the newest of the numbered .vmdk files";
+    else if (count_named(names, stem, "_[-0-9a-f]{36}\\.avhdx?"))
+        remedy = "delete the VM's checkpoints in Hyper-V, which merges them";
+    else if (count_named(names, stem, "\\.\\d{10}"))
+        remedy = "make one file of them with 'qemu-img convert'";
+    else if (!g_str_equal(disk->format, "raw") && has_virtualbox_snapshots(file))
+        remedy = "export the VM as an OVA in VirtualBox";
+    if (remedy)
+        g_ptr_array_add(
+            source->refusals,
+            g_strdup_printf("%s has snapshots beside it, and lacks what was written "
+                            "after the first: %s. To import this old state, move "
+                            "the snapshots to another folder",
+                            shown, remedy));
+}
+
+static void look_around(GuestSource *source, const ImportFile *file, const ForeignDisk *disk)
+{
+    g_auto(GStrv) names = import_file_list_beside(file);
+    g_autofree char *shown = wire_text_clean(file->name, -1, FALSE);
+    check_newest(source, file, disk, names);
+    if (g_str_equal(disk->format, "raw") && matches("-f\\d{3}\\.vmdk$", file->name))
+        g_ptr_array_add(source->refusals,
+                        g_strdup_printf("%s is one piece of a split disk: use the small .vmdk "
+                                        "file without -f and a number",
+                                        shown));
+    if (count_named(names, "", ".*\\.(vmx|ovf)"))
+        guest_source_change(source,
+                            "a .vmx or .ovf file lies beside %s: if it is this VM's, import "
+                            "that, since it knows the hardware",
+                            shown);
+}
+
+/* ---- the format ---- */
+
+/* What it is not, foreign_disk_open() says. */
+static gboolean recognise(const guint8 *head, size_t length)
+{
+    return TRUE;
+}
+
+static GuestSource *open_disk(const ImportFrom *from, const char *id, const Job *job,
+                              GError **error)
+{
+    ForeignVm *vm = foreign_vm_new(from->file->name);
+    g_autoptr(GuestSource) source = &vm->base;
+    GuestSpec *spec = source->spec;
+    g_autofree char *name = g_path_get_basename(from->file->name);
+    /* Those of KVM are for its drivers, and every system knows SATA. */
+    const gboolean foreign = matches("\\.(vmdk|a?vhdx?|vpc|vdi)(\\.\\w+)?$", name);
+    const GuestDiskSpec *disk =
+        foreign_vm_add_disk(vm, "the disk", foreign ? FOREIGN_SATA : FOREIGN_VIRTIO_SCSI,
+                            from->file, 0, job, error);
+    if (!disk)
+        return NULL;
+    look_around(source, from->file, foreign_vm_disk(source, disk));
+    guest_spec_add_nic(spec, 0)->model = foreign ? "e1000e" : "virtio";
+    g_auto(GStrv) stem = g_regex_split_simple("(?<=.)(?:-flat)?(?:\\.[a-z][a-z0-9]{1,4}){1,2}$",
+                                              name, G_REGEX_CASELESS | G_REGEX_RAW, 0);
+    spec->name = guest_spec_keep(spec, stem && stem[0] ? stem[0] : name);
+    spec->ostype = foreign ? "other" : "l26";
+    foreign_vm_guess_firmware(vm);
+    guest_source_change(source,
+                        "a disk says nothing of its VM, so the hardware is a guess: change it "
+                        "with --set, as in --set bios=ovmf,bus=sata,memory=4G");
+    foreign_vm_finish(vm);
+    return g_steal_pointer(&source);
+}
+
+const ImportFormat import_format_disk = {"disk", "a disk image", recognise, NULL, open_disk};

@@ -1,0 +1,425 @@
+#include "backend/formats/foreign_disk.h"
+
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/formats/foreign_qemu.h"
+#include "backend/formats/input.h"
+#include "backend/formats/ovf/ova.h"
+#include "backend/formats/vmdk/stream.h"
+#include "backend/formats/vmdk/vmdk.h"
+#include "backend/storage/image/image.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+/* One thread reads, while the others inflate or wait for their writes. */
+enum { THREADS = 4, ZERO_BLOCK = 64 << 10 };
+enum { QCOW2_SNAPSHOTS = 60 /* where its header counts them */ };
+
+typedef struct {
+    ForeignDisk base;
+    ImportFile *file;
+    gboolean packed;
+    enum { RAW, STREAM, LAYERS, DECODED } kind; /* of what it is, or unpacks to */
+    Vmdk *vmdk;
+    size_t head_length;
+    guint8 head[STORAGE_IMAGE_HEAD];
+} Disk;
+
+/* ---- a file's bytes from front to back, unpacked if it is compressed ---- */
+
+typedef struct {
+    ImportFile *file;
+    ImportInput *input; /* may be NULL */
+    guint64 at;
+} Bytes;
+
+static void bytes_clear(Bytes *bytes)
+{
+    g_clear_pointer(&bytes->input, import_input_close);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Bytes, bytes_clear)
+
+static gboolean bytes_open(Bytes *bytes, const Disk *disk, gboolean trusted, GError **error)
+{
+    *bytes = (Bytes){disk->file};
+    return !disk->packed || (bytes->input = import_input_open_file(disk->file, trusted, error));
+}
+
+static gssize bytes_read(gpointer user, void *data, size_t length, GError **error)
+{
+    Bytes *bytes = user;
+    gssize got = (gssize)MIN(length, bytes->file->size - bytes->at);
+    if (bytes->input && (got = import_input_read(bytes->input, data, length, error)) < 0)
+        g_prefix_error(error, "%s: ", bytes->file->name);
+    if (got < 0 ||
+        (!bytes->input && !import_file_read(bytes->file, bytes->at, data, (size_t)got, error)))
+        return -1;
+    bytes->at += (guint64)got;
+    return got;
+}
+
+static double bytes_part(const Bytes *bytes)
+{
+    return bytes->input ? import_input_percent(bytes->input) / 100
+                        : (double)bytes->at / (double)MAX(bytes->file->size, 1);
+}
+
+/* Reads to the end, where a compressor's checksum is. to: a descriptor, or -1. */
+static gboolean bytes_drain(Bytes *bytes, int to, const Job *job, GError **error)
+{
+    g_autofree guint8 *piece = g_malloc(VMDK_BATCH);
+    g_autofree char *doing = g_strconcat("unpacking ", bytes->file->name, NULL);
+    for (gssize got = VMDK_BATCH; got == VMDK_BATCH;) {
+        job_progress(job, -1, doing);
+        if (!job_continue(job, error) ||
+            (got = bytes_read(bytes, piece, VMDK_BATCH, error)) < 0)
+            return FALSE;
+        if (to >= 0 && !io_write_all(to, piece, (size_t)got))
+            return wire_fail(error, WIRE_ERROR_STORAGE,
+                             "%s can't be unpacked in " FOREIGN_SCRATCH ": %s; make room, or "
+                             "unpack it elsewhere first",
+                             bytes->file->name, g_strerror(errno));
+    }
+    return TRUE;
+}
+
+/* ---- what it is ---- */
+
+static gboolean read_head(Disk *disk, GError **error)
+{
+    g_auto(Bytes) bytes = {0};
+    const gssize got = bytes_open(&bytes, disk, FALSE, error)
+                           ? bytes_read(&bytes, disk->head, sizeof disk->head, error)
+                           : -1;
+    disk->head_length = (size_t)MAX(got, 0);
+    return got >= 0;
+}
+
+static ImportFile *decode(const Disk *disk, GError **error)
+{
+    return foreign_qemu_open(disk->file, disk->base.format, disk->head, disk->head_length,
+                             error);
+}
+
+static gboolean judge(Disk *disk, StorageImage *image, GError **error)
+{
+    const ImportFile *file = disk->file;
+    guint8 tail[STORAGE_IMAGE_TAIL] = {0};
+    /* Of one that is compressed, the end is judged when it has been unpacked. */
+    const guint64 size = !disk->packed                           ? file->size
+                         : disk->head_length < sizeof disk->head ? disk->head_length
+                                                                 : FOREIGN_DISK_MAX;
+    if (disk->packed)
+        memcpy(tail, disk->head, sizeof tail);
+    else if (size >= sizeof tail &&
+             !import_file_read(disk->file, size - sizeof tail, tail, sizeof tail, error))
+        return FALSE;
+    const char *why = storage_image_judge(
+        &(StorageImageFile){disk->head, disk->head_length, tail, size}, image);
+    return !why || wire_fail(error, WIRE_ERROR_PARSE, "%s can't be used: %s", file->name, why);
+}
+
+static gboolean measure_packed(Disk *disk, const Job *job, GError **error)
+{
+    g_auto(Bytes) bytes = {0};
+    if (disk->kind != RAW)
+        return wire_fail(error, WIRE_ERROR_PARSE, "%s is compressed: unpack it first",
+                         disk->file->name);
+    if (!bytes_open(&bytes, disk, FALSE, error) || !bytes_drain(&bytes, -1, job, error))
+        return FALSE;
+    disk->base.size = bytes.at;
+    return TRUE;
+}
+
+static gboolean examine_image(Disk *disk, guint64 capacity, const Job *job, GError **error)
+{
+    StorageImage image;
+    if (!judge(disk, &image, error))
+        return FALSE;
+    const gboolean raw = g_str_equal(image.format, "raw"),
+                   fixed = g_str_equal(image.format, "vpc") &&
+                           memcmp(disk->head, "conectix", strlen("conectix")) != 0;
+    disk->base.format = image.format;
+    disk->base.has_snapshots = g_str_equal(image.format, "qcow2") &&
+                               import_little_endian(disk->head + QCOW2_SNAPSHOTS, 4) != 0;
+    disk->kind = raw || fixed ? RAW : DECODED;
+    if (disk->packed) {
+        disk->base.size = image.size ? image.size : capacity;
+        return disk->base.size || measure_packed(disk, job, error);
+    }
+    if (fixed && image.size > disk->file->size - STORAGE_IMAGE_TAIL)
+        return wire_fail(error, WIRE_ERROR_PARSE, "%s is cut short: copy it again",
+                         disk->file->name);
+    g_autoptr(ImportFile) decoded = disk->kind == DECODED ? decode(disk, error) : NULL;
+    disk->base.size = decoded ? decoded->size : fixed ? image.size : disk->file->size;
+    return disk->kind == RAW || decoded;
+}
+
+static gboolean examine(Disk *disk, guint64 capacity, const Job *job, GError **error)
+{
+    if (!read_head(disk, error))
+        return FALSE;
+    disk->packed = import_input_is_packed(disk->head, disk->head_length);
+    if (disk->packed && !read_head(disk, error))
+        return FALSE;
+    if (vmdk_stream_is(disk->head, disk->head_length)) {
+        disk->kind = STREAM;
+        return vmdk_stream_check(disk->file->name, disk->head, disk->head_length,
+                                 &disk->base.size, error);
+    }
+    if (disk->packed && ova_is_tar(disk->head, disk->head_length))
+        return wire_fail(error, WIRE_ERROR_PARSE,
+                         "%s is a compressed archive: unpack it with 'tar xf', and import the "
+                         ".ovf or .vmx file in it",
+                         disk->file->name);
+    if (disk->packed || !vmdk_is(disk->head, disk->head_length))
+        return examine_image(disk, capacity, job, error);
+    disk->kind = LAYERS;
+    if (!(disk->vmdk = vmdk_open(disk->file, error)))
+        return FALSE;
+    disk->base.size = disk->vmdk->size;
+    disk->base.stored = disk->vmdk->stored;
+    disk->base.layers = disk->vmdk->layers->len;
+    disk->base.has_snapshots = disk->base.layers > 1;
+    disk->base.stranger = disk->vmdk->stranger;
+    return TRUE;
+}
+
+ForeignDisk *foreign_disk_open(ImportFile *file, guint64 capacity, const Job *job,
+                               GError **error)
+{
+    Disk *disk = g_new0(Disk, 1);
+    g_autoptr(ForeignDisk) opened = &disk->base;
+    disk->base = (ForeignDisk){.format = "vmdk", .stored = file->size, .layers = 1};
+    disk->file = import_file_ref(file);
+    if (!import_file_check_unlocked(file, error) || !examine(disk, capacity, job, error))
+        return NULL;
+    if (!opened->size || opened->size > FOREIGN_DISK_MAX)
+        return wire_fail_null(error, WIRE_ERROR_LIMIT, "%s is %s", file->name,
+                              opened->size ? "a disk of more than 64 TiB" : "an empty disk");
+    return g_steal_pointer(&opened);
+}
+
+void foreign_disk_free(ForeignDisk *base)
+{
+    Disk *disk = (Disk *)base;
+    if (!disk)
+        return;
+    vmdk_free(disk->vmdk);
+    import_file_unref(disk->file);
+    g_free(disk);
+}
+
+/* ---- copying ---- */
+
+typedef struct {
+    const Disk *disk;
+    const ForeignSink *sink;
+    gboolean zeros; /* are written too */
+    /* It comes from one of three: a view, a stream on the bytes, or the bytes as they are. */
+    ImportFile *view;
+    VmdkStream *stream;
+    Bytes bytes;
+    GMutex mutex;    /* over those, the job and what follows */
+    guint64 at, end; /* what is left of the view's present range of data */
+    gboolean over;
+    GError *failure;
+} Copy;
+
+typedef struct {
+    VmdkBatch batch; /* its offset and length count for every kind */
+    guint8 data[VMDK_BATCH];
+} Piece;
+
+static void copy_clear(Copy *copy)
+{
+    import_file_unref(copy->view);
+    vmdk_stream_free(copy->stream);
+    bytes_clear(&copy->bytes);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Copy, copy_clear)
+
+static gboolean copy_open(Copy *copy, ForeignPart part, gboolean trusted, GError **error)
+{
+    const Disk *disk = copy->disk;
+    copy->zeros = part == FOREIGN_TOP && disk->base.layers > 1;
+    if (disk->kind == LAYERS)
+        copy->view = vmdk_view(disk->vmdk, part == FOREIGN_BELOW, copy->zeros);
+    else if (disk->kind == DECODED)
+        copy->view = decode(disk, error);
+    else if (disk->kind == RAW && !disk->packed)
+        copy->view = import_file_ref(disk->file);
+    else
+        return bytes_open(&copy->bytes, disk, trusted, error) &&
+               (disk->kind == RAW || (copy->stream = vmdk_stream_new(
+                                          disk->file->name, bytes_read, &copy->bytes, error)));
+    return copy->view != NULL;
+}
+
+static gboolean next_of_view(Copy *copy, Piece *piece, GError **error)
+{
+    const guint64 size = copy->disk->base.size;
+    if (copy->at == copy->end &&
+        !import_file_find_data(copy->view, copy->at, &copy->at, &copy->end, error))
+        return FALSE;
+    piece->batch.offset = copy->at;
+    piece->batch.length = MIN(MIN(copy->end, size) - MIN(copy->at, size), VMDK_BATCH);
+    copy->at += piece->batch.length;
+    return import_file_read(copy->view, piece->batch.offset, piece->data, piece->batch.length,
+                            error);
+}
+
+/* A fixed VHD has a footer behind its disk. */
+static gboolean next_of_bytes(Copy *copy, Piece *piece, GError **error)
+{
+    const guint64 size = copy->disk->base.size, at = copy->bytes.at;
+    const gssize got = bytes_read(&copy->bytes, piece->data, VMDK_BATCH, error);
+    if (got < 0)
+        return FALSE;
+    const size_t length = piece->batch.length = MIN((size_t)got, size - MIN(at, size));
+    piece->batch.offset = at;
+    return (size_t)got == length ||
+           ((size_t)got == length + STORAGE_IMAGE_TAIL &&
+            memcmp(piece->data + length, "conectix", strlen("conectix")) == 0) ||
+           wire_fail(error, WIRE_ERROR_PARSE, "%s unpacks to more than the size of its disk",
+                     copy->disk->file->name);
+}
+
+/* Its length is 0 at the end. */
+static gboolean next_piece(Copy *copy, Piece *piece, GError **error)
+{
+    const VmdkBatch *batch = &piece->batch;
+    if (!copy->stream)
+        return (copy->view ? next_of_view : next_of_bytes)(copy, piece, error);
+    return vmdk_stream_next(copy->stream, &piece->batch, error) &&
+           (!batch->length || batch->offset + batch->length <= copy->disk->base.size ||
+            wire_fail(error, WIRE_ERROR_CONFLICT, "%s has changed while it was read",
+                      copy->disk->file->name));
+}
+
+static gboolean is_zeros(const guint8 *data, size_t length)
+{
+    return !*data && memcmp(data, data + 1, length - 1) == 0;
+}
+
+/* In runs of data and of zeros, which begin where the blocks of storages do. */
+static gboolean write_piece(const Copy *copy, const Piece *piece, GError **error)
+{
+    const guint64 offset = piece->batch.offset;
+    const size_t length = piece->batch.length;
+    for (size_t begin = 0, end = 0; begin < length; begin = end) {
+        gboolean zeros = FALSE;
+        for (size_t block; end < length; end += block) {
+            block = MIN(ZERO_BLOCK - (offset + end) % ZERO_BLOCK, length - end);
+            const gboolean empty = is_zeros(piece->data + end, block);
+            if (end > begin && empty != zeros)
+                break;
+            zeros = empty;
+        }
+        if ((!zeros || copy->zeros) &&
+            !copy->sink->write(copy->sink->user, offset + begin,
+                               zeros ? NULL : piece->data + begin, end - begin, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+static gboolean goes_on(const Copy *copy, GError **error)
+{
+    const ForeignSink *sink = copy->sink;
+    const double part =
+        copy->view ? (double)copy->at / (double)copy->view->size : bytes_part(&copy->bytes);
+    job_progress(sink->job, sink->from + (sink->to - sink->from) * part, sink->doing);
+    return job_continue(sink->job, error);
+}
+
+static gpointer run_copy(gpointer data)
+{
+    Copy *copy = data;
+    g_autofree Piece *piece = g_new(Piece, 1);
+    g_autoptr(GError) error = NULL;
+    for (gboolean more = TRUE; more;) {
+        g_mutex_lock(&copy->mutex);
+        more = !copy->over && !error && goes_on(copy, &error) &&
+               next_piece(copy, piece, &error) && piece->batch.length;
+        copy->over = !more;
+        if (error && !copy->failure)
+            copy->failure = g_steal_pointer(&error);
+        g_mutex_unlock(&copy->mutex);
+        if (more && (!copy->stream ||
+                     vmdk_stream_inflate(copy->stream, &piece->batch, piece->data, &error)))
+            (void)write_piece(copy, piece, &error);
+    }
+    return NULL;
+}
+
+static gboolean copy_unpacked(const Disk *disk, const ForeignSink *sink, GError **error)
+{
+    g_auto(Bytes) bytes = {0};
+    const char *name = disk->file->name;
+    int scratch = open(FOREIGN_SCRATCH, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    if (scratch < 0)
+        return wire_fail(error, WIRE_ERROR_STORAGE,
+                         "%s can't be unpacked in " FOREIGN_SCRATCH ": %s", name,
+                         g_strerror(errno));
+    if (!bytes_open(&bytes, disk, sink->trusted, error) ||
+        !bytes_drain(&bytes, scratch, sink->job, error)) {
+        (void)close(scratch);
+        return FALSE;
+    }
+    g_autoptr(ImportFile) file = import_file_of_descriptor(scratch, name, error);
+    g_autoptr(ForeignDisk) unpacked =
+        file ? foreign_disk_open(file, 0, sink->job, error) : NULL;
+    if (unpacked && (unpacked->size > disk->base.size || ((Disk *)unpacked)->packed))
+        return wire_fail(error, WIRE_ERROR_PARSE,
+                         "%s unpacks to more than the size of its disk", name);
+    return unpacked && foreign_disk_copy(unpacked, FOREIGN_WHOLE, sink, error);
+}
+
+gboolean foreign_disk_copy(ForeignDisk *base, ForeignPart part, const ForeignSink *sink,
+                           GError **error)
+{
+    const Disk *disk = (Disk *)base;
+    g_auto(Copy) copy = {disk, sink};
+    GThread *threads[THREADS];
+    if (part == FOREIGN_BELOW && base->layers == 1)
+        return TRUE;
+    if (disk->packed && disk->kind == DECODED)
+        return copy_unpacked(disk, sink, error);
+    if (!copy_open(&copy, part, sink->trusted, error))
+        return FALSE;
+    g_mutex_init(&copy.mutex);
+    for (size_t i = 0; i < THREADS; i++)
+        threads[i] = g_thread_new("import", run_copy, &copy);
+    for (size_t i = 0; i < THREADS; i++)
+        (void)g_thread_join(threads[i]);
+    g_mutex_clear(&copy.mutex);
+    if (copy.failure)
+        return wire_pass(error, &copy.failure);
+    return !copy.bytes.input || bytes_drain(&copy.bytes, -1, sink->job, error);
+}
+
+gboolean foreign_disk_peek(ForeignDisk *base, guint8 *data, size_t length)
+{
+    const Disk *disk = (Disk *)base;
+    g_auto(Copy) copy = {disk};
+    g_autofree Piece *piece = g_new(Piece, 1);
+    const VmdkBatch *batch = &piece->batch;
+    if ((disk->packed && disk->kind == DECODED) ||
+        !copy_open(&copy, FOREIGN_WHOLE, FALSE, NULL))
+        return FALSE;
+    memset(data, 0, length);
+    do {
+        if (!next_piece(&copy, piece, NULL) ||
+            (copy.stream &&
+             !vmdk_stream_inflate(copy.stream, &piece->batch, piece->data, NULL)))
+            return FALSE;
+        if (batch->length && batch->offset < length)
+            memcpy(data + batch->offset, piece->data,
+                   MIN(length - batch->offset, batch->length));
+    } while (batch->length && batch->offset + batch->length < length);
+    return TRUE;
+}

@@ -1,0 +1,65 @@
+/* formats/foreign_disk - a VM's disk in the files of an origin, read once and in constant
+ * memory.
+ *
+ * What a file is, its bytes say:
+ *
+ *   raw, fixed VHD           is read as it is, without its holes
+ *   VMDK                     vmdk/vmdk.h: also split, and with the deltas of snapshots
+ *   qcow2, VHD, VHDX, VDI    is decoded by qemu-nbd, which sees that one file and no other
+ *   compressed (input.h)     a raw disk or a streamOptimized VMDK is unpacked on the way; any
+ *                            other goes to a nameless file in FOREIGN_SCRATCH first
+ *
+ * The files are not trusted. One that is no disk, is cut short, is in use, or names a file
+ * outside of its origin is refused. Errors begin with the file's name. All calls block.
+ */
+#pragma once
+
+#include "backend/base/job.h"
+#include "backend/formats/origin.h"
+
+#define FOREIGN_DISK_MAX (G_GUINT64_CONSTANT(64) << 40)
+#define FOREIGN_SCRATCH  "/var/tmp"
+
+/* The rest of its members is private. */
+typedef struct {
+    const char *format;     /* QEMU's name; static */
+    guint64 size;           /* bytes that the guest sees */
+    guint64 stored;         /* bytes of its files */
+    guint layers;           /* 1, and one more for each snapshot below its present state */
+    gboolean has_snapshots; /* also inside of its file */
+    const char *stranger;   /* as in Vmdk */
+} ForeignDisk;
+
+/* Reads descriptors and headers, and nothing of the extents that a VMDK's descriptor names.
+ * capacity: its size according to its VM. A compressed raw disk has none of its own, so with 0
+ * all of it is read. */
+ForeignDisk *foreign_disk_open(ImportFile *file, guint64 capacity, const Job *job,
+                               GError **error);
+void foreign_disk_free(ForeignDisk *disk);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(ForeignDisk, foreign_disk_free)
+
+/* The first bytes of the disk itself. FALSE where only all of it could tell them. */
+gboolean foreign_disk_peek(ForeignDisk *disk, guint8 *data, size_t length);
+
+typedef enum {
+    FOREIGN_WHOLE, /* for a target that reads as zeros */
+    FOREIGN_BELOW, /* the same without the top layer, which a running VM writes to */
+    FOREIGN_TOP,   /* the top layer, for a target that has the others */
+} ForeignPart;
+
+typedef struct {
+    /* Called by a few threads at once. data is NULL for zeros, which only FOREIGN_TOP of a disk
+     * with several layers has. */
+    gboolean (*write)(gpointer user, guint64 offset, const void *data, size_t length,
+                      GError **error);
+    gpointer user;
+    const Job *job;
+    const char *doing; /* "copying scsi0" */
+    double from, to;   /* percent of the job's progress */
+    gboolean trusted;  /* as for import_input_open() */
+} ForeignSink;
+
+/* Extents are opened anew, so those that have grown since foreign_disk_open() are read whole.
+ */
+gboolean foreign_disk_copy(ForeignDisk *disk, ForeignPart part, const ForeignSink *sink,
+                           GError **error);

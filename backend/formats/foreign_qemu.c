@@ -1,0 +1,172 @@
+#include "backend/formats/foreign_qemu.h"
+
+#include "backend/backup/disk_export.h"
+#include "backend/base/error.h"
+#include "backend/formats/child.h"
+
+#include <glib/gstdio.h>
+#include <libnbd.h>
+#include <string.h>
+#include <sys/wait.h>
+
+enum { POLL_US = 5000, SECTOR = 512, ASK_AT_ONCE = 1 << 30 };
+
+/* QEMU takes what lies behind a file's end for zeros. So the file is shown to be larger, and a
+ * read there tells that it is cut short. */
+#define SHOWN_SIZE (G_GUINT64_CONSTANT(1) << 47)
+
+typedef struct {
+    ImportFile base;
+    ImportFile *image;
+    GBytes *head;
+    DiskExport *export;
+    ImportChild server;
+    struct nbd_handle *nbd;
+} Decoded;
+
+/* A compressed cluster is read up to a sector's end. */
+static gboolean serve_image(gpointer user, guint64 offset, guint8 *data, size_t length,
+                            GError **error)
+{
+    const Decoded *decoded = user;
+    const guint64 size = decoded->image->size;
+    gsize head_size;
+    const guint8 *head = g_bytes_get_data(decoded->head, &head_size);
+    if (offset < size && offset + length > size && offset + length < size + SECTOR) {
+        memset(data, 0, length);
+        length = size - offset;
+    }
+    if (!import_file_read(decoded->image, offset, data, length, error))
+        return FALSE;
+    if (offset < head_size)
+        memcpy(data, head + offset, MIN(length, head_size - offset));
+    return TRUE;
+}
+
+static gboolean fail(const Decoded *decoded, const char *reason, GError **error)
+{
+    g_autoptr(GError) failure = disk_export_take_failure(decoded->export);
+    return failure ? wire_pass(error, &failure)
+                   : wire_fail(error, WIRE_ERROR_PARSE, "%s is damaged: %s", decoded->base.name,
+                               reason);
+}
+
+static gboolean decoded_read(ImportFile *file, guint64 offset, void *data, size_t length,
+                             GError **error)
+{
+    const Decoded *decoded = (Decoded *)file;
+    return nbd_pread(decoded->nbd, data, length, offset, 0) == 0 ||
+           fail(decoded, "QEMU can't read a part of it", error);
+}
+
+typedef struct {
+    guint64 begin, end; /* the same while no data is found */
+} Range;
+
+static int on_extents(void *user, const char *context, uint64_t offset, uint32_t *entries,
+                      size_t count, int *error)
+{
+    Range *range = user;
+    for (size_t i = 0; i + 1 < count; i += 2) {
+        const gboolean zeros = (entries[i + 1] & LIBNBD_STATE_ZERO) != 0;
+        if (zeros && range->end > range->begin)
+            break;
+        range->end += entries[i];
+        range->begin = zeros ? range->end : range->begin;
+    }
+    return 0;
+}
+
+/* One extent at a time: of an image in many pieces, QEMU would list thousands for each. */
+static gboolean decoded_find_data(ImportFile *file, guint64 offset, guint64 *begin,
+                                  guint64 *end, GError **error)
+{
+    const Decoded *decoded = (Decoded *)file;
+    Range range = {offset, offset};
+    while (range.begin == range.end && range.end < file->size) {
+        const guint64 at = range.end;
+        if (nbd_block_status(decoded->nbd, MIN(file->size - at, ASK_AT_ONCE), at,
+                             (nbd_extent_callback){on_extents, &range},
+                             LIBNBD_CMD_FLAG_REQ_ONE) < 0 ||
+            range.end == at)
+            return fail(decoded, "QEMU can't read its tables", error);
+    }
+    *begin = range.begin;
+    *end = range.end;
+    return TRUE;
+}
+
+static void decoded_clear(ImportFile *file)
+{
+    Decoded *decoded = (Decoded *)file;
+    import_child_clear(&decoded->server);
+    nbd_close(decoded->nbd);
+    if (decoded->export)
+        disk_export_stop(decoded->export);
+    g_bytes_unref(decoded->head);
+    import_file_unref(decoded->image);
+}
+
+static gboolean has_ended(const ImportChild *child)
+{
+    siginfo_t info = {0};
+    return waitid(P_PID, (id_t)child->process, &info, WEXITED | WNOHANG | WNOWAIT) != 0 ||
+           info.si_pid != 0;
+}
+
+/* It would take the size of some VHDs from their geometry, and drop their ends. It ends when
+ * its one client does. */
+static gboolean start_server(Decoded *decoded, const char *format, const char *from,
+                             const char *to, GError **error)
+{
+    g_autofree char *options = g_strdup_printf(
+        "driver=%s%s,file.driver=nbd,file.server.type=unix,file.server.path=%s", format,
+        g_str_equal(format, "vpc") ? ",force_size_calc=current_size" : "", from);
+    const char *argv[] = {"qemu-nbd",     "--read-only", "--socket", to,
+                          "--image-opts", options,       NULL};
+    if (!import_child_start(&decoded->server, argv, -1, -1, error))
+        return FALSE;
+    for (; !has_ended(&decoded->server); g_usleep(POLL_US)) {
+        nbd_close(decoded->nbd);
+        decoded->nbd = nbd_create();
+        if (decoded->nbd &&
+            nbd_add_meta_context(decoded->nbd, LIBNBD_CONTEXT_BASE_ALLOCATION) == 0 &&
+            nbd_connect_unix(decoded->nbd, to) == 0) {
+            decoded->base.size = (guint64)MAX(nbd_get_size(decoded->nbd), 0);
+            return TRUE;
+        }
+    }
+    g_autofree char *messages = NULL;
+    (void)import_child_finish(&decoded->server, &messages);
+    if (g_str_equal(format, "vhdx") && strstr(messages, "Operation not supported"))
+        return wire_fail(
+            error, WIRE_ERROR_PARSE,
+            "%s can't be read by QEMU, which takes no VHDX with sectors of 4 KiB or "
+            "with a parent: make a plain disk of it in Hyper-V",
+            decoded->base.name);
+    const char *reason = g_strrstr(messages, "': ");
+    return fail(decoded, reason ? reason + strlen("': ") : messages, error);
+}
+
+ImportFile *foreign_qemu_open(ImportFile *image, const char *format, const guint8 *head,
+                              size_t length, GError **error)
+{
+    static const ImportFileOps ops = {decoded_read, decoded_find_data, decoded_clear};
+    g_autoptr(GError) failure = NULL;
+    g_autofree char *place = g_dir_make_tmp("gantry-import-XXXXXX", &failure);
+    if (!place)
+        return wire_fail_null(error, WIRE_ERROR_STORAGE, "%s", failure->message);
+    g_autofree char *from = g_build_filename(place, "image", NULL),
+                    *to = g_build_filename(place, "disk", NULL);
+    g_autoptr(ImportFile) file = import_file_new(sizeof(Decoded), &ops, image->name, 0);
+    Decoded *decoded = (Decoded *)file;
+    decoded->image = import_file_ref(image);
+    decoded->head = g_bytes_new(head, length);
+    decoded->export = disk_export_start_reader(SHOWN_SIZE, serve_image, decoded, from, error);
+    const gboolean good = decoded->export && start_server(decoded, format, from, to, error);
+    /* Both are connected, and now a kill leaves nothing behind. */
+    (void)g_unlink(from);
+    (void)g_unlink(to);
+    (void)g_rmdir(place);
+    return good ? g_steal_pointer(&file) : NULL;
+}

@@ -1,0 +1,646 @@
+#include "backend/formats/foreign_vm.h"
+
+#include "backend/base/error.h"
+#include "backend/base/text.h"
+#include "backend/formats/efi_boot.h"
+#include "backend/formats/ovf/package.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+#define OVMF_VARIABLES        "/usr/share/OVMF/OVMF_VARS_4M.fd"
+#define OVMF_SECURE_VARIABLES "/usr/share/OVMF/OVMF_VARS_4M.ms.fd"
+
+enum { IDE_DRIVES = 4, SOCKETS_MAX = 8, BOOT_MAX = 32, NAMES_MAX = 200, TEXT_MAX = 200 };
+enum { SECTOR = 512, LARGE_SECTOR = 4096, DISK_MIN = 1 << 20 };
+
+#define GPT_MAGIC            "EFI PART"
+#define EFI_SYSTEM_PARTITION "\x28\x73\x2a\xc1\x1f\xf8\xd2\x11\xba\x4b\x00\xa0\xc9\x3e\xc9\x3b"
+#define BIOS_BOOT_PARTITION  "Hah!IdontNeedEFI"
+
+enum { GPT_ENTRIES = 2 * SECTOR, GPT_ENTRY = 128, GPT_END = 34 * SECTOR };
+enum { GPT_FLAGS_AT = 48, GPT_BIOS_BOOTABLE = 4 };
+
+static const struct {
+    const char *name;
+    const char *bus, *model; /* here; bus NULL: QEMU has no such controller for libvirt */
+} controllers[] = {
+    [FOREIGN_IDE] = {"IDE", "ide"},
+    [FOREIGN_SATA] = {"SATA", "sata"},
+    [FOREIGN_NVME] = {"NVMe"},
+    [FOREIGN_BUSLOGIC] = {"BusLogic"},
+    [FOREIGN_LSI] = {"LSI Logic Parallel"},
+    [FOREIGN_LSI_SAS] = {"LSI Logic SAS", "scsi", "lsisas1068"},
+    [FOREIGN_PVSCSI] = {"VMware Paravirtual SCSI", "scsi", "vmpvscsi"},
+    [FOREIGN_VIRTIO_SCSI] = {"VirtIO SCSI", "scsi", "virtio-scsi"},
+    [FOREIGN_VIRTIO] = {"VirtIO", "virtio"},
+};
+
+/* What describes VMware's host, tools or own devices, and so is not missed. */
+static const char bookkeeping[] =
+    "^(\\.encoding|config\\.|virtualHW\\.|pciBridge|hpet0|vmci|svga\\.|mks\\.|vmotion\\.|"
+    "migrat"
+    "|sched\\.(swap|.*(units|shares|minSize|throughputCap)$)|numa\\.autosize|monitor\\.phys"
+    "|(host|guest|user)CPUID|evcCompat|replay\\.|tools|vmware\\.tools|vmxstats|time\\.synchron"
+    "|powerType|powerOpInfo|cleanShutdown|softPowerOff|uuid\\.|vc\\.uuid|vm\\.(createDate|last)"
+    "|extendedConfigFile|nvram$|log\\.|gui\\.|unity\\.|isolation\\.|RemoteDisplay\\.max|"
+    "snapshot\\."
+    "|guest(OS|Info)\\.detailed|guestOSAltName|guestinfo\\.(vmtools|appInfo|driver)|"
+    "checkpoint\\."
+    "|chipset\\.|motherboardLayout|virtual(ICH7M|SMC)|bios\\.boot(Retry|Delay)|viv\\.|ft[cE]|"
+    "sgxInfo\\.flc"
+    "|usb(_xhci)?[:.]|ehci|slotInfo\\.|connectable\\.|backing\\.|videoRam|graphicsMemory|use3d"
+    "|useAutoDetect|numDisplays|wakeOnLan|upt(Compat|v2)|yieldOnPoll|sharesLevel|autoConnectDev"
+    "|simultaneousThreads|(cpu|storageIO)Allocation\\.shares)"
+    "|\\.(pciSlotNumber|sasWWID|subnqnUUID|redo|generatedAddressOffset|uptCompatibility"
+    "|wakeOnPcktRcv|allowGuestConnectionControl|shares|ctkEnabled|linkStatePropagation\\."
+    "enable)$";
+
+typedef struct {
+    GuestDiskSpec *disk;
+    char *place;
+    ForeignController controller;
+    ForeignDisk *content; /* may be NULL */
+} Drive;
+
+static void drive_free(gpointer data)
+{
+    Drive *drive = data;
+    foreign_disk_free(drive->content);
+    g_free(drive->place);
+    g_free(drive);
+}
+
+static char *clean(const char *text)
+{
+    return wire_text_clean(text, (gssize)strnlen(text, TEXT_MAX), FALSE);
+}
+
+static gboolean matches(const char *pattern, const char *text)
+{
+    return text && g_regex_match_simple(pattern, text, G_REGEX_CASELESS | G_REGEX_RAW, 0);
+}
+
+static char *join(GPtrArray *names)
+{
+    GString *all = g_string_new(NULL);
+    for (guint i = 0; i < MIN(names->len, NAMES_MAX); i++)
+        g_string_append_printf(all, "%s%s", i ? ", " : "", (char *)names->pdata[i]);
+    if (names->len > NAMES_MAX)
+        g_string_append_printf(all, " and %u more", names->len - NAMES_MAX);
+    return g_string_free(all, FALSE);
+}
+
+/* ---- the source ---- */
+
+ForeignDisk *foreign_vm_disk(const GuestSource *source, const GuestDiskSpec *disk)
+{
+    const GPtrArray *drives = ((const ForeignVm *)source)->drives;
+    for (guint i = 0; i < drives->len; i++)
+        if (((Drive *)drives->pdata[i])->disk == disk)
+            return ((Drive *)drives->pdata[i])->content;
+    return NULL;
+}
+
+static void warn_of_variables(GuestSource *source, const char *why)
+{
+    guest_source_warn(source,
+                      "its UEFI variables are left out, since %s. If it does not start, choose "
+                      "its boot loader in the firmware's menu",
+                      why);
+}
+
+void foreign_vm_read_state(GuestSource *source, const Job *job)
+{
+    ForeignVm *vm = (ForeignVm *)source;
+    const char *path = source->spec->secureboot ? OVMF_SECURE_VARIABLES : OVMF_VARIABLES;
+    if (!source->has_nvram || g_strcmp0(source->spec->bios, "ovmf") != 0)
+        return;
+    g_autoptr(GBytes) store =
+        vm->nvram ? import_file_load(vm->nvram, EFI_STORE_MAX, NULL) : NULL;
+    g_autoptr(GBytes) variables = vm->efi_boot ? g_bytes_ref(vm->efi_boot)
+                                  : store      ? efi_boot_read(store)
+                                               : NULL;
+    g_autoptr(GMappedFile) file = g_mapped_file_new(path, FALSE, NULL);
+    g_autoptr(GBytes) defaults = file ? g_mapped_file_get_bytes(file) : NULL;
+    if (!variables)
+        warn_of_variables(source, "their file can't be read");
+    else if (!defaults || !(source->nvram = efi_boot_write(defaults, variables)))
+        warn_of_variables(source, "this node has no OVMF with 4 MiB");
+    else
+        job_log(job, "its UEFI boot entries are taken over");
+}
+
+static gboolean write_image(gpointer image, guint64 offset, const void *data, size_t length,
+                            GError **error)
+{
+    return disk_writer_write(image, offset, data, length, error);
+}
+
+static gboolean source_read(GuestSource *source, const GuestSourceRead *read, GError **error)
+{
+    ImportOrigin *package = ((ForeignVm *)source)->package;
+    ForeignSink sink = {.write = write_image, .job = read->job, .trusted = read->trusted};
+    for (guint i = 0; i < read->count; i++) {
+        const GuestSourceTarget *target = &read->targets[i];
+        ForeignDisk *content = foreign_vm_disk(source, target->disk);
+        if (!content)
+            continue;
+        g_autofree char *doing =
+            g_strconcat("copying ", guest_source_content(source, target->disk), NULL);
+        sink.user = target->image;
+        sink.doing = doing;
+        sink.from = sink.to;
+        sink.to += 98 * (double)content->stored / (double)MAX(source->stored, 1);
+        if (!foreign_disk_copy(content, FOREIGN_WHOLE, &sink, error))
+            return FALSE;
+    }
+    foreign_vm_read_state(source, read->job);
+    return !package || ovf_package_verify(package, read->job, error);
+}
+
+static gboolean count_bytes(gpointer sum, guint64 offset, const void *data, size_t length,
+                            GError **error)
+{
+    (void)g_atomic_pointer_add((gsize *)sum, (gssize)length);
+    return TRUE;
+}
+
+static gboolean data_size(GuestSource *source, const GuestDiskSpec *disk,
+                          const GuestSourceRead *read, guint64 *bytes, GError **error)
+{
+    ForeignDisk *content = foreign_vm_disk(source, disk);
+    gsize sum = 0;
+    const ForeignSink sink = {count_bytes, &sum, read->job, "measuring the data of a disk",
+                              .trusted = read->trusted};
+    if (content && !foreign_disk_copy(content, FOREIGN_WHOLE, &sink, error))
+        return FALSE;
+    *bytes = sum;
+    return TRUE;
+}
+
+static void source_clear(GuestSource *source)
+{
+    ForeignVm *vm = (ForeignVm *)source;
+    g_ptr_array_unref(vm->drives);
+    g_ptr_array_unref(vm->boot);
+    g_ptr_array_unref(vm->devices);
+    g_ptr_array_unref(vm->settings);
+    g_bytes_unref(vm->efi_boot);
+    import_file_unref(vm->nvram);
+    import_origin_unref(vm->package);
+}
+
+ForeignVm *foreign_vm_new(const char *name)
+{
+    static const GuestSourceOps ops = {source_read, data_size, source_clear};
+    ForeignVm *vm = guest_source_new(sizeof *vm, &ops, name);
+    GuestSpec *spec = vm->base.spec = guest_spec_new(GUEST_KIND_VM);
+    vm->drives = g_ptr_array_new_with_free_func(drive_free);
+    vm->boot = g_ptr_array_new();
+    vm->devices = g_ptr_array_new_with_free_func(g_free);
+    vm->settings = g_ptr_array_new_with_free_func(g_free);
+    spec->bios = "seabios";
+    spec->ostype = "other";
+    /* For the console, and for whoever installs the agent later. */
+    GUEST_SET(spec, serial, true);
+    GUEST_SET(spec, agent, true);
+    return vm;
+}
+
+/* ---- what it has ---- */
+
+gboolean foreign_vm_set_system(ForeignVm *vm, const char *system, GError **error)
+{
+    static const struct {
+        const char *pattern, *ostype;
+        gboolean old;
+    } systems[] = {
+        {"dos|^win(dows)? ?(31|95|98|me|nt|2000|xp|net|2003)|server 2003", "other", TRUE},
+        {"^windows ?(1[1-9]|2019srvNext|202\\d)", "win11"},
+        {"^win|longhorn|windows", "win10"},
+        {"linux|rhel|red ?hat|centos|fedora|debian|ubuntu|sles|suse|oracle(?!.*solaris)|photon"
+         "|coreos|flatcar|rocky|alma|gentoo|mandr|asianux|kylin",
+         "l26"},
+    };
+    GuestSpec *spec = vm->base.spec;
+    if (matches("^arm-|arm64|aarch64", system))
+        return wire_fail(error, WIRE_ERROR_PARAMS,
+                         "%s is a VM for ARM processors (%s), and Gantry runs only x86",
+                         vm->base.name, system);
+    for (size_t i = 0; i < G_N_ELEMENTS(systems); i++)
+        if (matches(systems[i].pattern, system)) {
+            spec->ostype = systems[i].ostype;
+            vm->old_system = systems[i].old;
+            break;
+        }
+    if (vm->old_system)
+        GUEST_SET(spec, localtime, true);
+    else if (matches("vista|longhorn|windows ?(server )?([78]|2008|2012)", system))
+        guest_source_change(&vm->base, "its older Windows gets the settings for Windows 10");
+    return TRUE;
+}
+
+void foreign_vm_set_cpus(ForeignVm *vm, guint64 count, guint64 cores_per_socket)
+{
+    const gint64 cpus = (gint64)CLAMP(count, 1, G_MAXINT32);
+    const gint64 wanted =
+        cores_per_socket && cores_per_socket <= count && (guint64)cpus % cores_per_socket == 0
+            ? cpus / (gint64)cores_per_socket
+            : 1;
+    const gint64 sockets = wanted <= SOCKETS_MAX ? wanted : 1;
+    GUEST_SET(vm->base.spec, sockets, sockets);
+    GUEST_SET(vm->base.spec, cores, cpus / sockets);
+    if (sockets != wanted)
+        guest_source_change(
+            &vm->base, "its %d sockets become cores of one, since a VM here has at most %d",
+            (int)wanted, SOCKETS_MAX);
+}
+
+/* VMware puts the bytes into SMBIOS as they come, but since SMBIOS 2.6 the first three groups
+ * are read as little-endian: its article 53609. */
+void foreign_uuid_swap(char uuid[37])
+{
+    static const guint8 pairs[][2] = {{0, 6}, {2, 4}, {9, 11}, {14, 16}};
+    for (size_t i = 0; i < 2 * G_N_ELEMENTS(pairs); i++) {
+        char *one = uuid + pairs[i / 2][0] + i % 2, *other = uuid + pairs[i / 2][1] + i % 2;
+        const char digit = *one;
+        *one = *other;
+        *other = digit;
+    }
+}
+
+/* The hexadecimal digits of a text in the place of each x of the form; NULL if they do not fit.
+ */
+static char *fill_form(const char *form, const char *text)
+{
+    g_autofree char *filled = g_strdup(form);
+    for (; *text; text++) {
+        char *place = strchr(filled, 'x');
+        if (g_ascii_isxdigit(*text) && place)
+            *place = g_ascii_tolower(*text);
+        else if (g_ascii_isalnum(*text))
+            return NULL;
+    }
+    return strchr(filled, 'x') ? NULL : g_steal_pointer(&filled);
+}
+
+void foreign_vm_set_uuid(ForeignVm *vm, const char *text, guint64 version)
+{
+    char *uuid = text ? fill_form("xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx", text) : NULL;
+    if (text && !uuid)
+        guest_source_warn(&vm->base, "it gets a new UUID, since its own is malformed");
+    if (!uuid)
+        return;
+    vm->base.spec->uuid = guest_spec_take(vm->base.spec, uuid);
+    if (version < FOREIGN_UUID_VERSION)
+        return;
+    g_autofree char *shown = g_strdup(uuid);
+    foreign_uuid_swap(uuid);
+    guest_source_change(&vm->base, "its system has seen the UUID %s, which VMware shows as %s",
+                        uuid, shown);
+}
+
+static Drive *add_drive(ForeignVm *vm, const char *place, ForeignController controller)
+{
+    Drive *drive = g_new(Drive, 1);
+    *drive = (Drive){guest_spec_add_disk(vm->base.spec), clean(place), controller};
+    g_ptr_array_add(vm->drives, drive);
+    return drive;
+}
+
+/* Any bytes are a raw disk, so only its name and its VM can tell that it is not whole. */
+static void doubt_raw(ForeignVm *vm, const char *name, guint64 size, guint64 capacity)
+{
+    if (matches("(?<!-flat|-f\\d{3})\\.vmdk$|\\.(vhdx?|vdi|qcow2)$", name))
+        guest_source_warn(&vm->base,
+                          "%s does not have the format that its name says, and may be damaged "
+                          "or cut short: it is copied as a raw disk",
+                          name);
+    if (size < capacity)
+        guest_source_warn(&vm->base,
+                          "%s may be cut short: it has %" G_GUINT64_FORMAT
+                          " bytes for a disk of %" G_GUINT64_FORMAT
+                          ", whose rest becomes zeros",
+                          name, size, capacity);
+}
+
+GuestDiskSpec *foreign_vm_add_disk(ForeignVm *vm, const char *place,
+                                   ForeignController controller, ImportFile *file,
+                                   guint64 capacity, const Job *job, GError **error)
+{
+    if (vm->drives->len >= FOREIGN_DISKS_MAX || capacity > FOREIGN_DISK_MAX)
+        return wire_fail_null(error, WIRE_ERROR_LIMIT,
+                              "%s has more than %d disks, or one of more than 64 TiB",
+                              vm->base.name, FOREIGN_DISKS_MAX);
+    ForeignDisk *content = file ? foreign_disk_open(file, capacity, job, error) : NULL;
+    if (file && !content)
+        return NULL;
+    Drive *drive = add_drive(vm, place, controller);
+    const guint64 size = MAX(MAX(capacity, content ? content->size : 0), DISK_MIN);
+    char *name = file ? wire_text_clean(file->name, -1, FALSE) : g_strdup("an empty disk");
+    drive->content = content;
+    guest_source_add_content(&vm->base, drive->disk, name,
+                             (size + SECTOR - 1) / SECTOR * SECTOR);
+    GUEST_SET(drive->disk, discard, true);
+    if (!content)
+        return drive->disk;
+    vm->base.stored += content->stored;
+    if (content->stranger)
+        guest_source_warn(&vm->base,
+                          "%s takes data from %s, which has another disk's name: check that it "
+                          "belongs to this VM",
+                          name, content->stranger);
+    if (content->has_snapshots)
+        guest_source_warn(&vm->base,
+                          "the snapshots of %s are left out: it is copied as it is now",
+                          drive->place);
+    if (g_str_equal(content->format, "raw"))
+        doubt_raw(vm, name, content->size, capacity);
+    return drive->disk;
+}
+
+GuestDiskSpec *foreign_vm_add_cd(ForeignVm *vm, const char *place, const char *medium)
+{
+    if (vm->drives->len >= FOREIGN_DISKS_MAX) {
+        foreign_vm_drop_device(vm, place);
+        return NULL;
+    }
+    const Drive *drive = add_drive(vm, place, FOREIGN_SATA);
+    GUEST_SET(drive->disk, cdrom, true);
+    if (medium)
+        drive->disk->volume = guest_spec_take(vm->base.spec, clean(medium));
+    return drive->disk;
+}
+
+GuestNicSpec *foreign_vm_add_nic(ForeignVm *vm, const char *place, const char *model,
+                                 const char *mac, const char *network)
+{
+    static const char *const models[][2] = {
+        {"vmxnet3", "vmxnet3"}, {"e1000e", "e1000e"},   {"e1000|8254\\d", "e1000"},
+        {"virtio", "virtio"},   {"rtl8139", "rtl8139"}, {"pcnet|vlance|am79|flexible", "pcnet"},
+    };
+    GuestSpec *spec = vm->base.spec;
+    g_autofree char *name = clean(place), *other = model ? clean(model) : NULL;
+    int index = 0;
+    while (guest_spec_nic(spec, index))
+        index++;
+    if (index == GUEST_NICS_MAX) {
+        foreign_vm_drop_device(vm, place);
+        return NULL;
+    }
+    GuestNicSpec *nic = guest_spec_add_nic(spec, index);
+    for (size_t i = 0; i < G_N_ELEMENTS(models) && !nic->model; i++)
+        nic->model = matches(models[i][0], model) ? models[i][1] : NULL;
+    if (!nic->model) {
+        nic->model = "e1000";
+        guest_source_change(&vm->base, "%s becomes an Intel E1000 card, since %s%s", name,
+                            other ? "there is no model here like " : "its model is not given",
+                            other ? other : "");
+    }
+    nic->bridge = network ? guest_spec_take(spec, clean(network)) : NULL;
+    g_autofree char *address = mac ? fill_form("xx:xx:xx:xx:xx:xx", mac) : NULL;
+    if (address && !(g_ascii_xdigit_value(address[1]) & 1) &&
+        !g_str_equal(address, "00:00:00:00:00:00"))
+        nic->mac = guest_spec_keep(spec, address);
+    else
+        guest_source_change(&vm->base, "%s gets a new MAC address, since it has %s", name,
+                            mac ? "no valid one" : "none in the file");
+    return nic;
+}
+
+static void add_to_boot(ForeignVm *vm, gconstpointer device)
+{
+    if (device && !g_ptr_array_find(vm->boot, device, NULL))
+        g_ptr_array_add(vm->boot, (gpointer)(gintptr)device);
+}
+
+void foreign_vm_boot_from(ForeignVm *vm, gconstpointer device)
+{
+    for (const GuestDiskSpec *disk = vm->base.spec->disks; disk; disk = disk->next)
+        vm->boot_known |= disk == device && !disk->cdrom;
+    add_to_boot(vm, device);
+}
+
+void foreign_vm_boot_from_drives(ForeignVm *vm, gboolean cdrom)
+{
+    for (const GuestDiskSpec *disk = vm->base.spec->disks; disk; disk = disk->next)
+        if (disk->cdrom == !!cdrom)
+            add_to_boot(vm, disk);
+}
+
+/* Cloud images have a way for both kinds of firmware. */
+static gboolean needs_uefi(const guint8 *head)
+{
+    gboolean uefi = FALSE;
+    if (memcmp(head + SECTOR, GPT_MAGIC, strlen(GPT_MAGIC)) != 0)
+        return FALSE;
+    for (size_t at = GPT_ENTRIES; at < GPT_END; at += GPT_ENTRY) {
+        if (memcmp(head + at, BIOS_BOOT_PARTITION, 16) == 0 ||
+            head[at + GPT_FLAGS_AT] & GPT_BIOS_BOOTABLE)
+            return FALSE;
+        uefi |= memcmp(head + at, EFI_SYSTEM_PARTITION, 16) == 0;
+    }
+    return uefi;
+}
+
+void foreign_vm_guess_firmware(ForeignVm *vm)
+{
+    GuestSource *source = &vm->base;
+    const Drive *first = vm->drives->len ? vm->drives->pdata[0] : NULL;
+    g_autofree guint8 *head = g_malloc(GPT_END);
+    if (!first || !first->content)
+        return;
+    if (!foreign_disk_peek(first->content, head, GPT_END)) {
+        guest_source_change(source,
+                            "it gets a BIOS, since its disk can't be looked into before "
+                            "the copy: for UEFI, give --set bios=ovmf");
+    } else if (needs_uefi(head)) {
+        source->spec->bios = "ovmf";
+        guest_source_change(source,
+                            "it gets UEFI, since its disk has partitions only for that");
+    } else if (memcmp(head + SECTOR, GPT_MAGIC, strlen(GPT_MAGIC)) != 0 &&
+               memcmp(head + LARGE_SECTOR, GPT_MAGIC, strlen(GPT_MAGIC)) == 0) {
+        guest_source_warn(source,
+                          "its disk is made for sectors of 4 KiB, and gets those of 512 "
+                          "bytes: its partitions will not be found");
+    }
+}
+
+void foreign_vm_drop_device(ForeignVm *vm, const char *name)
+{
+    g_ptr_array_add(vm->devices, clean(name));
+}
+
+void foreign_vm_drop_setting(ForeignVm *vm, const char *key, const char *value)
+{
+    static GRegex *harmless;
+    if (g_once_init_enter(&harmless))
+        g_once_init_leave(&harmless,
+                          g_regex_new(bookkeeping, G_REGEX_CASELESS | G_REGEX_RAW, 0, NULL));
+    if (!key || !value || g_regex_match(harmless, key, 0, NULL) ||
+        matches("^(false|no|off|0|-1|all|normal|none|)$", value))
+        return;
+    g_autofree char *name = clean(key);
+    if (vm->settings->len > NAMES_MAX ||
+        !g_ptr_array_find_with_equal_func(vm->settings, name, g_str_equal, NULL))
+        g_ptr_array_add(vm->settings, g_steal_pointer(&name));
+}
+
+void foreign_vm_add_tpm(ForeignVm *vm)
+{
+    GUEST_SET(vm->base.spec, tpm, true);
+    guest_source_warn(&vm->base,
+                      "its TPM starts empty: an encrypted disk asks for its recovery "
+                      "key, so suspend BitLocker before the move");
+}
+
+/* ---- what it gets ---- */
+
+static guint count_disks(const ForeignVm *vm)
+{
+    guint count = 0;
+    for (const GuestDiskSpec *disk = vm->base.spec->disks; disk; disk = disk->next)
+        count += !disk->cdrom;
+    return count;
+}
+
+/* Why a disk can't stay on its controller, or NULL. Only the first disk needs the firmware. */
+static const char *find_obstacle(const ForeignVm *vm, ForeignController controller)
+{
+    const GuestSpec *spec = vm->base.spec;
+    const Drive *first = vm->drives->pdata[0];
+    const char *model = controllers[controller].model;
+    if (!controllers[controller].bus)
+        return "there is no such controller here";
+    if (controller == FOREIGN_IDE && spec->secureboot)
+        return "the chipset for Secure Boot has no IDE";
+    if (controller == FOREIGN_LSI_SAS &&
+        (g_str_has_prefix(spec->ostype, "win") || vm->old_system))
+        return "QEMU's model of it is made for Linux and FreeBSD";
+    if (model && controller != FOREIGN_VIRTIO_SCSI && controller == first->controller &&
+        g_str_equal(spec->bios, "ovmf"))
+        return "not every version of OVMF boots from it";
+    if (model && spec->scsi_controller && !g_str_equal(model, spec->scsi_controller))
+        return "a VM here has one kind of SCSI controller";
+    return NULL;
+}
+
+/* Every VM of VMware and VirtualBox has IDE, so that driver is even in an initramfs that was
+ * made for just that machine, and Windows starts it at boot. Of SATA that holds only if it had
+ * one. */
+static ForeignController find_substitute(const ForeignVm *vm)
+{
+    const Drive *first = vm->drives->pdata[0];
+    if (g_strcmp0(first->disk->bus, "scsi") == 0 && controllers[first->controller].model)
+        return first->controller;
+    return (vm->has_sata && !vm->old_system) || vm->base.spec->secureboot ||
+                   count_disks(vm) > IDE_DRIVES
+               ? FOREIGN_SATA
+               : FOREIGN_IDE;
+}
+
+static void place_disks(ForeignVm *vm)
+{
+    GuestSpec *spec = vm->base.spec;
+    gboolean told[G_N_ELEMENTS(controllers)] = {0};
+    guint on_ide = 0;
+    for (guint i = 0; i < count_disks(vm); i++) {
+        const Drive *drive = vm->drives->pdata[i];
+        on_ide += g_strcmp0(drive->disk->bus, "ide") == 0;
+        if (drive->disk->bus)
+            continue;
+        const char *why = find_obstacle(vm, drive->controller);
+        ForeignController now = why ? find_substitute(vm) : drive->controller;
+        if (now == FOREIGN_IDE && ++on_ide > IDE_DRIVES) {
+            why = "IDE takes only four";
+            now = FOREIGN_SATA;
+        }
+        drive->disk->bus = controllers[now].bus;
+        if (controllers[now].model)
+            spec->scsi_controller = controllers[now].model;
+        if (why && !told[drive->controller])
+            guest_source_change(&vm->base, "its disks can't stay on %s, since %s",
+                                controllers[drive->controller].name, why);
+        told[drive->controller] |= why != NULL;
+    }
+    if (on_ide || (vm->old_system && !spec->secureboot))
+        spec->machine = "pc";
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (!disk->bus)
+            disk->bus =
+                g_strcmp0(spec->machine, "pc") == 0 && ++on_ide <= IDE_DRIVES ? "ide" : "sata";
+}
+
+static void label_drives(GuestSpec *spec)
+{
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        guint place = 0;
+        for (const GuestDiskSpec *before = spec->disks; before != disk; before = before->next)
+            place += g_str_equal(before->bus, disk->bus);
+        disk->label = guest_spec_take(spec, g_strdup_printf("%s%u", disk->bus, place));
+    }
+}
+
+/* Which kind of controller comes first, VMware keeps in the settings of its BIOS. */
+static void doubt_boot(ForeignVm *vm)
+{
+    const guint count = count_disks(vm);
+    const Drive *first = count ? vm->drives->pdata[0] : NULL;
+    gboolean mixed = FALSE;
+    for (guint i = 1; i < count; i++)
+        mixed |= ((const Drive *)vm->drives->pdata[i])->controller != first->controller;
+    if (mixed && !vm->boot_known && g_str_equal(vm->base.spec->bios, "seabios"))
+        guest_source_change(&vm->base,
+                            "it boots from %s (%s), which is a guess, since its disks are on "
+                            "several kinds of controller: --set boot=DISK chooses another",
+                            first->disk->label, first->place);
+}
+
+/* A BIOS shows a boot loader only the disks that are in the order. */
+static void order_boot(ForeignVm *vm)
+{
+    GuestSpec *spec = vm->base.spec;
+    json_t *names = guest_spec_take_json(spec, json_array());
+    if (!vm->exact_boot || !vm->boot->len) {
+        foreign_vm_boot_from_drives(vm, FALSE);
+        foreign_vm_boot_from_drives(vm, TRUE);
+    }
+    for (guint i = 0; i < MIN(vm->boot->len, BOOT_MAX); i++) {
+        for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+            if (disk == vm->boot->pdata[i])
+                json_array_append_new(names, wire_string(disk->label));
+        for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
+            if (nic == vm->boot->pdata[i])
+                json_array_append_new(names, json_sprintf("net%d", (int)nic->index));
+    }
+    GUEST_SET(spec, boot, wire_strings(names));
+}
+
+void foreign_vm_finish(ForeignVm *vm)
+{
+    GuestSource *source = &vm->base;
+    GuestSpec *spec = source->spec;
+    const gboolean uefi = g_str_equal(spec->bios, "ovmf");
+    g_autofree char *devices = join(vm->devices), *settings = join(vm->settings);
+    if (!uefi || !spec->secureboot)
+        GUEST_UNSET(spec, secureboot);
+    spec->name = guest_spec_take(spec, clean(spec->name ? spec->name : source->name));
+    if (spec->notes)
+        spec->notes = guest_spec_take(spec, wire_text_clean(spec->notes, -1, TRUE));
+    place_disks(vm);
+    label_drives(spec);
+    order_boot(vm);
+    doubt_boot(vm);
+    source->has_nvram = uefi && (vm->nvram || vm->efi_boot);
+    if (source->has_nvram)
+        guest_source_change(source,
+                            "of its UEFI variables it keeps the boot entries and shim's "
+                            "keys; those of Secure Boot become OVMF's");
+    else if (uefi)
+        warn_of_variables(source, "they are not among its files");
+    if (*devices)
+        guest_source_warn(source, "these devices are left out: %s", devices);
+    if (*settings)
+        guest_source_warn(source, "these settings are left out: %s", settings);
+}

@@ -1,0 +1,89 @@
+/* formats/foreign_vm - a VM of another hypervisor as a source: what the readers of OVF, VMX and
+ * bare disks share.
+ *
+ * A reader says what the VM has there. foreign_vm_finish() chooses what it gets here: the same
+ * hardware where QEMU has it and the firmware boots from it, and else a controller that the VM
+ * had besides, so that its system has the driver. Each difference becomes a sentence of the
+ * source. Texts need not be clean; they are copied.
+ */
+#pragma once
+
+#include "backend/formats/foreign_disk.h"
+#include "backend/guest/backup/source.h"
+
+#define FOREIGN_DISKS_MAX 128 /* with CD drives */
+
+typedef enum {
+    FOREIGN_IDE,
+    FOREIGN_SATA,
+    FOREIGN_NVME,
+    FOREIGN_BUSLOGIC,
+    FOREIGN_LSI, /* 53C1030, parallel SCSI: not the chip that QEMU calls so */
+    FOREIGN_LSI_SAS,
+    FOREIGN_PVSCSI,
+    FOREIGN_VIRTIO_SCSI,
+    FOREIGN_VIRTIO,
+} ForeignController;
+
+typedef struct {
+    GuestSource base;
+    /* For the reader to set. The VM owns them; pointers may be NULL. */
+    gboolean has_sata;     /* an AHCI controller, also one without drives */
+    ImportOrigin *package; /* of ovf/package.h, to be verified after the copy */
+    ImportFile *nvram;     /* its firmware's variables, */
+    GBytes *efi_boot;      /* or what efi_boot.h takes of them */
+    gboolean exact_boot;   /* no drive is added to its boot order */
+    /* Private. */
+    gboolean old_system; /* from before SATA */
+    gboolean boot_known; /* its file names a disk to boot from */
+    GPtrArray *drives, *boot, *devices, *settings;
+} ForeignVm;
+
+ForeignVm *foreign_vm_new(const char *name);
+/* Makes the spec whole. The source is the caller's to free, also after a failure. */
+void foreign_vm_finish(ForeignVm *vm);
+
+/* ---- what it has ---- */
+
+/* As VMware or VirtualBox name a system: rhel9-64, windows2019srv_64Guest, Ubuntu_64. Refuses
+ * one that is not for x86. */
+gboolean foreign_vm_set_system(ForeignVm *vm, const char *system, GError **error);
+void foreign_vm_set_cpus(ForeignVm *vm, guint64 count, guint64 cores_per_socket);
+/* 32 hexadecimal digits, between which anything may stand. version: of VMware's virtual
+ * hardware; 0: the UUID is as the guest sees it. */
+void foreign_vm_set_uuid(ForeignVm *vm, const char *text, guint64 version);
+/* Between a UUID as VMware shows it and as a guest sees it from that version on. */
+#define FOREIGN_UUID_VERSION 13
+void foreign_uuid_swap(char uuid[37]);
+
+/* In the guest's order. place: for people, as scsi0:1. Without a file it is an empty disk of
+ * that capacity. A bus that the reader sets itself stays. WIRE_ERROR_LIMIT, and as
+ * foreign_disk_open(). */
+GuestDiskSpec *foreign_vm_add_disk(ForeignVm *vm, const char *place,
+                                   ForeignController controller, ImportFile *file,
+                                   guint64 capacity, const Job *job, GError **error);
+/* After the disks. medium: the name of its CD, or NULL. NULL: it has too many drives. */
+GuestDiskSpec *foreign_vm_add_cd(ForeignVm *vm, const char *place, const char *medium);
+/* All texts but place may be NULL. NULL: it has too many. */
+GuestNicSpec *foreign_vm_add_nic(ForeignVm *vm, const char *place, const char *model,
+                                 const char *mac, const char *network);
+/* Appends a disk, CD drive or NIC (may be NULL) to the boot order. Other disks follow. */
+void foreign_vm_boot_from(ForeignVm *vm, gconstpointer device);
+/* Appends all its disks, or all its CD drives. */
+void foreign_vm_boot_from_drives(ForeignVm *vm, gboolean cdrom);
+
+/* For a VM whose file does not name its firmware: UEFI if its first disk boots in no other way.
+ */
+void foreign_vm_guess_firmware(ForeignVm *vm);
+
+/* What has no counterpart. A setting is listed unless it is off or VMware's own bookkeeping. */
+void foreign_vm_drop_device(ForeignVm *vm, const char *name);
+void foreign_vm_drop_setting(ForeignVm *vm, const char *key, const char *value);
+void foreign_vm_add_tpm(ForeignVm *vm);
+
+/* ---- for whoever copies its disks in another way ---- */
+
+/* Borrowed. NULL for an empty disk. */
+ForeignDisk *foreign_vm_disk(const GuestSource *source, const GuestDiskSpec *disk);
+/* Sets the source's nvram, or gives it a warning. */
+void foreign_vm_read_state(GuestSource *source, const Job *job);

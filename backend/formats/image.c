@@ -1,0 +1,198 @@
+#include "backend/formats/image.h"
+
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/formats/input.h"
+#include "backend/storage/image/foreign.h"
+#include "backend/storage/image/image.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { PIECE = 1 << 20, BLOCK = 4096 };
+
+#define DISK_MAX (G_GUINT64_CONSTANT(64) << 40)
+
+/* The file as it is so far. */
+typedef struct {
+    ImportImage *image;
+    const char *directory;
+    const Job *job;
+    gboolean takes_cd;
+    StorageImage header;
+} Work;
+
+/* ---- scratch files ---- */
+
+static int make_scratch(const Work *work, GError **error)
+{
+    g_autofree char *path = g_build_filename(work->directory, ".image.XXXXXX", NULL);
+    int file = g_mkstemp_full(path, O_RDWR | O_CLOEXEC, 0600);
+    if (file >= 0)
+        (void)unlink(path);
+    else
+        wire_error_set(error, WIRE_ERROR_STORAGE, "no file can be made in %s: %s",
+                       work->directory, g_strerror(errno));
+    return file;
+}
+
+/* By which other programs open it. */
+static char *scratch_path(int file)
+{
+    return g_strdup_printf("/proc/%d/fd/%d", (int)getpid(), file);
+}
+
+static void take_scratch(ImportImage *image, int file)
+{
+    if (image->scratch >= 0)
+        (void)close(image->scratch);
+    g_free(image->address.path);
+    image->scratch = file;
+    image->address.path = scratch_path(file);
+}
+
+/* ---- unpacking ---- */
+
+static gboolean write_sparse(int file, const guint8 *data, size_t length, off_t offset)
+{
+    static const guint8 zeros[BLOCK];
+    size_t begin = 0; /* of the data that is not written yet */
+    for (size_t at = 0; at < length; at += BLOCK) {
+        size_t size = MIN(BLOCK, length - at);
+        if (memcmp(data + at, zeros, size) != 0)
+            continue;
+        if (!io_write_all_at(file, data + begin, at - begin, offset + (off_t)begin))
+            return FALSE;
+        begin = at + size;
+    }
+    return io_write_all_at(file, data + begin, length - begin, offset + (off_t)begin);
+}
+
+static gboolean unpack_into(const Work *work, ImportInput *input, int file, GError **error)
+{
+    g_autofree guint8 *piece = g_malloc(PIECE);
+    g_autoptr(GError) failure = NULL;
+    off_t size = 0;
+    for (gssize got = PIECE; got == PIECE; size += got) {
+        got = import_input_read(input, piece, PIECE, &failure);
+        if (got < 0 && wire_error_code(failure) == WIRE_ERROR_LIMIT)
+            return wire_fail(error, WIRE_ERROR_LIMIT,
+                             "it unpacks to more than 1 GiB and %d times its size; if that is "
+                             "as it should be, unpack it first",
+                             IMPORT_RATIO_MAX);
+        if (got < 0)
+            return wire_fail(error, wire_error_code(failure), "%s", failure->message);
+        if (!write_sparse(file, piece, (size_t)got, size) || ftruncate(file, size + got) < 0)
+            return wire_fail(error, WIRE_ERROR_STORAGE, "unpacking it in %s: %s",
+                             work->directory, g_strerror(errno));
+        job_progress(work->job, import_input_percent(input), "unpacking the image");
+        if (!job_continue(work->job, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+static int open_image(const Work *work, GError **error)
+{
+    int file = open(work->image->address.path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (file < 0)
+        wire_error_set(error, WIRE_ERROR_STORAGE, "%s", g_strerror(errno));
+    return file;
+}
+
+static gboolean unpack(Work *work, GError **error)
+{
+    int packed = open_image(work, error);
+    g_autoptr(ImportInput) input = packed < 0 ? NULL : import_input_open(packed, FALSE, error);
+    int file = input ? make_scratch(work, error) : -1;
+    if (file < 0)
+        return FALSE;
+    take_scratch(work->image, file);
+    import_input_allow_trailer(input, work->job);
+    return unpack_into(work, input, file, error);
+}
+
+/* ---- what it is ---- */
+
+/* Sets the header. *why: it is no disk as it is; else NULL. */
+static gboolean examine(Work *work, const char **why, GError **error)
+{
+    guint8 head[STORAGE_IMAGE_HEAD], tail[STORAGE_IMAGE_TAIL] = {0};
+    struct stat status = {0};
+    int file = open_image(work, error);
+    if (file < 0)
+        return FALSE;
+    ssize_t length =
+        fstat(file, &status) < 0 ? -1 : io_read_up_to_at(file, head, sizeof head, 0);
+    if (status.st_size >= STORAGE_IMAGE_TAIL &&
+        io_read_up_to_at(file, tail, sizeof tail, status.st_size - STORAGE_IMAGE_TAIL) < 0)
+        length = -1;
+    int problem = errno;
+    (void)close(file);
+    if (length < 0)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "%s", g_strerror(problem));
+    *why = storage_image_judge(
+        &(StorageImageFile){head, (size_t)length, tail, (guint64)status.st_size},
+        &work->header);
+    return TRUE;
+}
+
+static gboolean convert(Work *work, GError **error)
+{
+    int file = make_scratch(work, error);
+    if (file < 0)
+        return FALSE;
+    g_autofree char *to = scratch_path(file);
+    job_log(work->job, "the image is converted from %s", work->header.format);
+    gboolean good = storage_foreign_convert(work->image->address.path, work->header.format, to,
+                                            work->job, error);
+    take_scratch(work->image, file);
+    return good;
+}
+
+static gboolean prepare(Work *work, GError **error)
+{
+    ImportImage *image = work->image;
+    const char *why = NULL;
+    if (!examine(work, &why, error) ||
+        (work->header.packed && (!unpack(work, error) || !examine(work, &why, error))))
+        return FALSE;
+    if (work->takes_cd && g_str_equal(work->header.format, "iso")) {
+        job_warn(work->job, "the image is a CD: the disk gets its bytes as they are");
+        work->header.format = "raw";
+    } else if (why) {
+        return wire_fail(error, WIRE_ERROR_PARAMS, "%s", why);
+    }
+    if (!storage_foreign_check(image->address.path, work->header.format, &image->size, error))
+        return FALSE;
+    if (image->size == 0 || image->size > DISK_MAX)
+        return wire_fail(error, WIRE_ERROR_LIMIT, "its disk is %s",
+                         image->size ? "larger than 64 TiB" : "empty");
+    image->address.format = STORAGE_QCOW2;
+    return storage_format_from_name(work->header.format, &image->address.format) ||
+           convert(work, error);
+}
+
+ImportImage *import_image_open(const char *path, const char *directory, gboolean takes_cd,
+                               const Job *job, GError **error)
+{
+    g_autoptr(ImportImage) image = g_new(ImportImage, 1);
+    *image = (ImportImage){{STORAGE_AT_FILE, g_strdup(path), NULL, STORAGE_RAW}, .scratch = -1};
+    if (prepare(&(Work){image, directory, job, takes_cd, {.format = "raw"}}, error))
+        return g_steal_pointer(&image);
+    g_prefix_error(error, "%s can't be used: ", path);
+    return NULL;
+}
+
+void import_image_free(ImportImage *image)
+{
+    if (!image)
+        return;
+    if (image->scratch >= 0)
+        (void)close(image->scratch);
+    storage_address_clear(&image->address);
+    g_free(image);
+}

@@ -1,0 +1,216 @@
+#include "backend/formats/input.h"
+
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/formats/child.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdatomic.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { PIPE_SIZE = 1 << 20, ALWAYS_ALLOWED = 1 << 30, TRAILER_MAX = 64 << 10 };
+
+static const struct {
+    const char *magic;
+    const char *argv[4];
+} compressors[] = {
+    {"\x28\xb5\x2f\xfd", {"zstd", "-qdc"}},
+    {"\x1f\x8b", {"gzip", "-dc"}},
+    {"\xfd\x37zX", {"xz", "-dc", "--memlimit-decompress=1GiB"}},
+    {"BZh", {"bzip2", "-dc"}},
+    {"\x89LZO", {"lzop", "-dc"}},
+};
+
+struct ImportInput {
+    int file, pipe; /* pipe: from the child; -1: there is none */
+    ImportChild child;
+    guint64 size, given, limit; /* bytes of the file; and unpacked ones */
+    gboolean allows_trailer;
+    const Job *job; /* hears of one */
+
+    /* Of an origin's file. If that is compressed, the feeder sends it through `file`. */
+    ImportFile *source;
+    _Atomic guint64 at;
+    GThread *feeder;
+    GError *failure; /* the feeder's, until it is joined */
+};
+
+/* NULL: it is not compressed. */
+static const char *const *find_program(const void *head, size_t length)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(compressors); i++)
+        if (length >= strlen(compressors[i].magic) &&
+            memcmp(head, compressors[i].magic, strlen(compressors[i].magic)) == 0)
+            return compressors[i].argv;
+    return NULL;
+}
+
+gboolean import_input_is_packed(const guint8 *head, size_t length)
+{
+    return find_program(head, length) != NULL;
+}
+
+static gboolean start(ImportInput *input, const char *const *argv, int packed, GError **error)
+{
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC) != 0)
+        return wire_fail(error, WIRE_ERROR_FAILED, "no pipe can be made: %s",
+                         g_strerror(errno));
+    input->pipe = ends[0];
+    (void)fcntl(input->pipe, F_SETPIPE_SZ, PIPE_SIZE);
+    gboolean good = import_child_start(&input->child, argv, packed, ends[1], error);
+    (void)close(ends[1]);
+    return good;
+}
+
+static ImportInput *input_new(int file)
+{
+    ImportInput *input = g_new0(ImportInput, 1);
+    input->file = file;
+    input->pipe = -1;
+    return input;
+}
+
+static void set_size(ImportInput *input, guint64 size, gboolean trusted)
+{
+    input->size = size;
+    input->limit = trusted ? G_MAXUINT64 : ALWAYS_ALLOWED + size * IMPORT_RATIO_MAX;
+}
+
+ImportInput *import_input_open(int file, gboolean trusted, GError **error)
+{
+    char head[4] = "";
+    struct stat status;
+    g_autoptr(ImportInput) input = input_new(file);
+    if (fstat(file, &status) != 0 || io_read_up_to_at(file, head, sizeof head, 0) < 0)
+        return wire_fail_null(error, WIRE_ERROR_STORAGE, "it can't be read: %s",
+                              g_strerror(errno));
+    set_size(input, (guint64)status.st_size, trusted);
+    const char *const *argv = find_program(head, sizeof head);
+    return !argv || start(input, argv, file, error) ? g_steal_pointer(&input) : NULL;
+}
+
+/* ---- a file of an origin ---- */
+
+static gssize read_source(ImportInput *input, void *data, size_t length, GError **error)
+{
+    length = (size_t)MIN(length, input->size - input->at);
+    if (length && !import_file_read(input->source, input->at, data, length, error))
+        return -1;
+    input->at += length;
+    return (gssize)length;
+}
+
+/* Until the file ends or the child does. */
+static gpointer feed(gpointer data)
+{
+    ImportInput *input = data;
+    g_autofree guint8 *piece = g_malloc(PIPE_SIZE);
+    gssize got;
+    while ((got = read_source(input, piece, PIPE_SIZE, &input->failure)) > 0 &&
+           io_send_all(input->file, piece, (size_t)got))
+        ;
+    (void)shutdown(input->file, SHUT_WR);
+    return NULL;
+}
+
+ImportInput *import_input_open_file(ImportFile *file, gboolean trusted, GError **error)
+{
+    char head[4] = "";
+    int ends[2];
+    g_autoptr(ImportInput) input = input_new(-1);
+    input->source = import_file_ref(file);
+    set_size(input, file->size, trusted);
+    if (!import_file_read(file, 0, head, (size_t)MIN(sizeof head, file->size), error))
+        return NULL;
+    const char *const *argv = find_program(head, sizeof head);
+    if (!argv)
+        return g_steal_pointer(&input);
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
+        return wire_fail_null(error, WIRE_ERROR_FAILED, "no socket can be made: %s",
+                              g_strerror(errno));
+    input->file = ends[1];
+    gboolean good = start(input, argv, ends[0], error);
+    (void)close(ends[0]);
+    if (!good)
+        return NULL;
+    input->feeder = g_thread_new("input", feed, input);
+    return g_steal_pointer(&input);
+}
+
+/* ---- both ---- */
+
+void import_input_close(ImportInput *input)
+{
+    if (!input)
+        return;
+    import_child_clear(&input->child);
+    g_clear_pointer(&input->feeder, g_thread_join);
+    g_clear_error(&input->failure);
+    g_clear_pointer(&input->source, import_file_unref);
+    if (input->pipe >= 0)
+        (void)close(input->pipe);
+    if (input->file >= 0)
+        (void)close(input->file);
+    g_free(input);
+}
+
+void import_input_allow_trailer(ImportInput *input, const Job *job)
+{
+    input->allows_trailer = TRUE;
+    input->job = job;
+}
+
+/* gzip says this after the checksum of the data was right. Much that is left unread would be a
+ * further part whose head is damaged. */
+static gboolean has_trailer(const ImportInput *input, const char *messages)
+{
+    if (!input->allows_trailer ||
+        !g_str_equal(messages, "gzip: stdin: decompression OK, trailing garbage ignored") ||
+        (guint64)lseek(input->file, 0, SEEK_CUR) + TRAILER_MAX < input->size)
+        return FALSE;
+    job_warn(input->job, "the bytes after the packed data are left out; an OpenWrt image has "
+                         "its signature there");
+    return TRUE;
+}
+
+/* To the child, a file that could not be read is one that is cut short. */
+static gboolean finish(ImportInput *input, GError **error)
+{
+    g_autofree char *messages = NULL;
+    const gboolean good = import_child_finish(&input->child, &messages);
+    g_clear_pointer(&input->feeder, g_thread_join);
+    if (input->failure)
+        return wire_pass(error, &input->failure);
+    return good || has_trailer(input, messages) ||
+           wire_fail(error, WIRE_ERROR_PARSE, "it is damaged or cut short: %s", messages);
+}
+
+gssize import_input_read(ImportInput *input, void *data, size_t length, GError **error)
+{
+    if (input->source && input->pipe < 0)
+        return read_source(input, data, length, error);
+    gssize got = io_read_up_to(input->pipe >= 0 ? input->pipe : input->file, data, length);
+    if (got < 0)
+        wire_error_set(error, WIRE_ERROR_STORAGE, "it can't be read: %s", g_strerror(errno));
+    else if ((input->given += (guint64)got) > input->limit)
+        wire_error_set_field(error, WIRE_ERROR_LIMIT, "trust",
+                             "it unpacks to more than %d times its size. If that is as it "
+                             "should be, use --trust",
+                             IMPORT_RATIO_MAX);
+    else if ((size_t)got == length || !input->child.process || finish(input, error))
+        return got;
+    return -1;
+}
+
+/* The child reads through the same open file. */
+double import_input_percent(const ImportInput *input)
+{
+    const double done =
+        input->source ? (double)input->at : (double)lseek(input->file, 0, SEEK_CUR);
+    return 100.0 * done / (double)MAX(input->size, 1);
+}

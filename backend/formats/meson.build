@@ -1,0 +1,48 @@
+# Proxmox VE's configuration keys. They need neither libvirt nor LXC.
+proxmox_config_lib = static_library('proxmox-config',
+  'pveconf/config.c',
+  'pveconf/config_file.c',
+  'pveconf/config_lxc.c',
+  'pveconf/property.c',
+  'pveconf/schema.c',
+  include_directories: root_inc, dependencies: spec)
+proxmox_config = declare_dependency(link_with: proxmox_config_lib, dependencies: spec)
+
+# The files of other hypervisors.
+formats_deps = [guest, proxmox_config, firewall]
+formats_lib = static_library('formats',
+  'backup.c',
+  'child.c',
+  'efi_boot.c',
+  'foreign_bare.c',
+  'foreign_disk.c',
+  'foreign_qemu.c',
+  'foreign_vm.c',
+  'image.c',
+  'input.c',
+  'origin.c',
+  'ovf/ova.c',
+  'ovf/ova_write.c',
+  'ovf/ovf.c',
+  'ovf/package.c',
+  'ovf/system.c',
+  'ovf/write.c',
+  'ovf/xml.c',
+  'vmdk/extent.c',
+  'vmdk/stream.c',
+  'vmdk/vmdk.c',
+  'vmdk/write.c',
+  'vmx/text.c',
+  'vmx/vmx.c',
+  'vzdump/export.c',
+  'vzdump/proxmox.c',
+  'vzdump/proxmox_same.c',
+  'vzdump/source.c',
+  'vzdump/tar.c',
+  'vzdump/tar_acl.c',
+  'vzdump/tar_write.c',
+  'vzdump/vma_read.c',
+  'vzdump/vma_write.c',
+  'vzdump/vzdump.c',
+  include_directories: root_inc, dependencies: formats_deps)
+formats = declare_dependency(link_with: formats_lib, dependencies: formats_deps)

@@ -1,0 +1,421 @@
+#include "backend/formats/origin.h"
+
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/wire/values/vm_files.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/openat2.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+/* ---- origins ---- */
+
+gpointer import_origin_new(size_t size, const ImportOriginOps *ops, const char *name)
+{
+    ImportOrigin *origin = g_atomic_rc_box_alloc0(size);
+    origin->ops = ops;
+    origin->name = g_strdup(name);
+    origin->stamps = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
+    return origin;
+}
+
+ImportOrigin *import_origin_ref(ImportOrigin *origin)
+{
+    return g_atomic_rc_box_acquire(origin);
+}
+
+static void clear_origin(gpointer data)
+{
+    ImportOrigin *origin = data;
+    if (origin->ops->clear)
+        origin->ops->clear(origin);
+    g_hash_table_unref(origin->stamps);
+    g_free(origin->name);
+}
+
+void import_origin_unref(ImportOrigin *origin)
+{
+    if (origin)
+        g_atomic_rc_box_release_full(origin, clear_origin);
+}
+
+static gboolean is_absolute(const char *name)
+{
+    return *name == '/' || *name == '\\' || strstr(name, "://") ||
+           (g_ascii_isalpha(*name) && name[1] == ':' && (name[2] == '\\' || name[2] == '/'));
+}
+
+char *import_name_clean(const char *name)
+{
+    g_auto(GStrv) parts = g_strsplit_set(name, "/\\", -1);
+    if (is_absolute(name) || g_strv_contains((const char *const *)parts, ".."))
+        return NULL;
+    GString *clean = g_string_new(NULL);
+    for (char **part = parts; *part; part++)
+        if (**part && !g_str_equal(*part, "."))
+            g_string_append_printf(clean, "%s%s", clean->len ? "/" : "", *part);
+    return g_string_free(clean, FALSE);
+}
+
+/* The name as the origin spells it, or NULL. */
+static char *find_spelling(ImportOrigin *origin, const char *name)
+{
+    g_auto(GStrv) parts = g_strsplit(name, "/", -1);
+    g_autoptr(GString) found = g_string_new(NULL);
+    for (char **part = parts; *part; part++) {
+        g_auto(GStrv) names = origin->ops->list(origin, found->str, NULL);
+        char **one = names;
+        while (one && *one && g_ascii_strcasecmp(*one, *part) != 0)
+            one++;
+        if (!one || !*one)
+            return NULL;
+        g_string_append_printf(found, "%s%s", found->len ? "/" : "", *one);
+    }
+    return g_strdup(found->str);
+}
+
+static ImportFile *open_inside(ImportOrigin *origin, const char *name, GError **error)
+{
+    g_autofree char *clean = import_name_clean(name);
+    g_autoptr(GError) failure = NULL;
+    if (!clean)
+        return wire_fail_null(error, WIRE_ERROR_PARAMS,
+                              "the file %s is outside of %s, and so is not read: put it in "
+                              "there, and name it without a path",
+                              name, origin->name);
+    if (!*clean)
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "a file in %s is named without a name",
+                              origin->name);
+    ImportFile *file = origin->ops->open(origin, clean, &failure);
+    if (file)
+        return file;
+    g_autofree char *spelling =
+        wire_error_code(failure) == WIRE_ERROR_NOT_FOUND && origin->ops->list
+            ? find_spelling(origin, clean)
+            : NULL;
+    return spelling ? origin->ops->open(origin, spelling, error)
+                    : wire_pass_null(error, &failure);
+}
+
+static gboolean keep_stamp(ImportOrigin *origin, const char *name, GError **error)
+{
+    if (!origin->ops->stamp || g_hash_table_contains(origin->stamps, name))
+        return TRUE;
+    char *stamp = origin->ops->stamp(origin, name, error);
+    return stamp && g_hash_table_insert(origin->stamps, g_strdup(name), stamp);
+}
+
+ImportFile *import_origin_open(ImportOrigin *origin, const char *name, GError **error)
+{
+    if (strlen(name) > IMPORT_NAME_MAX)
+        return wire_fail_null(error, WIRE_ERROR_LIMIT,
+                              "the name %.40s... is longer than %d bytes", name,
+                              IMPORT_NAME_MAX);
+    g_autofree char *path =
+        *name == '/' && origin->ops->open_absolute ? g_canonicalize_filename(name, "/") : NULL;
+    g_autoptr(ImportFile) file = path ? origin->ops->open_absolute(origin, path, error)
+                                      : open_inside(origin, name, error);
+    if (file && !file->origin)
+        file->origin = import_origin_ref(origin);
+    return file && keep_stamp(origin, file->name, error) ? g_steal_pointer(&file) : NULL;
+}
+
+gboolean import_origin_check_unchanged(ImportOrigin *origin, GError **error)
+{
+    GHashTableIter each;
+    gpointer name, before;
+    for (g_hash_table_iter_init(&each, origin->stamps);
+         g_hash_table_iter_next(&each, &name, &before);) {
+        g_autofree char *now = origin->ops->stamp(origin, name, error);
+        if (!now)
+            return FALSE;
+        if (!g_str_equal(now, before))
+            return wire_fail(error, WIRE_ERROR_CONFLICT,
+                             "%s has changed while it was read: shut its VM down, or wait "
+                             "until the file is complete, and import it again",
+                             (char *)name);
+    }
+    return TRUE;
+}
+
+ImportFile *import_file_open_beside(const ImportFile *file, const char *name, GError **error)
+{
+    if (!file->origin)
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND,
+                              "%s needs the file %s, which can't be reached from it",
+                              file->name, name);
+    const char *slash = is_absolute(name) ? NULL : strrchr(file->name, '/');
+    g_autofree char *path =
+        g_strdup_printf("%.*s%s", slash ? (int)(slash - file->name) + 1 : 0, file->name, name);
+    return import_origin_open(file->origin, path, error);
+}
+
+/* ---- files ---- */
+
+gpointer import_file_new(size_t size, const ImportFileOps *ops, const char *name,
+                         guint64 file_size)
+{
+    ImportFile *file = g_atomic_rc_box_alloc0(size);
+    *file = (ImportFile){ops, g_strdup(name), file_size};
+    return file;
+}
+
+ImportFile *import_file_ref(ImportFile *file)
+{
+    return g_atomic_rc_box_acquire(file);
+}
+
+static void clear_file(gpointer data)
+{
+    ImportFile *file = data;
+    if (file->ops->clear)
+        file->ops->clear(file);
+    import_origin_unref(file->origin);
+    g_free(file->name);
+}
+
+void import_file_unref(ImportFile *file)
+{
+    if (file)
+        g_atomic_rc_box_release_full(file, clear_file);
+}
+
+gboolean import_file_read(ImportFile *file, guint64 offset, void *data, size_t length,
+                          GError **error)
+{
+    if (offset > file->size || length > file->size - offset)
+        return wire_fail(error, WIRE_ERROR_PARSE, "%s is cut short: copy it again", file->name);
+    return length == 0 || file->ops->read(file, offset, data, length, error);
+}
+
+gboolean import_file_find_data(ImportFile *file, guint64 offset, guint64 *begin, guint64 *end,
+                               GError **error)
+{
+    guint64 from = offset, to = file->size;
+    if (offset < file->size && file->ops->find_data &&
+        !file->ops->find_data(file, offset, &from, &to, error))
+        return FALSE;
+    *begin = MIN(MAX(from, offset), file->size);
+    *end = to > *begin ? MIN(to, file->size) : file->size;
+    return TRUE;
+}
+
+GStrv import_file_list_beside(const ImportFile *file)
+{
+    ImportOrigin *origin = file->origin;
+    const char *slash = strrchr(file->name, '/');
+    g_autofree char *folder = g_strndup(file->name, slash ? (size_t)(slash - file->name) : 0);
+    return origin && origin->ops->list ? origin->ops->list(origin, folder, NULL) : NULL;
+}
+
+/* A hypervisor's own host says itself whether a VM runs. */
+gboolean import_file_check_unlocked(const ImportFile *file, GError **error)
+{
+    g_autofree char *name = g_path_get_basename(file->name),
+                    *lock = g_strconcat(name, ".lck", NULL);
+    g_auto(GStrv) names = file->origin && !file->origin->ops->open_absolute
+                              ? import_file_list_beside(file)
+                              : NULL;
+    return !names || !g_strv_contains((const char *const *)names, lock) ||
+           wire_fail(error, WIRE_ERROR_STATE,
+                     "%s is in use: shut the VM down, and close it in VMware. If that is done, "
+                     "remove %s",
+                     file->name, lock);
+}
+
+GBytes *import_file_load(ImportFile *file, size_t max, GError **error)
+{
+    if (file->size > max)
+        return wire_fail_null(error, WIRE_ERROR_LIMIT,
+                              "%s is too large: such a file may have %zu KiB", file->name,
+                              max >> 10);
+    g_autofree char *data = g_malloc0(file->size + 1);
+    if (!import_file_read(file, 0, data, file->size, error))
+        return NULL;
+    return g_bytes_new_take(g_steal_pointer(&data), file->size);
+}
+
+/* ---- a file in memory ---- */
+
+typedef struct {
+    ImportFile base;
+    GBytes *bytes;
+} Memory;
+
+static gboolean memory_read(ImportFile *file, guint64 offset, void *data, size_t length,
+                            GError **error)
+{
+    memcpy(data, (const char *)g_bytes_get_data(((Memory *)file)->bytes, NULL) + offset,
+           length);
+    return TRUE;
+}
+
+static void memory_clear(ImportFile *file)
+{
+    g_bytes_unref(((Memory *)file)->bytes);
+}
+
+ImportFile *import_file_of_bytes(GBytes *bytes, const char *name)
+{
+    static const ImportFileOps ops = {.read = memory_read, .clear = memory_clear};
+    Memory *file = import_file_new(sizeof *file, &ops, name, g_bytes_get_size(bytes));
+    file->bytes = g_bytes_ref(bytes);
+    return &file->base;
+}
+
+/* ---- a file of this machine ---- */
+
+typedef struct {
+    ImportFile base;
+    int descriptor;
+} Local;
+
+static gboolean local_read(ImportFile *file, guint64 offset, void *data, size_t length,
+                           GError **error)
+{
+    ssize_t got = io_read_up_to_at(((Local *)file)->descriptor, data, length, (off_t)offset);
+    return got == (ssize_t)length ||
+           wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be read: %s", file->name,
+                     got < 0 ? g_strerror(errno) : "it has become shorter");
+}
+
+static gboolean local_find_data(ImportFile *file, guint64 offset, guint64 *begin, guint64 *end,
+                                GError **error)
+{
+    const int descriptor = ((Local *)file)->descriptor;
+    const off_t data = lseek(descriptor, (off_t)offset, SEEK_DATA);
+    if (data < 0) {
+        /* A file that has become shorter has no data there either, and fails to be read. */
+        const gboolean none =
+            errno == ENXIO && lseek(descriptor, 0, SEEK_END) >= (off_t)file->size;
+        *begin = none ? file->size : offset;
+        *end = file->size;
+        return TRUE;
+    }
+    const off_t hole = lseek(descriptor, data, SEEK_HOLE);
+    *begin = (guint64)data;
+    *end = hole < 0 ? file->size : (guint64)hole;
+    return TRUE;
+}
+
+static void local_clear(ImportFile *file)
+{
+    (void)close(((Local *)file)->descriptor);
+}
+
+ImportFile *import_file_of_descriptor(int descriptor, const char *name, GError **error)
+{
+    static const ImportFileOps ops = {local_read, local_find_data, local_clear};
+    struct stat status;
+    if (fstat(descriptor, &status) != 0 || !S_ISREG(status.st_mode)) {
+        (void)close(descriptor);
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "%s is no regular file", name);
+    }
+    Local *file = import_file_new(sizeof *file, &ops, name, (guint64)status.st_size);
+    file->descriptor = descriptor;
+    return &file->base;
+}
+
+/* ---- a directory of this machine ---- */
+
+typedef struct {
+    ImportOrigin base; /* its name is its real path */
+    int descriptor;
+    char *named; /* the file that the person has chosen */
+} Directory;
+
+static int open_beneath(ImportOrigin *origin, const char *name, int flags, GError **error)
+{
+    const struct open_how how = {.flags = (guint64)flags | O_RDONLY | O_NONBLOCK | O_NOCTTY |
+                                          O_CLOEXEC,
+                                 .resolve = RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS};
+    const int directory = ((Directory *)origin)->descriptor;
+    int file;
+    do
+        file = (int)syscall(SYS_openat2, directory, name, &how, sizeof how);
+    while (file < 0 && errno == EINTR);
+    if (file >= 0)
+        return file;
+    if (errno == ENOENT || errno == ENOTDIR)
+        return wire_fail_negative(error, WIRE_ERROR_NOT_FOUND, "there is no file %s in %s",
+                                  name, origin->name);
+    if (errno == EXDEV)
+        return wire_fail_negative(error, WIRE_ERROR_PARAMS,
+                                  "%s is a link that leads out of %s, and so is not read: put "
+                                  "the file itself in there",
+                                  name, origin->name);
+    return wire_fail_negative(error, WIRE_ERROR_STORAGE, "%s in %s can't be opened: %s", name,
+                              origin->name, g_strerror(errno));
+}
+
+/* What counts is the file that a name has led to, through any links. */
+static gboolean check_part(const ImportOrigin *origin, int file, const char *name,
+                           GError **error)
+{
+    g_autofree char *link = g_strdup_printf("/proc/self/fd/%d", file),
+                    *path = g_file_read_link(link, NULL);
+    return vm_files_check_part(origin->name, path ? path : "", name, error);
+}
+
+static ImportFile *directory_open(ImportOrigin *origin, const char *name, GError **error)
+{
+    const int descriptor = open_beneath(origin, name, 0, error);
+    g_autoptr(ImportFile) file =
+        descriptor < 0 ? NULL : import_file_of_descriptor(descriptor, name, error);
+    return file &&
+                   (g_str_equal(name, ((Directory *)origin)->named) ||
+                    check_part(origin, descriptor, name, error)) &&
+                   vm_files_check_idle(descriptor, name, error)
+               ? g_steal_pointer(&file)
+               : NULL;
+}
+
+static char *directory_stamp(ImportOrigin *origin, const char *name, GError **error)
+{
+    g_autoptr(ImportFile) file = directory_open(origin, name, error);
+    return file ? vm_files_stamp(((Local *)file)->descriptor) : NULL;
+}
+
+static GStrv directory_list(ImportOrigin *origin, const char *folder, GError **error)
+{
+    int descriptor = open_beneath(origin, *folder ? folder : ".", O_DIRECTORY, error);
+    if (descriptor < 0)
+        return NULL;
+    g_autofree char *path = g_strdup_printf("/proc/self/fd/%d", descriptor);
+    g_autoptr(GDir) directory = g_dir_open(path, 0, error);
+    (void)close(descriptor);
+    g_autoptr(GStrvBuilder) names = g_strv_builder_new();
+    for (const char *name; directory && (name = g_dir_read_name(directory));)
+        g_strv_builder_add(names, name);
+    return directory ? g_strv_builder_end(names) : NULL;
+}
+
+static void directory_clear(ImportOrigin *origin)
+{
+    (void)close(((Directory *)origin)->descriptor);
+    g_free(((Directory *)origin)->named);
+}
+
+/* The files that it names lie beside it, and not beside a link to it. */
+ImportFile *import_file_of_path(const char *path, GError **error)
+{
+    static const ImportOriginOps ops = {directory_open, directory_list, directory_clear,
+                                        .stamp = directory_stamp};
+    char real[PATH_MAX];
+    g_autofree char *folder = realpath(path, real) ? g_path_get_dirname(real) : NULL;
+    const int descriptor = folder ? open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
+    if (descriptor < 0)
+        return wire_fail_field_null(
+            error, errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_STORAGE, "source",
+            "%s can't be read on the node: %s", path, g_strerror(errno));
+    Directory *directory = import_origin_new(sizeof *directory, &ops, folder);
+    g_autoptr(ImportOrigin) origin = &directory->base;
+    directory->descriptor = descriptor;
+    directory->named = g_path_get_basename(real);
+    return import_origin_open(origin, directory->named, error);
+}

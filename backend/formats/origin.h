@@ -1,0 +1,124 @@
+/* formats/origin - where the files of a foreign guest are: named files that are read at an
+ * offset.
+ *
+ * The readers of OVF, VMX and disk images see nothing else, so they work the same on a
+ * directory of the node, on the members of an OVA (ovf/ova.h), and on the files of another
+ * machine.
+ *
+ * An origin is a directory. The names of its files come from untrusted text: one that is
+ * absolute or has a ".." is refused before a kind sees it, and a kind follows no symbolic link
+ * that leaves the directory. Calls block. Origins and files are counted references, and a file
+ * keeps its origin alive.
+ */
+#pragma once
+
+#include <glib.h>
+
+#define IMPORT_NAME_MAX 1024 /* bytes of a file's name with its folders */
+
+typedef struct ImportOrigin ImportOrigin;
+typedef struct ImportFile ImportFile;
+
+typedef struct {
+    /* Exactly so many bytes, which lie within the size. One thread at a time for each origin.
+     * Large files are read from front to back, in pieces of a MiB, so reading ahead pays. */
+    gboolean (*read)(ImportFile *file, guint64 offset, void *data, size_t length,
+                     GError **error);
+    /* As import_file_find_data(). NULL: the kind knows of no holes. */
+    gboolean (*find_data)(ImportFile *file, guint64 offset, guint64 *begin, guint64 *end,
+                          GError **error);
+    /* Of what its kind has besides the members below. May be NULL. */
+    void (*clear)(ImportFile *file);
+} ImportFileOps;
+
+/* Each kind has it as the first member of a struct of its own. */
+struct ImportFile {
+    const ImportFileOps *ops;
+    char *name; /* in its origin */
+    guint64 size;
+    ImportOrigin *origin; /* set by import_origin_open(); may be NULL */
+};
+
+typedef struct {
+    /* name is relative, and has no empty part, "." or "..". WIRE_ERROR_NOT_FOUND. */
+    ImportFile *(*open)(ImportOrigin *origin, const char *name, GError **error);
+    /* The names in one of its folders ("": the top one). May be NULL. */
+    GStrv (*list)(ImportOrigin *origin, const char *folder, GError **error);
+    void (*clear)(ImportOrigin *origin); /* may be NULL */
+    /* For a hypervisor's own host, whose definitions name disks on other datastores: opens an
+     * absolute path there. NULL, as for everything that a user hands in: it is refused. */
+    ImportFile *(*open_absolute)(ImportOrigin *origin, const char *path, GError **error);
+    /* A text that is another once that file has been written to. May be NULL. */
+    char *(*stamp)(ImportOrigin *origin, const char *name, GError **error);
+} ImportOriginOps;
+
+struct ImportOrigin {
+    const ImportOriginOps *ops;
+    char *name;         /* for people */
+    GHashTable *stamps; /* private: of its files by their names, when they were first opened */
+};
+
+/* ---- for the kinds: zeroed structs of that size, with one reference ---- */
+
+gpointer import_origin_new(size_t size, const ImportOriginOps *ops, const char *name);
+gpointer import_file_new(size_t size, const ImportFileOps *ops, const char *name,
+                         guint64 file_size);
+
+/* ---- origins ---- */
+
+ImportOrigin *import_origin_ref(ImportOrigin *origin);
+void import_origin_unref(ImportOrigin *origin);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(ImportOrigin, import_origin_unref)
+
+/* The name without empty parts and ".", and with slashes for backslashes (g_free). NULL for one
+ * that is absolute, also by a drive letter or as a URL, or has a "..". */
+char *import_name_clean(const char *name);
+/* WIRE_ERROR_PARAMS for a name that leaves the origin, WIRE_ERROR_NOT_FOUND. A name that is not
+ * there is also tried in other letter cases, since Windows makes no difference. */
+ImportFile *import_origin_open(ImportOrigin *origin, const char *name, GError **error);
+/* The same for a name that stands in a file, and so is relative to that file's folder. */
+ImportFile *import_file_open_beside(const ImportFile *file, const char *name, GError **error);
+/* WIRE_ERROR_CONFLICT if one of its files has been written to since it was first opened. */
+gboolean import_origin_check_unchanged(ImportOrigin *origin, GError **error);
+
+/* ---- files ---- */
+
+/* A regular file of this machine. Its origin is its directory, of which it gives out only what
+ * wire/values/vm_files.h allows. WIRE_ERROR_STATE for any file that a QEMU writes to. */
+ImportFile *import_file_of_path(const char *path, GError **error);
+/* A regular file that is in no origin. Takes the descriptor over. */
+ImportFile *import_file_of_descriptor(int descriptor, const char *name, GError **error);
+/* A file in memory that is in no origin. */
+ImportFile *import_file_of_bytes(GBytes *bytes, const char *name);
+ImportFile *import_file_ref(ImportFile *file);
+void import_file_unref(ImportFile *file);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(ImportFile, import_file_unref)
+
+/* WIRE_ERROR_PARSE, "NAME is cut short", for bytes beyond its size. */
+gboolean import_file_read(ImportFile *file, guint64 offset, void *data, size_t length,
+                          GError **error);
+/* The next range from offset on that may have something else than zeros. *begin and *end are
+ * the size when there is none. */
+gboolean import_file_find_data(ImportFile *file, guint64 offset, guint64 *begin, guint64 *end,
+                               GError **error);
+/* The names in its folder; NULL if its origin tells none. */
+GStrv import_file_list_beside(const ImportFile *file);
+/* WIRE_ERROR_STATE if VMware's lock for it lies beside it. */
+gboolean import_file_check_unlocked(const ImportFile *file, GError **error);
+/* All of a small file, followed by a NUL that does not count. WIRE_ERROR_LIMIT beyond max. */
+GBytes *import_file_load(ImportFile *file, size_t max, GError **error);
+
+/* A number of up to 8 bytes, as the formats of VMware and UEFI have them. */
+static inline guint64 import_little_endian(const guint8 *bytes, size_t length)
+{
+    guint64 number = 0;
+    while (length-- > 0)
+        number = number << 8 | bytes[length];
+    return number;
+}
+
+static inline void import_put_little_endian(guint8 *bytes, size_t length, guint64 number)
+{
+    for (size_t i = 0; i < length; i++, number >>= 8)
+        bytes[i] = (guint8)number;
+}

@@ -1,0 +1,187 @@
+#include "backend/formats/ovf/ova_write.h"
+
+#include "backend/formats/efi_boot.h"
+#include "backend/formats/ovf/ova.h"
+#include "backend/formats/ovf/write.h"
+#include "backend/formats/vmdk/write.h"
+
+#include <openssl/evp.h>
+#include <string.h>
+
+enum { STEM_MAX = 64, DIGEST = 32 };
+
+typedef struct {
+    const OvaOutput *output;
+    gint64 time;
+    guint64 at;          /* where the next byte goes */
+    GByteArray *pending; /* the bytes before that, which are not written yet */
+    EVP_MD_CTX *sum;     /* of the present member */
+} Writer;
+
+static guint64 padded(guint64 size)
+{
+    return (size + OVA_BLOCK - 1) / OVA_BLOCK * OVA_BLOCK;
+}
+
+static gboolean flush(Writer *writer, GError **error)
+{
+    const guint length = writer->pending->len;
+    const gboolean good =
+        !length || writer->output->write(writer->output->user, writer->at - length,
+                                         writer->pending->data, length, error);
+    g_byte_array_set_size(writer->pending, 0);
+    return good;
+}
+
+static gboolean put(Writer *writer, const guint8 *data, size_t length, GError **error)
+{
+    for (size_t piece; length > 0; data += piece, length -= piece) {
+        piece = MIN(length, OVA_WRITE_MAX - writer->pending->len);
+        g_byte_array_append(writer->pending, data, (guint)piece);
+        writer->at += piece;
+        if (writer->pending->len == OVA_WRITE_MAX && !flush(writer, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+static gboolean go_to(Writer *writer, guint64 at, GError **error)
+{
+    const gboolean good = flush(writer, error);
+    writer->at = at;
+    return good;
+}
+
+static gboolean put_head(Writer *writer, const char *name, guint64 size, GError **error)
+{
+    guint8 head[OVA_BLOCK];
+    ova_write_head(head, name, size, writer->time);
+    return put(writer, head, sizeof head, error);
+}
+
+static gboolean put_text(Writer *writer, const char *name, const GString *text, GError **error)
+{
+    static const guint8 zeros[OVA_BLOCK];
+    return put_head(writer, name, text->len, error) &&
+           put(writer, (const guint8 *)text->str, text->len, error) &&
+           put(writer, zeros, padded(text->len) - text->len, error);
+}
+
+static void add_sum(GString *manifest, const char *name, const guint8 *digest)
+{
+    g_string_append_printf(manifest, "SHA256(%s)= ", name);
+    for (size_t i = 0; i < DIGEST; i++)
+        g_string_append_printf(manifest, "%02x", digest[i]);
+    g_string_append_c(manifest, '\n');
+}
+
+static gboolean put_summed(gpointer user, const void *data, size_t length, GError **error)
+{
+    Writer *writer = user;
+    (void)EVP_DigestUpdate(writer->sum, data, length);
+    return put(writer, data, length, error);
+}
+
+/* A VMDK ends with a whole sector, and so needs no padding. */
+static gboolean put_disk(Writer *writer, OvfDisk *disk, ImportFile *content, VmdkOutput output,
+                         GString *manifest, GError **error)
+{
+    const guint64 head = writer->at;
+    guint8 digest[DIGEST];
+    (void)EVP_DigestInit_ex(writer->sum, EVP_sha256(), NULL);
+    if (!go_to(writer, head + OVA_BLOCK, error) || !vmdk_write(content, &output, error))
+        return FALSE;
+    const guint64 end = writer->at;
+    disk->file_size = end - head - OVA_BLOCK;
+    (void)EVP_DigestFinal_ex(writer->sum, digest, NULL);
+    add_sum(manifest, disk->file, digest);
+    return go_to(writer, head, error) && put_head(writer, disk->file, disk->file_size, error) &&
+           go_to(writer, end, error);
+}
+
+static gboolean put_disks(Writer *writer, GArray *disks, GHashTable *contents,
+                          GString *manifest, GError **error)
+{
+    const OvaOutput *whole = writer->output;
+    VmdkOutput output = {put_summed, writer, .job = whole->job, .to = whole->from};
+    double all = 0;
+    for (guint i = 0; i < disks->len; i++)
+        all += (double)g_array_index(disks, OvfDisk, i).capacity;
+    for (guint i = 0; i < disks->len; i++) {
+        OvfDisk *disk = &g_array_index(disks, OvfDisk, i);
+        output.name = disk->file;
+        output.from = output.to;
+        output.to += (whole->to - whole->from) * (double)disk->capacity / MAX(all, 1);
+        if (!put_disk(writer, disk, g_hash_table_lookup(contents, disk->disk), output, manifest,
+                      error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+static void disk_clear(gpointer disk)
+{
+    g_free(((OvfDisk *)disk)->file);
+}
+
+/* With the longest sizes that files can have. */
+static GArray *list_disks(const GuestSpec *spec, GHashTable *contents, const char *stem)
+{
+    GArray *disks = g_array_new(FALSE, FALSE, sizeof(OvfDisk));
+    g_array_set_clear_func(disks, disk_clear);
+    for (const GuestDiskSpec *one = spec->disks; one; one = one->next) {
+        const ImportFile *content = g_hash_table_lookup(contents, one);
+        if (!content)
+            continue;
+        const OvfDisk disk = {one, g_strdup_printf("%s-disk%u.vmdk", stem, disks->len + 1),
+                              vmdk_write_capacity(content->size), G_MAXUINT64};
+        g_array_append_val(disks, disk);
+    }
+    return disks;
+}
+
+static gboolean put_all(Writer *writer, const GuestSpec *spec, GHashTable *contents,
+                        OvfExtras extras, guint64 *size, GError **error)
+{
+    static const guint8 end[2 * OVA_BLOCK];
+    guint8 digest[DIGEST] = {0};
+    g_autofree char *stem = g_strcanon(g_strndup(spec->name, STEM_MAX),
+                                       G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "._-", '_');
+    g_autofree char *ovf_name = g_strconcat(stem, ".ovf", NULL),
+                    *manifest_name = g_strconcat(stem, ".mf", NULL);
+    g_autoptr(GArray) disks = list_disks(spec, contents, stem);
+    const OvfDisk *all = (OvfDisk *)(void *)disks->data;
+    g_autofree char *longest = ovf_write(spec, all, disks->len, extras);
+    g_autoptr(GString) manifest = g_string_new(NULL), sums = g_string_new(NULL);
+    add_sum(manifest, ovf_name, digest);
+    for (guint i = 0; i < disks->len; i++)
+        add_sum(manifest, all[i].file, digest);
+    writer->at = OVA_BLOCK + padded(strlen(longest)) + OVA_BLOCK + padded(manifest->len);
+    if (!put_disks(writer, disks, contents, sums, error) ||
+        !put(writer, end, sizeof end, error))
+        return FALSE;
+    *size = writer->at;
+    g_autofree char *text = ovf_write(spec, all, disks->len, extras);
+    g_autoptr(GString) descriptor = g_string_new(text);
+    while (descriptor->len < strlen(longest))
+        g_string_append_c(descriptor, '\n');
+    (void)EVP_Digest(descriptor->str, descriptor->len, digest, NULL, EVP_sha256(), NULL);
+    add_sum(g_string_truncate(manifest, 0), ovf_name, digest);
+    g_string_append(manifest, sums->str);
+    return go_to(writer, 0, error) && put_text(writer, ovf_name, descriptor, error) &&
+           put_text(writer, manifest_name, manifest, error) && flush(writer, error);
+}
+
+gboolean ova_write(const GuestSpec *spec, GHashTable *contents, GBytes *nvram,
+                   const char *firewall, const OvaOutput *output, guint64 *size, GError **error)
+{
+    g_autoptr(GByteArray) pending = g_byte_array_new();
+    g_autoptr(GBytes) efi_boot = nvram ? efi_boot_read(nvram) : NULL;
+    const OvfExtras extras = {efi_boot, firewall && *firewall ? firewall : NULL};
+    Writer writer = {output, g_get_real_time() / G_USEC_PER_SEC, 0, pending, EVP_MD_CTX_new()};
+    const gboolean good = put_all(&writer, spec, contents, extras, size, error);
+    EVP_MD_CTX_free(writer.sum);
+    if (good)
+        ovf_write_warn(spec, extras, output->job);
+    return good;
+}

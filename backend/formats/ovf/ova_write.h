@@ -1,0 +1,28 @@
+/* ovf/ova_write - a VM as an OVA: its descriptor, a manifest, and its disks as
+ * streamOptimized VMDKs, in the order that the standard asks for.
+ *
+ * Nothing is written twice or kept aside: the heads in front of the disks are filled in when
+ * their sizes are known. Blocks.
+ */
+#pragma once
+
+#include "backend/base/job.h"
+#include "backend/formats/origin.h"
+#include "backend/guest/spec/spec.h"
+
+#define OVA_WRITE_MAX (4u << 20) /* bytes of one write() */
+
+typedef struct {
+    /* Mostly from front to back. Every byte of the file is written once. */
+    gboolean (*write)(gpointer user, guint64 offset, const void *data, size_t length,
+                      GError **error);
+    gpointer user;
+    const Job *job;
+    double from, to; /* percent of the job's progress */
+} OvaOutput;
+
+/* contents: the ImportFile of each GuestDiskSpec that goes in. nvram: the store of OVMF, or
+ * NULL. firewall: its rules, or NULL. *size: the bytes of the file. */
+gboolean ova_write(const GuestSpec *spec, GHashTable *contents, GBytes *nvram,
+                   const char *firewall, const OvaOutput *output, guint64 *size,
+                   GError **error);

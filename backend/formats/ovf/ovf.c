@@ -1,0 +1,166 @@
+/* The formats OVF and OVA: a descriptor with its files, in a folder or in a tar. */
+#include "backend/base/error.h"
+#include "backend/base/text.h"
+#include "backend/formats/format.h"
+#include "backend/formats/ovf/ova.h"
+#include "backend/formats/ovf/package.h"
+#include "backend/formats/ovf/system.h"
+
+#include <string.h>
+
+enum { SYSTEMS_MAX = 256 };
+
+typedef struct {
+    ImportOrigin *package;
+    ImportFile *descriptor;
+    OvfXml *xml;
+    GPtrArray *systems; /* of xmlNode */
+    gboolean is_signed;
+} Envelope;
+
+static void envelope_clear(Envelope *envelope)
+{
+    g_clear_pointer(&envelope->systems, g_ptr_array_unref);
+    xmlFreeDoc(envelope->xml);
+    import_file_unref(envelope->descriptor);
+    import_origin_unref(envelope->package);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Envelope, envelope_clear)
+
+static void find_systems(const xmlNode *parent, GPtrArray *systems)
+{
+    OVF_EACH (node, parent, NULL)
+        if (ovf_xml_is(node, "VirtualSystem"))
+            g_ptr_array_add(systems, (gpointer)(gintptr)node);
+        else if (ovf_xml_is(node, "VirtualSystemCollection"))
+            find_systems(node, systems);
+}
+
+/* The file beside a descriptor that has another ending. *file is NULL where there is none. */
+static gboolean open_companion(ImportOrigin *files, const char *descriptor, const char *ending,
+                               ImportFile **file, GError **error)
+{
+    const char *dot = strrchr(descriptor, '.');
+    g_autofree char *name =
+        g_strdup_printf("%.*s%s", (int)(dot ? (size_t)(dot - descriptor) : strlen(descriptor)),
+                        descriptor, ending);
+    g_autoptr(GError) failure = NULL;
+    *file = import_origin_open(files, name, &failure);
+    return *file || wire_error_code(failure) == WIRE_ERROR_NOT_FOUND ||
+           wire_pass(error, &failure);
+}
+
+/* manifest: its name, if it may have another than the descriptor; else NULL. */
+static gboolean envelope_open(Envelope *envelope, ImportOrigin *files, const char *name,
+                              const char *manifest, GError **error)
+{
+    g_autoptr(ImportFile) sums = NULL, certificate = NULL;
+    if (!open_companion(files, name, ".cert", &certificate, error) ||
+        !open_companion(files, name, ".mf", &sums, error) ||
+        (!sums && manifest && !(sums = import_origin_open(files, manifest, error))) ||
+        !(envelope->package = ovf_package_open(files, sums, error)) ||
+        !(envelope->descriptor = import_origin_open(envelope->package, name, error)))
+        return FALSE;
+    g_autoptr(GBytes) bytes = import_file_load(envelope->descriptor, OVF_XML_MAX, error);
+    if (!bytes || !ovf_package_verify(envelope->package, NULL, error) ||
+        !(envelope->xml = ovf_xml_parse(name, g_bytes_get_data(bytes, NULL),
+                                        g_bytes_get_size(bytes), error)))
+        return FALSE;
+    const xmlNode *root = xmlDocGetRootElement(envelope->xml);
+    envelope->is_signed = certificate != NULL;
+    envelope->systems = g_ptr_array_new();
+    if (ovf_xml_is(root, "Envelope"))
+        find_systems(root, envelope->systems);
+    if (envelope->systems->len > SYSTEMS_MAX)
+        return wire_fail(error, WIRE_ERROR_LIMIT, "%s has more than %d VMs", name, SYSTEMS_MAX);
+    return envelope->systems->len ||
+           wire_fail(error, WIRE_ERROR_PARSE, "%s describes no VM", name);
+}
+
+static gboolean envelope_open_any(Envelope *envelope, ImportFile *file, GError **error)
+{
+    guint8 head[OVA_BLOCK] = {0};
+    if (!import_file_read(file, 0, head, MIN(file->size, sizeof head), error))
+        return FALSE;
+    if (!ova_is_tar(head, sizeof head))
+        return file->origin
+                   ? envelope_open(envelope, file->origin, file->name, NULL, error)
+                   : wire_fail(error, WIRE_ERROR_PARAMS, "%s is in no folder", file->name);
+    g_autoptr(ImportOrigin) ova = ova_open(file, error);
+    if (ova && !ova_find(ova, ".ovf"))
+        return wire_fail(error, WIRE_ERROR_PARSE,
+                         "%s is a tar archive without an .ovf file, and so no OVA", file->name);
+    return ova &&
+           envelope_open(envelope, ova, ova_find(ova, ".ovf"), ova_find(ova, ".mf"), error);
+}
+
+/* ovftool gives the id "vm" to all, so the name comes first. */
+static char *name_of(const Envelope *envelope, guint place)
+{
+    const xmlNode *system = envelope->systems->pdata[place];
+    const char *name = ovf_xml_text(system, "Name"), *id = ovf_xml_attribute(system, "id");
+    name = name ? name : id ? id : "vm";
+    return wire_text_clean(name, (gssize)strnlen(name, 200), FALSE);
+}
+
+static GuestSource *open_system(const Envelope *envelope, guint place, const char *name,
+                                const Job *job, GError **error)
+{
+    ForeignVm *vm = foreign_vm_new(name);
+    g_autoptr(GuestSource) source = &vm->base;
+    vm->package = import_origin_ref(envelope->package);
+    source->spec->name = guest_spec_take(source->spec, name_of(envelope, place));
+    if (envelope->is_signed)
+        guest_source_warn(source, "its maker's signature is not checked, only the checksums");
+    return ovf_system_read(vm, envelope->systems->pdata[place], envelope->descriptor, job,
+                           error)
+               ? g_steal_pointer(&source)
+               : NULL;
+}
+
+/* An id is a VM's place in the file, from 1: neither its name nor its own id need be unique. */
+static gboolean list_systems(const ImportFrom *from, GPtrArray *entries, const Job *job,
+                             GError **error)
+{
+    g_auto(Envelope) envelope = {0};
+    if (!envelope_open_any(&envelope, from->file, error))
+        return FALSE;
+    for (guint i = 0; i < envelope.systems->len; i++) {
+        g_autoptr(GError) failure = NULL;
+        g_autofree char *id = g_strdup_printf("%u", i + 1), *name = name_of(&envelope, i);
+        g_autoptr(GuestSource) source =
+            open_system(&envelope, i, from->file->name, job, &failure);
+        if (!source && envelope.systems->len == 1)
+            return wire_pass(error, &failure);
+        ImportEntry *entry = import_entry_add(entries, id, name, GUEST_KIND_VM);
+        entry->problem = source ? NULL : g_strdup(failure->message);
+        for (const GuestDiskSpec *disk = source ? source->spec->disks : NULL; disk;
+             disk = disk->next)
+            entry->size += (guint64)disk->size;
+    }
+    return TRUE;
+}
+
+static GuestSource *open_by_id(const ImportFrom *from, const char *id, const Job *job,
+                               GError **error)
+{
+    g_auto(Envelope) envelope = {0};
+    const guint64 place = id ? ovf_number(id) : 1;
+    if (!envelope_open_any(&envelope, from->file, error))
+        return NULL;
+    if (!place || place > envelope.systems->len)
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "%s has no VM %s", from->file->name,
+                              id);
+    return open_system(&envelope, (guint)place - 1, from->file->name, job, error);
+}
+
+/* A license or a document type may stand before the root. */
+static gboolean is_descriptor(const guint8 *head, size_t length)
+{
+    g_autofree char *text = length ? wire_text_decode((const char *)head, length) : NULL;
+    return text && g_regex_match_simple("<([\\w.-]+:)?Envelope[\\s>]", text, G_REGEX_RAW, 0);
+}
+
+const ImportFormat import_format_ovf = {"ovf", "an OVF", is_descriptor, list_systems,
+                                        open_by_id};
+const ImportFormat import_format_ova = {"ova", "an OVA", ova_is_tar, list_systems, open_by_id};

@@ -1,0 +1,305 @@
+#include "backend/formats/ovf/package.h"
+
+#include "backend/base/error.h"
+#include "backend/base/text.h"
+
+#include <openssl/evp.h>
+#include <string.h>
+
+/* A reader that skips less than GAP_MAX is followed; else the rest is read in the end. */
+enum { PIECE = 1 << 20, GAP_MAX = 8 << 20 };
+
+/* A line of the manifest. */
+typedef struct {
+    const EVP_MD *kind;
+    char *expected;      /* hexadecimal */
+    char *opened;        /* the file's name, once that was opened */
+    EVP_MD_CTX *context; /* until it is verified */
+    guint64 taken;       /* bytes that the context has had */
+} Sum;
+
+typedef struct {
+    ImportOrigin base;
+    ImportOrigin *files;
+    char *manifest;       /* its name; NULL: there is none */
+    GHashTable *sums;     /* by the file's name in lower case */
+    GHashTable *unlisted; /* names */
+} Package;
+
+static void sum_free(gpointer data)
+{
+    Sum *sum = data;
+    EVP_MD_CTX_free(sum->context);
+    g_free(sum->expected);
+    g_free(sum->opened);
+    g_free(sum);
+}
+
+static Sum *find_sum(const Package *package, const char *name)
+{
+    g_autofree char *key = g_ascii_strdown(name, -1);
+    return g_hash_table_lookup(package->sums, key);
+}
+
+/* ---- a file whose checksum is taken ---- */
+
+typedef struct {
+    ImportFile base;
+    ImportFile *file;
+    Sum *sum; /* may be NULL */
+} Watched;
+
+static gboolean catch_up(Sum *sum, ImportFile *file, guint64 end, const Job *job,
+                         GError **error)
+{
+    g_autofree guint8 *piece = end > sum->taken ? g_malloc(PIECE) : NULL;
+    g_autofree char *doing = job ? g_strconcat("checking ", file->name, NULL) : NULL;
+    while (sum->taken < end) {
+        const size_t length = MIN(end - sum->taken, PIECE);
+        job_progress(job, -1, doing);
+        if (!job_continue(job, error) ||
+            !import_file_read(file, sum->taken, piece, length, error))
+            return FALSE;
+        (void)EVP_DigestUpdate(sum->context, piece, length);
+        sum->taken += length;
+    }
+    return TRUE;
+}
+
+static gboolean watched_read(ImportFile *file, guint64 offset, void *data, size_t length,
+                             GError **error)
+{
+    const Watched *watched = (Watched *)file;
+    Sum *sum = watched->sum;
+    const gboolean follows =
+        sum && sum->context && offset + length > sum->taken && offset <= sum->taken + GAP_MAX;
+    if ((follows && !catch_up(sum, watched->file, offset, NULL, error)) ||
+        !import_file_read(watched->file, offset, data, length, error))
+        return FALSE;
+    if (follows) {
+        const size_t known = sum->taken - offset;
+        (void)EVP_DigestUpdate(sum->context, (char *)data + known, length - known);
+        sum->taken = offset + length;
+    }
+    return TRUE;
+}
+
+static gboolean watched_find_data(ImportFile *file, guint64 offset, guint64 *begin,
+                                  guint64 *end, GError **error)
+{
+    return import_file_find_data(((Watched *)file)->file, offset, begin, end, error);
+}
+
+static void watched_clear(ImportFile *file)
+{
+    import_file_unref(((Watched *)file)->file);
+}
+
+/* Takes the file over. */
+static ImportFile *watch(Package *package, ImportFile *file)
+{
+    static const ImportFileOps ops = {watched_read, watched_find_data, watched_clear};
+    Watched *watched = import_file_new(sizeof *watched, &ops, file->name, file->size);
+    Sum *sum = watched->sum = find_sum(package, file->name);
+    watched->file = file;
+    watched->base.origin = import_origin_ref(&package->base);
+    if (sum && !sum->opened) {
+        sum->opened = g_strdup(file->name);
+        sum->context = EVP_MD_CTX_new();
+        (void)EVP_DigestInit_ex(sum->context, sum->kind, NULL);
+    }
+    return &watched->base;
+}
+
+/* ---- a file in chunks, of which one is open at a time ---- */
+
+typedef struct {
+    ImportFile base;
+    GArray *ends; /* of guint64 */
+    ImportFile *chunk;
+    guint place;
+} Joined;
+
+static ImportFile *open_chunk(Package *package, const char *name, guint place, GError **error)
+{
+    g_autofree char *chunk = g_strdup_printf("%s.%09u", name, place);
+    ImportFile *file = package->files->ops->open(package->files, chunk, error);
+    if (file && !file->origin)
+        file->origin = import_origin_ref(package->files);
+    return file ? watch(package, file) : NULL;
+}
+
+static gboolean joined_read(ImportFile *file, guint64 offset, void *data, size_t length,
+                            GError **error)
+{
+    Joined *joined = (Joined *)file;
+    const guint64 *ends = (guint64 *)(void *)joined->ends->data;
+    for (guint place = 0; length > 0; place++) {
+        if (offset >= ends[place])
+            continue;
+        if (!joined->chunk || joined->place != place) {
+            import_file_unref(joined->chunk);
+            joined->chunk = open_chunk((Package *)file->origin, file->name, place, error);
+            joined->place = place;
+        }
+        const size_t piece = MIN(length, ends[place] - offset);
+        if (!joined->chunk ||
+            !import_file_read(joined->chunk, offset - (place ? ends[place - 1] : 0), data,
+                              piece, error))
+            return FALSE;
+        data = (char *)data + piece;
+        offset += piece;
+        length -= piece;
+    }
+    return TRUE;
+}
+
+static void joined_clear(ImportFile *file)
+{
+    import_file_unref(((Joined *)file)->chunk);
+    g_array_unref(((Joined *)file)->ends);
+}
+
+/* WIRE_ERROR_NOT_FOUND when there is not even a first chunk. */
+static ImportFile *join(Package *package, const char *name, GError **error)
+{
+    static const ImportFileOps ops = {.read = joined_read, .clear = joined_clear};
+    g_autoptr(ImportFile) file = import_file_new(sizeof(Joined), &ops, name, 0);
+    GArray *ends = ((Joined *)file)->ends = g_array_new(FALSE, FALSE, sizeof(guint64));
+    file->origin = import_origin_ref(&package->base);
+    while (ends->len <= OVF_CHUNKS_MAX) {
+        g_autoptr(GError) failure = NULL;
+        g_autoptr(ImportFile) chunk = open_chunk(package, name, ends->len, &failure);
+        g_autofree char *listed = g_strdup_printf("%s.%09u", name, ends->len);
+        if (!chunk && wire_error_code(failure) == WIRE_ERROR_NOT_FOUND && ends->len) {
+            if (!find_sum(package, listed))
+                return g_steal_pointer(&file);
+            return wire_fail_null(error, WIRE_ERROR_PARSE, "the chunk %s is missing", listed);
+        }
+        if (!chunk)
+            return wire_pass_null(error, &failure);
+        file->size += MIN(chunk->size, G_MAXUINT64 / (OVF_CHUNKS_MAX + 1));
+        g_array_append_val(ends, file->size);
+    }
+    return wire_fail_null(error, WIRE_ERROR_LIMIT, "%s has more than %d chunks", name,
+                          OVF_CHUNKS_MAX);
+}
+
+/* ---- the origin ---- */
+
+static ImportFile *open_unwatched(Package *package, const char *name, GError **error)
+{
+    g_autoptr(GError) absence = NULL, failure = NULL;
+    ImportFile *file = import_origin_open(package->files, name, &absence);
+    if (!file && wire_error_code(absence) == WIRE_ERROR_NOT_FOUND)
+        file = join(package, name, &failure);
+    if (file)
+        return file;
+    return failure && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND
+               ? wire_pass_null(error, &failure)
+               : wire_pass_null(error, &absence);
+}
+
+static ImportFile *package_open(ImportOrigin *origin, const char *name, GError **error)
+{
+    Package *package = (Package *)origin;
+    ImportFile *file = open_unwatched(package, name, error);
+    g_autofree char *first = g_strconcat(name, ".000000000", NULL);
+    if (file && package->manifest && !find_sum(package, name) && !find_sum(package, first))
+        (void)g_hash_table_add(package->unlisted, g_strdup(name));
+    return file ? watch(package, file) : NULL;
+}
+
+static void package_clear(ImportOrigin *origin)
+{
+    Package *package = (Package *)origin;
+    g_hash_table_unref(package->sums);
+    g_hash_table_unref(package->unlisted);
+    g_free(package->manifest);
+    import_origin_unref(package->files);
+}
+
+/* SHA256(web-disk1.vmdk)= 9f86d0... */
+static gboolean read_line(Package *package, const GRegex *form, const char *line)
+{
+    g_autoptr(GMatchInfo) match = NULL;
+    if (!g_regex_match(form, line, 0, &match))
+        return !*line;
+    g_auto(GStrv) parts = g_match_info_fetch_all(match);
+    g_autofree char *kind = g_strconcat("SHA", parts[1], NULL);
+    g_autofree char *folder = g_path_get_dirname(package->manifest);
+    g_autofree char *path = g_strconcat(folder, "/", parts[2], NULL);
+    g_autofree char *name = import_name_clean(path);
+    if (!name)
+        return TRUE; /* such a file is never opened */
+    Sum *sum = g_new(Sum, 1);
+    *sum = (Sum){EVP_get_digestbyname(kind), g_ascii_strdown(parts[3], -1)};
+    (void)g_hash_table_insert(package->sums, g_ascii_strdown(name, -1), sum);
+    return sum->kind != NULL;
+}
+
+static gboolean read_manifest(Package *package, ImportFile *file, GError **error)
+{
+    g_autoptr(GRegex) form =
+        g_regex_new("^SHA(?:2-|-)?(1|256|384|512) *\\((.+)\\) *= *([0-9a-f]+)$",
+                    G_REGEX_CASELESS | G_REGEX_RAW, 0, NULL);
+    g_autoptr(GBytes) bytes = import_file_load(file, OVF_MANIFEST_MAX, error);
+    if (!bytes)
+        return FALSE;
+    g_autofree char *text =
+        file->size ? wire_text_decode(g_bytes_get_data(bytes, NULL), file->size) : g_strdup("");
+    g_auto(GStrv) lines = g_strsplit_set(text ? text : "?", "\r\n", -1);
+    package->manifest = g_strdup(file->name);
+    for (char **line = lines; *line; line++)
+        if (!read_line(package, form, g_strstrip(*line)))
+            return wire_fail(error, WIRE_ERROR_PARSE,
+                             "the manifest %s has a line that is no SHA checksum: %.80s",
+                             file->name, *line);
+    return TRUE;
+}
+
+ImportOrigin *ovf_package_open(ImportOrigin *files, ImportFile *manifest, GError **error)
+{
+    static const ImportOriginOps ops = {.open = package_open, .clear = package_clear};
+    g_autoptr(ImportOrigin) origin = import_origin_new(sizeof(Package), &ops, files->name);
+    Package *package = (Package *)origin;
+    package->files = import_origin_ref(files);
+    package->sums = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, sum_free);
+    package->unlisted = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    return !manifest || read_manifest(package, manifest, error) ? g_steal_pointer(&origin)
+                                                                : NULL;
+}
+
+static gboolean verify(Package *package, Sum *sum, const Job *job, GError **error)
+{
+    guint8 digest[EVP_MAX_MD_SIZE];
+    unsigned length = 0;
+    g_autoptr(ImportFile) file = open_unwatched(package, sum->opened, error);
+    if (!file || !catch_up(sum, file, file->size, job, error))
+        return FALSE;
+    (void)EVP_DigestFinal_ex(sum->context, digest, &length);
+    g_clear_pointer(&sum->context, EVP_MD_CTX_free);
+    g_autoptr(GString) found = g_string_new(NULL);
+    for (unsigned i = 0; i < length; i++)
+        g_string_append_printf(found, "%02x", digest[i]);
+    return g_str_equal(found->str, sum->expected) ||
+           wire_fail(error, WIRE_ERROR_PARSE,
+                     "%s does not have the checksum that %s lists: copy it again. If it was "
+                     "changed on purpose, import it without the manifest",
+                     sum->opened, package->manifest);
+}
+
+gboolean ovf_package_verify(ImportOrigin *origin, const Job *job, GError **error)
+{
+    Package *package = (Package *)origin;
+    GHashTableIter each;
+    gpointer item;
+    for (g_hash_table_iter_init(&each, package->sums);
+         g_hash_table_iter_next(&each, NULL, &item);)
+        if (((Sum *)item)->context && !verify(package, item, job, error))
+            return FALSE;
+    for (g_hash_table_iter_init(&each, package->unlisted);
+         g_hash_table_iter_next(&each, &item, NULL);)
+        job_warn(job, "%s was not checked: the manifest does not list it", (char *)item);
+    return TRUE;
+}

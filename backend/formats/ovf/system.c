@@ -1,0 +1,689 @@
+#include "backend/formats/ovf/system.h"
+
+#include "backend/base/error.h"
+#include "backend/base/text.h"
+#include "backend/formats/efi_boot.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+const char *const ovf_gantry_guest[] = {
+    "ostype",      "cpu",        "threads",     "cpuunits", "millicpus",   "balloon",
+    "numa",        "machine",    "vga",         "serial",   "agent",       "rng",
+    "iothread",    "localtime",  "keyboard",    "tags",     "description", "scsi_controller",
+    "vcpus",       "acpi",       "tablet",      "tpm",      "onboot",      "start_order",
+    "start_delay", "protection", "is_template", "pool",     NULL};
+const char *const ovf_gantry_disk[] = {"bus",        "cache",    "discard",   "ssd",
+                                       "serial",     "read_bps", "write_bps", "read_iops",
+                                       "write_iops", "aio",      "no_backup", NULL};
+const char *const ovf_gantry_nic[] = {"model",  "vlan",        "mtu", "rate",
+                                      "queues", "no_firewall", NULL};
+
+/* An item may be given twice: once for all sizes of an appliance, and once for the chosen one.
+ */
+typedef struct {
+    const xmlNode *node, *general;
+    guint64 type;
+    guint64 order[3];   /* by the kind of a disk's controller, that one's number, its own */
+    gconstpointer made; /* what it has become in the spec */
+} Item;
+
+typedef struct {
+    ForeignVm *vm;
+    const ImportFile *descriptor;
+    const xmlNode *envelope, *system, *hardware;
+    const xmlNode *vbox; /* VirtualBox's <Hardware>, or NULL */
+    json_t *gantry;      /* may be NULL */
+    GArray *items;
+    const Job *job;
+} Reader;
+
+/* NOLINTBEGIN(bugprone-macro-parentheses): item is declared here */
+#define ITEM_EACH(item, reader)                                                                \
+    for (Item *item = (Item *)(void *)(reader)->items->data;                                   \
+         item && item < (Item *)(void *)(reader)->items->data + (reader)->items->len; item++)
+/* NOLINTEND(bugprone-macro-parentheses) */
+
+static gboolean matches(const char *pattern, const char *text)
+{
+    return text && g_regex_match_simple(pattern, text, G_REGEX_CASELESS | G_REGEX_RAW, 0);
+}
+
+static const char *either(const char *text, const char *other)
+{
+    return text ? text : other;
+}
+
+/* ---- items ---- */
+
+static const char *item_text(const Item *item, const char *name)
+{
+    return item ? either(ovf_xml_text(item->node, name), ovf_xml_text(item->general, name))
+                : NULL;
+}
+
+static const char *item_name(const Item *item)
+{
+    return either(either(item_text(item, "ElementName"), item_text(item, "Caption")),
+                  either(item_text(item, "Description"), "a device without a name"));
+}
+
+static Item *find_item(const Reader *reader, const char *id)
+{
+    ITEM_EACH (item, reader)
+        if (id && g_strcmp0(item_text(item, "InstanceID"), id) == 0)
+            return item;
+    return NULL;
+}
+
+/* Of an appliance that comes in sizes, the one that its maker suggests; or NULL. */
+static const char *choose_configuration(const Reader *reader)
+{
+    const xmlNode *section = ovf_xml_child(reader->envelope, "DeploymentOptionSection");
+    const xmlNode *chosen = ovf_xml_find(section, "Configuration", "default", "true");
+    const char *id =
+        ovf_xml_attribute(chosen ? chosen : ovf_xml_child(section, "Configuration"), "id");
+    g_autofree char *name = id ? wire_text_clean(id, -1, FALSE) : NULL;
+    if (id && ovf_xml_next(ovf_xml_child(section, "Configuration"), "Configuration"))
+        guest_source_change(&reader->vm->base,
+                            "it comes in several sizes and gets the default one, '%s'", name);
+    return id;
+}
+
+static gboolean applies(const xmlNode *node, const char *configuration)
+{
+    const char *list = ovf_xml_attribute(node, "configuration");
+    g_auto(GStrv) names = g_strsplit(either(list, ""), " ", -1);
+    return !matches("^(min|max)$", ovf_xml_attribute(node, "bound")) &&
+           (!list || !configuration ||
+            g_strv_contains((const char *const *)names, configuration));
+}
+
+static gboolean collect_items(const Reader *reader, GError **error)
+{
+    const char *configuration = choose_configuration(reader);
+    OVF_EACH (node, reader->hardware, NULL) {
+        if (!(ovf_xml_is(node, "Item") || ovf_xml_is(node, "StorageItem") ||
+              ovf_xml_is(node, "EthernetPortItem")) ||
+            !applies(node, configuration))
+            continue;
+        Item item = {node, .type = ovf_number(ovf_xml_text(node, "ResourceType"))};
+        Item *same = find_item(reader, ovf_xml_text(node, "InstanceID"));
+        if (same && same->type == item.type && ovf_xml_attribute(node, "configuration"))
+            *same = (Item){node, same->node, item.type};
+        else if (same && same->type == item.type &&
+                 ovf_xml_attribute(same->node, "configuration"))
+            same->general = node;
+        else if (reader->items->len < OVF_ITEMS_MAX)
+            g_array_append_val(reader->items, item);
+        else
+            return wire_fail(error, WIRE_ERROR_LIMIT, "%s has a VM of more than %d devices",
+                             reader->descriptor->name, OVF_ITEMS_MAX);
+    }
+    return TRUE;
+}
+
+/* The value of one of VMware's keys, or NULL. */
+static const char *get_setting(const Reader *reader, const char *key)
+{
+    OVF_EACH (node, reader->hardware, NULL)
+        if (ovf_is_word(ovf_xml_attribute(node, "key"), key))
+            return ovf_xml_attribute(node, "value");
+    return NULL;
+}
+
+static void set_fields(GuestSpec *spec, const GuestSpecPart *part, const char *const *names,
+                       void *object, const json_t *values)
+{
+    for (; *names; names++) {
+        json_t *value = json_object_get(values, *names);
+        if (value)
+            (void)guest_field_set(spec, guest_spec_field(part, *names), object,
+                                  json_incref(value));
+    }
+}
+
+/* ---- files ---- */
+
+/* What "ovf:/disk/vmdisk1" names. */
+static const char *last_part(const char *reference)
+{
+    const char *slash = reference ? strrchr(reference, '/') : NULL;
+    return slash ? slash + 1 : reference;
+}
+
+static const xmlNode *find_file(const Reader *reader, const char *id)
+{
+    return ovf_xml_find(ovf_xml_child(reader->envelope, "References"), "File", "id", id);
+}
+
+/* An href is a URL, but few makers escape it. */
+static ImportFile *open_file(const Reader *reader, const xmlNode *entry, GError **error)
+{
+    const char *href = ovf_xml_attribute(entry, "href");
+    if (!href)
+        return wire_fail_null(error, WIRE_ERROR_PARSE, "its file is not among the References");
+    g_autoptr(GError) failure = NULL;
+    g_autofree char *unescaped = g_uri_unescape_string(href, NULL);
+    g_autoptr(ImportFile) file = import_file_open_beside(reader->descriptor, href, &failure);
+    if (!file && unescaped && wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
+        file = import_file_open_beside(reader->descriptor, unescaped, NULL);
+    if (!file)
+        return wire_pass_null(error, &failure);
+    const guint64 size = ovf_number(ovf_xml_attribute(entry, "size"));
+    if (file->size < size && ovf_xml_attribute(entry, "chunkSize"))
+        return wire_fail_null(error, WIRE_ERROR_PARSE, "a chunk of %s is missing or cut short",
+                              file->name);
+    /* Some makers state the disk's capacity there, so it is no proof. */
+    g_autofree char *name = file->size < size ? wire_text_clean(file->name, -1, FALSE) : NULL;
+    if (name)
+        guest_source_warn(&reader->vm->base,
+                          "%s may be cut short: it has %" G_GUINT64_FORMAT
+                          " bytes, and should have %" G_GUINT64_FORMAT,
+                          name, file->size, size);
+    return g_steal_pointer(&file);
+}
+
+/* ---- drives ---- */
+
+static ForeignController controller_of(const Item *controller)
+{
+    static const struct {
+        const char *pattern;
+        ForeignController controller;
+    } models[] = {
+        {"virtio", FOREIGN_VIRTIO_SCSI}, {"nvme", FOREIGN_NVME},
+        {"ahci|sata", FOREIGN_SATA},     {"virtualscsi|pvscsi", FOREIGN_PVSCSI},
+        {"sas", FOREIGN_LSI_SAS},        {"lsi", FOREIGN_LSI},
+        {"buslogic", FOREIGN_BUSLOGIC},
+    };
+    for (size_t i = 0; i < G_N_ELEMENTS(models); i++)
+        if (matches(models[i].pattern, item_text(controller, "ResourceSubType")))
+            return models[i].controller;
+    return controller->type == OVF_IDE    ? FOREIGN_IDE
+           : controller->type == OVF_SCSI ? FOREIGN_LSI
+                                          : FOREIGN_SATA;
+}
+
+/* A capacity may be "${size}": what a property says, here always its default. */
+static const char *resolve(const Reader *reader, const char *text)
+{
+    if (!text || !g_str_has_prefix(text, "${") || !g_str_has_suffix(text, "}"))
+        return text;
+    g_autofree char *key = g_strndup(text + 2, strlen(text) - 3);
+    for (const xmlNode *node = reader->system; node != reader->envelope; node = node->parent)
+        OVF_EACH (section, node, "ProductSection")
+            if (ovf_xml_find(section, "Property", "key", key))
+                return ovf_xml_attribute(ovf_xml_find(section, "Property", "key", key),
+                                         "value");
+    return NULL;
+}
+
+static gboolean read_capacity(const Reader *reader, const Item *item, const xmlNode *disk,
+                              guint64 *capacity, GError **error)
+{
+    const char *quantity = disk ? resolve(reader, ovf_xml_attribute(disk, "capacity"))
+                                : item_text(item, "VirtualQuantity");
+    const char *units = disk ? ovf_xml_attribute(disk, "capacityAllocationUnits")
+                             : either(item_text(item, "VirtualQuantityUnits"),
+                                      item_text(item, "AllocationUnits"));
+    *capacity = 0;
+    return !quantity || ovf_bytes(quantity, either(units, "byte"), capacity) ||
+           wire_fail(error, WIRE_ERROR_PARSE, "its size is not understood: %.40s %.40s",
+                     quantity, either(units, ""));
+}
+
+static gboolean read_disk(const Reader *reader, Item *item, GError **error)
+{
+    const char *reference = item_text(item, "HostResource");
+    const xmlNode *disk = ovf_xml_find(ovf_xml_child(reader->envelope, "DiskSection"), "Disk",
+                                       "diskId", last_part(reference));
+    const char *file_id = disk ? ovf_xml_attribute(disk, "fileRef") : last_part(reference);
+    const Item *controller = find_item(reader, item_text(item, "Parent"));
+    const char *interface = ovf_xml_attribute(disk, "disk-interface"); /* oVirt's */
+    guint64 capacity;
+    if (ovf_xml_attribute(disk, "parentRef"))
+        return wire_fail(error, WIRE_ERROR_PARSE,
+                         "it has only the changes to another disk: export the VM again without "
+                         "snapshots and delta disks");
+    if (!read_capacity(reader, item, disk, &capacity, error))
+        return FALSE;
+    if (!file_id && !capacity)
+        return wire_fail(error, WIRE_ERROR_PARSE, "it has neither a file nor a size");
+    g_autoptr(ImportFile) file =
+        file_id ? open_file(reader, find_file(reader, file_id), error) : NULL;
+    if (file_id && !file)
+        return FALSE;
+    item->made =
+        foreign_vm_add_disk(reader->vm, item_name(item),
+                            ovf_is_word(interface, "VirtIO")        ? FOREIGN_VIRTIO
+                            : ovf_is_word(interface, "VirtIO_SCSI") ? FOREIGN_VIRTIO_SCSI
+                            : controller                            ? controller_of(controller)
+                                                                    : FOREIGN_SATA,
+                            file, capacity, reader->job, error);
+    return item->made != NULL;
+}
+
+static int compare_items(gconstpointer a, gconstpointer b)
+{
+    const Item *one = *(const Item *const *)a, *other = *(const Item *const *)b;
+    for (size_t i = 0; i < G_N_ELEMENTS(one->order); i++)
+        if (one->order[i] != other->order[i])
+            return one->order[i] < other->order[i] ? -1 : 1;
+    return 0;
+}
+
+/* Kinds of controllers have no order among them but that of their first disks. */
+static gboolean read_disks(const Reader *reader, GError **error)
+{
+    g_autoptr(GPtrArray) disks = g_ptr_array_new();
+    guint64 first[OVF_OTHER_STORAGE + 1] = {0};
+    ITEM_EACH (item, reader) {
+        if (item->type != OVF_DISK && item->type != OVF_LOGICAL_DISK)
+            continue;
+        const Item *controller = find_item(reader, item_text(item, "Parent"));
+        const guint64 kind = controller ? MIN(controller->type, OVF_OTHER_STORAGE) : 0;
+        g_ptr_array_add(disks, item);
+        first[kind] = first[kind] ? first[kind] : disks->len;
+        item->order[0] = first[kind];
+        item->order[1] = ovf_number(
+            either(item_text(controller, "Address"), item_text(controller, "BusNumber")));
+        item->order[2] = ovf_number(item_text(item, "AddressOnParent"));
+    }
+    if (!reader->gantry)
+        g_ptr_array_sort(disks, compare_items);
+    for (guint i = 0; i < disks->len; i++)
+        if (!read_disk(reader, disks->pdata[i], error))
+            return wire_fail_prefix(error, "%s, in %s: ", item_name(disks->pdata[i]),
+                                    reader->descriptor->name);
+    return TRUE;
+}
+
+static void collect_resources(const xmlNode *parent, GHashTable *used)
+{
+    const char *reference = last_part(ovf_xml_text(parent, "HostResource"));
+    if (reference)
+        (void)g_hash_table_add(used, g_ascii_strdown(reference, -1));
+    OVF_EACH (node, parent, NULL)
+        collect_resources(node, used);
+}
+
+/* Those that no VM of the file has, in any of its sizes. */
+static void drop_unused_disks(const Reader *reader)
+{
+    g_autoptr(GHashTable) used = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    guint count = 0;
+    collect_resources(reader->envelope, used);
+    OVF_EACH (disk, ovf_xml_child(reader->envelope, "DiskSection"), "Disk") {
+        const char *id = either(ovf_xml_attribute(disk, "diskId"), "without a name"),
+                   *file_id = ovf_xml_attribute(disk, "fileRef");
+        g_autofree char *key = g_ascii_strdown(id, -1),
+                        *file_key = g_ascii_strdown(either(last_part(file_id), id), -1);
+        if (g_hash_table_contains(used, key) || g_hash_table_contains(used, file_key) ||
+            count++ >= FOREIGN_DISKS_MAX)
+            continue;
+        const char *name = either(ovf_xml_attribute(find_file(reader, file_id), "href"), id);
+        g_autofree char *clean =
+            wire_text_clean(name, (gssize)strnlen(name, IMPORT_NAME_MAX), FALSE);
+        guest_source_warn(&reader->vm->base,
+                          "the disk %s is left out, since it is attached to no VM", clean);
+    }
+}
+
+/* ---- NICs ---- */
+
+/* VirtualBox has MAC address and model only in its own section. */
+static const xmlNode *find_adapter(const Reader *reader, guint place)
+{
+    OVF_EACH (adapter, ovf_xml_child(reader->vbox, "Network"), "Adapter")
+        if (ovf_is_word(ovf_xml_attribute(adapter, "enabled"), "true") && place-- == 0)
+            return adapter;
+    return NULL;
+}
+
+static void read_nic(const Reader *reader, Item *item, guint place)
+{
+    static const char *const vlans[] = {"DefaultPortVID", "PortVID", "VLANID"};
+    static const char *const ovirt_models[] = {NULL, "rtl8139", "e1000", "virtio"};
+    const xmlNode *adapter = find_adapter(reader, place);
+    const char *model = adapter ? either(ovf_xml_attribute(adapter, "type"), "Am79C973")
+                                : item_text(item, "ResourceSubType");
+    if (ovf_number(model) && ovf_number(model) < G_N_ELEMENTS(ovirt_models))
+        model = ovirt_models[ovf_number(model)];
+    GuestNicSpec *nic = foreign_vm_add_nic(
+        reader->vm, item_name(item), model,
+        either(ovf_xml_attribute(adapter, "MACAddress"),
+               either(item_text(item, "Address"), item_text(item, "MACAddress"))),
+        item_text(item, "Connection"));
+    if (!(item->made = nic))
+        return;
+    for (size_t i = 0; i < G_N_ELEMENTS(vlans) && !nic->vlan; i++)
+        if (ovf_number(item_text(item, vlans[i])))
+            GUEST_SET(nic, vlan, (gint64)ovf_number(item_text(item, vlans[i])));
+    if (ovf_is_word(item_text(item, "AutomaticAllocation"), "false") ||
+        ovf_is_word(ovf_xml_attribute(adapter, "cable"), "false"))
+        GUEST_SET(nic, disconnect, true);
+    if (ovf_xml_child(ovf_xml_child(adapter, "NAT"), "Forwarding"))
+        foreign_vm_drop_setting(reader->vm, "port forwarding", "true");
+}
+
+/* The number that a card's name ends in, plus one; or 0. */
+static guint64 number_in_name(const Item *item)
+{
+    const char *name = item_name(item), *digits = name + strlen(name);
+    while (digits > name && g_ascii_isdigit(digits[-1]))
+        digits--;
+    return *digits ? ovf_number(digits) + 1 : 0;
+}
+
+/* In the guest's order, which the file's need not be: an appliance knows its WAN as the first.
+ */
+static void read_nics(const Reader *reader)
+{
+    g_autoptr(GPtrArray) nics = g_ptr_array_new();
+    gboolean addressed = TRUE, numbered = TRUE;
+    ITEM_EACH (item, reader)
+        if (item->type == OVF_NIC) {
+            g_ptr_array_add(nics, item);
+            addressed &= item_text(item, "AddressOnParent") != NULL;
+            numbered &= number_in_name(item) != 0;
+        }
+    for (guint i = 0; i < nics->len; i++) {
+        Item *item = nics->pdata[i];
+        item->order[1] = addressed ? ovf_number(item_text(item, "AddressOnParent")) : 0;
+        item->order[2] = numbered ? number_in_name(item) : 0;
+    }
+    if (!reader->gantry && !reader->vbox)
+        g_ptr_array_sort(nics, compare_items);
+    for (guint i = 0; i < nics->len; i++)
+        read_nic(reader, nics->pdata[i], i);
+}
+
+/* ---- the other items ---- */
+
+static gboolean read_memory(const Reader *reader, const Item *item, GError **error)
+{
+    const char *quantity = resolve(reader, item_text(item, "VirtualQuantity")),
+               *units = either(item_text(item, "AllocationUnits"), "MB");
+    guint64 bytes;
+    if (!ovf_bytes(quantity, units, &bytes))
+        return wire_fail(error, WIRE_ERROR_PARSE,
+                         "%s has a size of memory that is not understood: %.40s %.40s",
+                         reader->descriptor->name, either(quantity, "no"), units);
+    GUEST_SET(reader->vm->base.spec, memory, (gint64)(bytes >> 20 << 20));
+    return TRUE;
+}
+
+static void read_cpus(const Reader *reader, const Item *item)
+{
+    const guint64 cores = ovf_number(
+        either(item_text(item, "CoresPerSocket"), item_text(item, "cpu_per_socket")));
+    const guint64 count = ovf_number(resolve(reader, item_text(item, "VirtualQuantity")));
+    foreign_vm_set_cpus(reader->vm,
+                        count ? count : ovf_number(item_text(item, "num_of_sockets")) * cores,
+                        cores);
+}
+
+static void drop_settings(const Reader *reader, const xmlNode *parent)
+{
+    OVF_EACH (node, parent, NULL) {
+        const char *key = ovf_xml_attribute(node, "key");
+        if (key && !matches("^(firmware|uuid|.*SecureBoot.*|acpi\\.smbiosVersion.*)$", key))
+            foreign_vm_drop_setting(reader->vm, key, ovf_xml_attribute(node, "value"));
+    }
+}
+
+static void read_other(const Reader *reader, const Item *item, guint *serial_ports)
+{
+    ForeignVm *vm = reader->vm;
+    const char *model = item_text(item, "ResourceSubType");
+    if (item->type == OVF_OTHER_STORAGE && !item_text(item, "HostResource")) {
+        vm->has_sata |= controller_of(item) == FOREIGN_SATA;
+    } else if (item->type == OVF_SERIAL && (*serial_ports)++ == 0) {
+        guest_source_change(&vm->base, "its serial port leads to Gantry's console");
+    } else if (matches("tpm", model)) {
+        foreign_vm_add_tpm(vm);
+    } else if (item->type == OVF_VBOX_NVRAM && !vm->nvram) {
+        vm->nvram = open_file(
+            reader, find_file(reader, last_part(item_text(item, "HostResource"))), NULL);
+    } else if (item->type != OVF_IDE && item->type != OVF_SCSI && item->type != OVF_USB &&
+               item->type != OVF_DISPLAY && item->type != OVF_DISK &&
+               item->type != OVF_LOGICAL_DISK) {
+        foreign_vm_drop_device(vm, item_name(item));
+    }
+}
+
+static gboolean read_items(const Reader *reader, GError **error)
+{
+    guint serial_ports = 0;
+    if (!read_disks(reader, error))
+        return FALSE;
+    read_nics(reader);
+    ITEM_EACH (item, reader) {
+        const char *resource = item_text(item, "HostResource");
+        drop_settings(reader, item->node);
+        if (item->type == OVF_CPU || item->type == OVF_MEMORY) {
+            const gboolean cpu = item->type == OVF_CPU;
+            foreign_vm_drop_setting(reader->vm, cpu ? "CPU reservation" : "memory reservation",
+                                    item_text(item, "Reservation"));
+            foreign_vm_drop_setting(reader->vm, cpu ? "CPU limit" : "memory limit",
+                                    item_text(item, "Limit"));
+            if (cpu)
+                read_cpus(reader, item);
+            else if (!read_memory(reader, item, error))
+                return FALSE;
+        } else if (item->type == OVF_CD || item->type == OVF_DVD) {
+            item->made = foreign_vm_add_cd(
+                reader->vm, item_name(item),
+                either(ovf_xml_attribute(find_file(reader, last_part(resource)), "href"),
+                       resource));
+        } else if (item->type != OVF_NIC) {
+            read_other(reader, item, &serial_ports);
+        }
+    }
+    return TRUE;
+}
+
+/* ---- the machine ---- */
+
+/* By the numbers of CIM_OperatingSystem, for those that do not name it. */
+static const char *system_of_number(guint64 id)
+{
+    if (id == 36 || (id >= 79 && id <= 101) || (id >= 106 && id <= 109))
+        return "linux";
+    if ((id >= 14 && id <= 18) || id == 58 || id == 67 || (id >= 69 && id <= 72))
+        return "winxp";
+    return id == 73 || id == 74 || id == 76 || id == 77 || id == 103 || id == 105 ||
+                   (id >= 111 && id <= 117) || (id >= 120 && id <= 123)
+               ? "windows"
+               : NULL;
+}
+
+static gboolean read_system(const Reader *reader, GError **error)
+{
+    const xmlNode *section = ovf_xml_child(reader->system, "OperatingSystemSection");
+    const char *names[] = {ovf_xml_attribute(section, "osType"),
+                           ovf_xml_text(section, "OSType"),
+                           ovf_xml_text(section, "Description"),
+                           system_of_number(ovf_number(ovf_xml_attribute(section, "id")))};
+    ForeignVm *vm = reader->vm;
+    for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
+        if (g_str_equal(vm->base.spec->ostype, "other") && !vm->old_system &&
+            !foreign_vm_set_system(vm, names[i], error))
+            return FALSE;
+    return TRUE;
+}
+
+static void read_vbox(const Reader *reader)
+{
+    ForeignVm *vm = reader->vm;
+    GuestSpec *spec = vm->base.spec;
+    const xmlNode *vbox = reader->vbox;
+    const char *tpm = ovf_xml_attribute(ovf_xml_child(vbox, "TrustedPlatformModule"), "type");
+    if (matches("^efi", ovf_xml_attribute(ovf_xml_child(vbox, "Firmware"), "type")))
+        spec->bios = "ovmf";
+    if (tpm && !ovf_is_word(tpm, "None"))
+        foreign_vm_add_tpm(vm);
+    GUEST_SET(spec, localtime,
+              !ovf_is_word(ovf_xml_attribute(ovf_xml_child(vbox, "RTC"), "localOrUTC"), "UTC"));
+    foreign_vm_set_uuid(
+        vm, either(ovf_xml_attribute(vbox, "uuid"), ovf_xml_attribute(vbox->parent, "uuid")),
+        0);
+    OVF_EACH (order, ovf_xml_child(vbox, "Boot"), "Order") {
+        const char *device = ovf_xml_attribute(order, "device");
+        if (ovf_is_word(device, "Network"))
+            foreign_vm_boot_from(vm, spec->nics);
+        else if (matches("^(HardDisk|DVD)$", device))
+            foreign_vm_boot_from_drives(vm, ovf_is_word(device, "DVD"));
+    }
+    if (ovf_xml_child(ovf_xml_child(vbox, "SharedFolders"), NULL))
+        foreign_vm_drop_setting(vm, "shared folders", "true");
+    foreign_vm_drop_setting(
+        vm, "NestedHWVirt",
+        ovf_xml_attribute(ovf_xml_child(ovf_xml_child(vbox, "CPU"), "NestedHWVirt"),
+                          "enabled"));
+}
+
+static void read_firmware(const Reader *reader)
+{
+    ForeignVm *vm = reader->vm;
+    GuestSpec *spec = vm->base.spec;
+    const char *type =
+        ovf_xml_text(ovf_xml_child(reader->hardware, "System"), "VirtualSystemType");
+    const char *version = type ? strstr(type, "vmx-") : NULL;
+    const char *nvram = get_setting(reader, "nvram");
+    if (matches("^efi", get_setting(reader, "firmware")))
+        spec->bios = "ovmf";
+    else if (!get_setting(reader, "firmware") && !reader->vbox)
+        foreign_vm_guess_firmware(vm);
+    GUEST_SET(spec, secureboot,
+              ovf_is_word(either(get_setting(reader, "bootOptions.efiSecureBootEnabled"),
+                                 get_setting(reader, "uefi.secureBoot.enabled")),
+                          "true"));
+    if (nvram && !vm->nvram && g_str_equal(spec->bios, "ovmf"))
+        vm->nvram = open_file(reader, find_file(reader, last_part(nvram)), NULL);
+    foreign_vm_set_uuid(
+        vm, get_setting(reader, "uuid"),
+        version && !ovf_is_word(get_setting(reader, "acpi.smbiosVersion2.7"), "false")
+            ? g_ascii_strtoull(version + strlen("vmx-"), NULL, 10)
+            : 0);
+}
+
+static void read_boot_order(const Reader *reader)
+{
+    OVF_EACH (section, reader->system, "BootOrderSection") {
+        const Item *item = find_item(reader, ovf_xml_attribute(section, "instanceId"));
+        if (item)
+            foreign_vm_boot_from(reader->vm, item->made);
+        else if (ovf_is_word(ovf_xml_attribute(section, "type"), "cdrom"))
+            foreign_vm_boot_from_drives(reader->vm, TRUE);
+    }
+}
+
+/* Of the VM, and of the collections that it is in. */
+static void drop_sections(const Reader *reader)
+{
+    ForeignVm *vm = reader->vm;
+    gboolean has_license = FALSE, has_properties = FALSE;
+    for (const xmlNode *node = reader->system; ovf_xml_is(node, NULL); node = node->parent)
+        OVF_EACH (section, node, NULL) {
+            const char *name = ovf_xml_name(section);
+            has_license |= ovf_xml_is(section, "EulaSection");
+            if (ovf_xml_is(section, "ProductSection"))
+                OVF_EACH (property, section, "Property") {
+                    has_properties = TRUE;
+                    foreign_vm_drop_setting(vm, ovf_xml_attribute(property, "key"), "true");
+                }
+            if (strstr(name, "Section") &&
+                !matches(
+                    "^(Disk|Network|VirtualHardware|OperatingSystem|Annotation|Product|Eula"
+                    "|DeploymentOption|BootOrder|Gantry)Section",
+                    name))
+                foreign_vm_drop_setting(vm, name, "true");
+        }
+    if (ovf_xml_next(reader->hardware, "VirtualHardwareSection"))
+        guest_source_warn(&vm->base, "its file describes hardware for several hypervisors: it "
+                                     "gets the first, and the others are left out");
+    if (has_properties)
+        guest_source_warn(&vm->base,
+                          "it is not told its OVF properties, by which an appliance "
+                          "may set its address and password: do that on its console");
+    if (has_license)
+        guest_source_change(&vm->base,
+                            "its maker's license terms are in the .ovf file: read them");
+}
+
+/* ---- Gantry's own section ---- */
+
+static void read_gantry(const Reader *reader)
+{
+    GuestSpec *spec = reader->vm->base.spec;
+    const json_t *disks = json_object_get(reader->gantry, "disks"),
+                 *nics = json_object_get(reader->gantry, "nics");
+    size_t place = 0;
+    if (!reader->gantry)
+        return;
+    set_fields(spec, &guest_spec_part_guest, ovf_gantry_guest, spec, reader->gantry);
+    reader->vm->exact_boot = TRUE;
+    reader->vm->base.firewall = g_strdup(wire_get_string(reader->gantry, "firewall", NULL));
+    if (spec->tpm)
+        foreign_vm_add_tpm(reader->vm);
+    if (spec->threads > 1 && spec->cores % spec->threads == 0)
+        spec->cores /= spec->threads;
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        set_fields(spec, &guest_spec_part_disk, ovf_gantry_disk, disk,
+                   json_array_get(disks, place++));
+    for (GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
+        set_fields(spec, &guest_spec_part_nic, ovf_gantry_nic, nic,
+                   json_array_get(nics, (size_t)nic->index));
+}
+
+static void read_boot_variables(ForeignVm *vm, const char *text)
+{
+    gsize length = 0;
+    guchar *bytes =
+        text && strlen(text) / 2 <= EFI_BOOT_MAX ? g_base64_decode(text, &length) : NULL;
+    vm->efi_boot = bytes ? g_bytes_new_take(bytes, length) : NULL;
+}
+
+gboolean ovf_system_read(ForeignVm *vm, const xmlNode *system, const ImportFile *descriptor,
+                         const Job *job, GError **error)
+{
+    GuestSpec *spec = vm->base.spec;
+    const xmlNode *own = ovf_xml_child(system, OVF_GANTRY_SECTION),
+                  *machine = ovf_xml_child(system, "Machine");
+    g_autoptr(json_t) gantry = json_loads(either(ovf_xml_text(own, "Spec"), ""), 0, NULL);
+    g_autoptr(GArray) items = g_array_new(FALSE, FALSE, sizeof(Item));
+    const Reader reader = {vm,
+                           descriptor,
+                           xmlDocGetRootElement(system->doc),
+                           system,
+                           ovf_xml_child(system, "VirtualHardwareSection"),
+                           ovf_xml_child(machine, "Hardware"),
+                           gantry,
+                           items,
+                           job};
+    if (!reader.hardware)
+        return wire_fail(error, WIRE_ERROR_PARSE, "%s does not say what hardware its VM has",
+                         descriptor->name);
+    if (!read_system(&reader, error) || !collect_items(&reader, error) ||
+        !read_items(&reader, error))
+        return FALSE;
+    spec->notes = guest_spec_keep(
+        spec, either(ovf_xml_text(ovf_xml_child(system, "AnnotationSection"), "Annotation"),
+                     ovf_xml_text(machine, "Description")));
+    if (!spec->memory || !spec->sockets)
+        guest_source_change(&vm->base, "it gets the default for what its file does not say of "
+                                       "CPUs and memory: change that with --set");
+    if (reader.vbox)
+        read_vbox(&reader);
+    read_firmware(&reader);
+    read_boot_order(&reader);
+    drop_settings(&reader, reader.hardware);
+    drop_sections(&reader);
+    drop_unused_disks(&reader);
+    read_gantry(&reader);
+    read_boot_variables(vm, ovf_xml_text(own, "BootVariables"));
+    foreign_vm_finish(vm);
+    return TRUE;
+}

@@ -1,0 +1,41 @@
+/* ovf/system - one VirtualSystem of an OVF descriptor as a ForeignVm.
+ *
+ * Formats: DMTF DSP0243 (OVF 0.9 to 2.1) and CIM_ResourceAllocationSettingData, with what
+ * VMware, VirtualBox and oVirt add.
+ */
+#pragma once
+
+#include "backend/formats/foreign_vm.h"
+#include "backend/formats/ovf/xml.h"
+
+#define OVF_ITEMS_MAX 1024 /* of a VM */
+
+/* Values of an item's ResourceType. */
+enum {
+    OVF_OTHER = 1,
+    OVF_CPU = 3,
+    OVF_MEMORY = 4,
+    OVF_IDE = 5,
+    OVF_SCSI = 6,
+    OVF_NIC = 10,
+    OVF_CD = 15,
+    OVF_DVD = 16,
+    OVF_DISK = 17,
+    OVF_OTHER_STORAGE = 20,
+    OVF_SERIAL = 21,
+    OVF_USB = 23,
+    OVF_DISPLAY = 24,
+    OVF_LOGICAL_DISK = 31,
+    OVF_VBOX_NVRAM = 32768,
+};
+
+/* What Gantry's own OVFs say besides, so that a VM comes back as it was: a section whose child
+ * Spec has JSON, with the lists "disks" and "nics" in the order of the items, and the
+ * text "firewall". Its child BootVariables has those of efi_boot.h, in base64. */
+#define OVF_GANTRY_SECTION "GantrySection"
+/* The fields that it may have. None of them reaches into the node. Ended by NULL. */
+extern const char *const ovf_gantry_guest[], *const ovf_gantry_disk[], *const ovf_gantry_nic[];
+
+/* descriptor: the file that the others lie beside. The source is finished afterwards. */
+gboolean ovf_system_read(ForeignVm *vm, const xmlNode *system, const ImportFile *descriptor,
+                         const Job *job, GError **error);

@@ -1,0 +1,415 @@
+#include "backend/formats/ovf/write.h"
+
+#include "backend/base/each.h"
+#include "backend/base/text.h"
+#include "backend/formats/ovf/system.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+#define CIM    "http://schemas.dmtf.org/wbem/wscim/1/cim-schema/2/"
+#define SCHEMA "http://schemas.dmtf.org/ovf/envelope/1"
+
+enum { SCSI_OWN_ADDRESS = 7 };
+
+typedef enum { ON_SATA, ON_IDE, ON_SCSI, BUS_COUNT } Bus;
+
+static const struct {
+    const char *name, *model;
+    int type;
+    guint drives; /* of one controller */
+} buses[] = {
+    [ON_SATA] = {"SATA", "vmware.sata.ahci", OVF_OTHER_STORAGE, 30},
+    [ON_IDE] = {"IDE", "PIIX4", OVF_IDE, 2},
+    [ON_SCSI] = {"SCSI", NULL, OVF_SCSI, 15},
+};
+
+typedef struct {
+    GString *text;
+    const GuestSpec *spec;
+    guint last_id;
+    guint drives[BUS_COUNT], controller[BUS_COUNT]; /* so far, and the id of the last */
+    GHashTable *ids;                                /* of each disk and NIC */
+} Writer;
+
+/* An item's elements, which the schema wants in the order of the alphabet. */
+typedef struct {
+    const char *address, *position, *units, *connected, *connection, *name, *resource, *model;
+    guint parent;
+    int type;
+    gint64 quantity, cores;
+} Item;
+
+/* Each text that the format takes is escaped. */
+static void put(const Writer *writer, const char *format, ...) G_GNUC_PRINTF(2, 3);
+static void put(const Writer *writer, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    g_autofree char *line = g_markup_vprintf_escaped(format, arguments);
+    va_end(arguments);
+    g_string_append_printf(writer->text, "%s\n", line);
+}
+
+static void put_element(const Writer *writer, const char *name, const char *text)
+{
+    if (text)
+        put(writer, "        <rasd:%s>%s</rasd:%s>", name, text, name);
+}
+
+static void put_number(const Writer *writer, const char *name, gint64 number)
+{
+    g_autofree char *text = number ? g_strdup_printf("%" G_GINT64_FORMAT, number) : NULL;
+    put_element(writer, name, text);
+}
+
+static guint put_item(Writer *writer, const Item *item)
+{
+    put(writer, "      <Item>");
+    put_element(writer, "Address", item->address);
+    put_element(writer, "AddressOnParent", item->position);
+    put_element(writer, "AllocationUnits", item->units);
+    put_element(writer, "AutomaticAllocation", item->connected);
+    put_element(writer, "Connection", item->connection);
+    put_element(writer, "ElementName", item->name);
+    put_element(writer, "HostResource", item->resource);
+    put_number(writer, "InstanceID", ++writer->last_id);
+    put_number(writer, "Parent", item->parent);
+    put_element(writer, "ResourceSubType", item->model);
+    put_number(writer, "ResourceType", item->type);
+    put_number(writer, "VirtualQuantity", item->quantity);
+    if (item->cores)
+        put(writer,
+            "        <vmw:CoresPerSocket ovf:required=\"false\">%d</vmw:CoresPerSocket>",
+            (int)item->cores);
+    put(writer, "      </Item>");
+    return writer->last_id;
+}
+
+static void put_setting(const Writer *writer, const char *key, const char *value)
+{
+    put(writer, "      <vmw:Config ovf:required=\"false\" vmw:key=\"%s\" vmw:value=\"%s\"/>",
+        key, value);
+}
+
+/* ---- what others have ---- */
+
+static gboolean is(const char *text, const char *word)
+{
+    return g_strcmp0(text, word) == 0;
+}
+
+static const char *scsi_model(const GuestSpec *spec)
+{
+    return is(spec->scsi_controller, "vmpvscsi")     ? "VirtualSCSI"
+           : is(spec->scsi_controller, "lsisas1068") ? "lsilogicsas"
+                                                     : NULL;
+}
+
+static Bus bus_of(const GuestSpec *spec, const GuestDiskSpec *disk)
+{
+    if (is(disk->bus, "ide"))
+        return ON_IDE;
+    return is(disk->bus, "scsi") && scsi_model(spec) && !disk->cdrom ? ON_SCSI : ON_SATA;
+}
+
+/* NULL: they have none like it. */
+static const char *nic_model(const GuestNicSpec *nic)
+{
+    static const char *const models[][2] = {
+        {"e1000", "E1000"}, {"e1000e", "E1000e"}, {"vmxnet3", "VmxNet3"}, {"pcnet", "PCNet32"}};
+    for (size_t i = 0; i < G_N_ELEMENTS(models); i++)
+        if (is(nic->model, models[i][0]))
+            return models[i][1];
+    return NULL;
+}
+
+static const char *network_of(const GuestNicSpec *nic)
+{
+    return nic->bridge ? nic->bridge : nic->source ? nic->source : "VM Network";
+}
+
+static gboolean is_cd(const GuestDiskSpec *disk)
+{
+    return disk->cdrom && !is(disk->device, "floppy");
+}
+
+/* ---- sections ---- */
+
+static void put_drive(Writer *writer, const GuestDiskSpec *disk, const char *resource)
+{
+    const Bus bus = bus_of(writer->spec, disk);
+    const guint count = writer->drives[bus]++, place = count % buses[bus].drives;
+    if (place == 0) {
+        g_autofree char *number = g_strdup_printf("%u", count / buses[bus].drives);
+        g_autofree char *name = g_strdup_printf("%s controller %s", buses[bus].name, number);
+        writer->controller[bus] =
+            put_item(writer, &(Item){.address = number,
+                                     .name = name,
+                                     .model = bus == ON_SCSI ? scsi_model(writer->spec)
+                                                             : buses[bus].model,
+                                     .type = buses[bus].type});
+    }
+    g_autofree char *position =
+        g_strdup_printf("%u", place + (bus == ON_SCSI && place >= SCSI_OWN_ADDRESS));
+    const guint id = put_item(writer, &(Item){.position = position,
+                                              .connected = resource ? NULL : "false",
+                                              .name = disk->name,
+                                              .resource = resource,
+                                              .parent = writer->controller[bus],
+                                              .type = resource ? OVF_DISK : OVF_CD});
+    (void)g_hash_table_insert(writer->ids, (gpointer)(gintptr)disk, GUINT_TO_POINTER(id));
+}
+
+static void put_nic(Writer *writer, const GuestNicSpec *nic)
+{
+    g_autofree char *name = g_strdup_printf("net%d", (int)nic->index);
+    const guint id =
+        put_item(writer, &(Item){.address = nic->mac,
+                                 .connected = nic->disconnect ? "false" : "true",
+                                 .connection = network_of(nic),
+                                 .name = name,
+                                 .model = nic_model(nic) ? nic_model(nic) : "E1000",
+                                 .type = OVF_NIC});
+    (void)g_hash_table_insert(writer->ids, (gpointer)(gintptr)nic, GUINT_TO_POINTER(id));
+}
+
+static void put_hardware(Writer *writer, const char *name, const OvfDisk *disks, guint count)
+{
+    const GuestSpec *spec = writer->spec;
+    const gint64 cores = MAX(spec->cores, 1) * MAX(spec->threads, 1);
+    put(writer,
+        "    <VirtualHardwareSection>\n"
+        "      <Info>Virtual hardware requirements</Info>\n"
+        "      <System>\n"
+        "        <vssd:ElementName>Virtual Hardware Family</vssd:ElementName>\n"
+        "        <vssd:InstanceID>0</vssd:InstanceID>\n"
+        "        <vssd:VirtualSystemIdentifier>%s</vssd:VirtualSystemIdentifier>\n"
+        "        <vssd:VirtualSystemType>vmx-%d</vssd:VirtualSystemType>\n"
+        "      </System>",
+        name, FOREIGN_UUID_VERSION);
+    (void)put_item(writer, &(Item){.units = "hertz * 10^6",
+                                   .name = "CPUs",
+                                   .type = OVF_CPU,
+                                   .quantity = MAX(spec->sockets, 1) * cores,
+                                   .cores = cores});
+    /* VMware takes only multiples of 4 MiB. */
+    (void)put_item(writer, &(Item){.units = "byte * 2^20",
+                                   .name = "Memory",
+                                   .type = OVF_MEMORY,
+                                   .quantity = (spec->memory + (4 << 20) - 1) / (4 << 20) * 4});
+    for (guint i = 0; i < count; i++) {
+        g_autofree char *resource = g_strdup_printf("ovf:/disk/vmdisk%u", i + 1);
+        put_drive(writer, disks[i].disk, resource);
+    }
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (is_cd(disk))
+            put_drive(writer, disk, NULL);
+    for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
+        put_nic(writer, nic);
+    put_setting(writer, "firmware", is(spec->bios, "ovmf") ? "efi" : "bios");
+    if (spec->secureboot)
+        put_setting(writer, "bootOptions.efiSecureBootEnabled", "true");
+    if (spec->uuid && g_uuid_string_is_valid(spec->uuid)) {
+        g_autofree char *uuid = g_strdup(spec->uuid);
+        foreign_uuid_swap(uuid);
+        put_setting(writer, "uuid", uuid);
+    }
+    put(writer, "    </VirtualHardwareSection>");
+}
+
+static void put_boot_order(const Writer *writer)
+{
+    const char *name;
+    for (gsize i = 0; (name = wire_strings_at(writer->spec->boot, i)); i++) {
+        const GuestDiskSpec *disk = guest_spec_disk(writer->spec, name);
+        const GuestNicSpec *nic = guest_spec_nic(writer->spec, guest_nic_index(name));
+        const guint id = GPOINTER_TO_UINT(
+            g_hash_table_lookup(writer->ids, disk ? (gconstpointer)disk : (gconstpointer)nic));
+        if (id)
+            put(writer,
+                "    <vmw:BootOrderSection ovf:required=\"false\" vmw:instanceId=\"%u\" "
+                "vmw:type=\"%s\">\n"
+                "      <Info>Virtual hardware device boot order</Info>\n"
+                "    </vmw:BootOrderSection>",
+                id,
+                !disk         ? "net"
+                : disk->cdrom ? "cdrom"
+                              : "disk");
+    }
+}
+
+static void put_system(const Writer *writer)
+{
+    /* Ours, the number of CIM_OperatingSystem, VMware's name and VirtualBox's. */
+    static const char *const systems[][4] = {
+        {"l26", "101", "otherLinux64Guest", "Linux26_64"},
+        {"win10", "1", "windows9_64Guest", "Windows10_64"},
+        {"win11", "1", "windows9_64Guest", "Windows11_64"},
+        {"other", "102", "otherGuest64", "Other_64"},
+    };
+    size_t i = 0;
+    while (i + 1 < G_N_ELEMENTS(systems) && !is(writer->spec->ostype, systems[i][0]))
+        i++;
+    put(writer,
+        "    <OperatingSystemSection ovf:id=\"%s\" vmw:osType=\"%s\">\n"
+        "      <Info>The kind of installed guest operating system</Info>\n"
+        "      <vbox:OSType ovf:required=\"false\">%s</vbox:OSType>\n"
+        "    </OperatingSystemSection>",
+        systems[i][1], systems[i][2], systems[i][3]);
+}
+
+static json_t *get_fields(const GuestSpecPart *part, const char *const *names,
+                          const void *object)
+{
+    json_t *fields = json_object();
+    for (; *names; names++)
+        (void)json_object_set_new(fields, *names,
+                                  guest_field_get(guest_spec_field(part, *names), object));
+    return fields;
+}
+
+static void put_own(const Writer *writer, const OvfDisk *disks, guint count, OvfExtras extras)
+{
+    const GuestSpec *spec = writer->spec;
+    GBytes *efi_boot = extras.efi_boot;
+    g_autoptr(json_t) all = get_fields(&guest_spec_part_guest, ovf_gantry_guest, spec);
+    json_t *drives = json_array(), *nics = json_array();
+    for (guint i = 0; i < count; i++)
+        json_array_append_new(
+            drives, get_fields(&guest_spec_part_disk, ovf_gantry_disk, disks[i].disk));
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (is_cd(disk))
+            json_array_append_new(drives, json_pack("{s:s*}", "bus", disk->bus));
+    for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
+        json_array_append_new(nics, get_fields(&guest_spec_part_nic, ovf_gantry_nic, nic));
+    (void)json_object_update_new(all, json_pack("{s:o,s:o}", "disks", drives, "nics", nics));
+    wire_set_text(all, "firewall", extras.firewall);
+    g_autofree char *text = json_dumps(all, JSON_COMPACT | JSON_ENSURE_ASCII);
+    g_autofree char *variables =
+        efi_boot ? g_base64_encode(g_bytes_get_data(efi_boot, NULL), g_bytes_get_size(efi_boot))
+                 : NULL;
+    put(writer,
+        "    <gantry:" OVF_GANTRY_SECTION " ovf:required=\"false\">\n"
+        "      <Info>The hardware that this machine has on Gantry</Info>\n"
+        "      <gantry:Spec>%s</gantry:Spec>",
+        text);
+    if (variables)
+        put(writer, "      <gantry:BootVariables>%s</gantry:BootVariables>", variables);
+    put(writer, "    </gantry:" OVF_GANTRY_SECTION ">");
+}
+
+static void put_files(const Writer *writer, const OvfDisk *disks, guint count)
+{
+    put(writer, "  <References>");
+    for (guint i = 0; i < count; i++)
+        put(writer,
+            "    <File ovf:href=\"%s\" ovf:id=\"file%u\" ovf:size=\"%" G_GUINT64_FORMAT "\"/>",
+            disks[i].file, i + 1, disks[i].file_size);
+    put(writer, "  </References>\n  <DiskSection>\n    <Info>Virtual disk information</Info>");
+    for (guint i = 0; i < count; i++)
+        put(writer,
+            "    <Disk ovf:capacity=\"%" G_GUINT64_FORMAT "\" ovf:diskId=\"vmdisk%u\" "
+            "ovf:fileRef=\"file%u\" ovf:format=\"http://www.vmware.com/interfaces/"
+            "specifications/vmdk.html#streamOptimized\"/>",
+            disks[i].capacity, i + 1, i + 1);
+    put(writer, "  </DiskSection>");
+}
+
+static void put_networks(const Writer *writer)
+{
+    g_autoptr(GHashTable) told = g_hash_table_new(g_str_hash, g_str_equal);
+    put(writer, "  <NetworkSection>\n    <Info>The list of logical networks</Info>");
+    for (const GuestNicSpec *nic = writer->spec->nics; nic; nic = nic->next)
+        if (g_hash_table_add(told, (gpointer)(gintptr)network_of(nic)))
+            put(writer,
+                "    <Network ovf:name=\"%s\">\n"
+                "      <Description>The network %s</Description>\n"
+                "    </Network>",
+                network_of(nic), network_of(nic));
+    put(writer, "  </NetworkSection>");
+}
+
+char *ovf_write(const GuestSpec *spec, const OvfDisk *disks, guint count, OvfExtras extras)
+{
+    g_autoptr(GHashTable) ids = g_hash_table_new(NULL, NULL);
+    Writer writer = {g_string_new(NULL), spec, .ids = ids};
+    g_autofree char *name = wire_text_clean(spec->name, -1, FALSE);
+    g_autofree char *notes =
+        spec->notes && *spec->notes ? wire_text_clean(spec->notes, -1, TRUE) : NULL;
+    put(&writer, "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
+                 "<Envelope xmlns=\"" SCHEMA "\" xmlns:ovf=\"" SCHEMA "\"\n"
+                 "    xmlns:rasd=\"" CIM "CIM_ResourceAllocationSettingData\"\n"
+                 "    xmlns:vssd=\"" CIM "CIM_VirtualSystemSettingData\"\n"
+                 "    xmlns:vmw=\"http://www.vmware.com/schema/ovf\"\n"
+                 "    xmlns:vbox=\"http://www.virtualbox.org/ovf/machine\"\n"
+                 "    xmlns:gantry=\"urn:gantry:ovf:1\">");
+    put_files(&writer, disks, count);
+    put_networks(&writer);
+    put(&writer,
+        "  <VirtualSystem ovf:id=\"%s\">\n"
+        "    <Info>A virtual machine</Info>\n"
+        "    <Name>%s</Name>",
+        name, name);
+    if (notes)
+        put(&writer,
+            "    <AnnotationSection ovf:required=\"false\">\n"
+            "      <Info>A human-readable annotation</Info>\n"
+            "      <Annotation>%s</Annotation>\n"
+            "    </AnnotationSection>",
+            notes);
+    put_system(&writer);
+    put_hardware(&writer, name, disks, count);
+    put_boot_order(&writer);
+    put_own(&writer, disks, count, extras);
+    put(&writer, "  </VirtualSystem>\n</Envelope>");
+    return g_string_free(writer.text, FALSE);
+}
+
+/* What is in no OVA, not even for Gantry. */
+static void warn_of_settings(const GuestSpec *spec, const Job *job)
+{
+    static const char *const names[] = {"affinity", "hostnodes", "hugepages", NULL};
+    g_autoptr(json_t) fields = get_fields(&guest_spec_part_guest, names, spec);
+    JSON_MEMBERS (name, value, fields)
+        job_warn(job, "the OVA does not have its setting %s=%s, which is about this node", name,
+                 json_string_value(value));
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (disk->readonly && !disk->cdrom && !disk->seed)
+            job_warn(job, "the OVA does not say that %s is read-only", disk->name);
+}
+
+void ovf_write_warn(const GuestSpec *spec, OvfExtras extras, const Job *job)
+{
+    gboolean to_sata = FALSE, to_e1000 = FALSE;
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        to_sata |=
+            disk->own && !disk->seed && bus_of(spec, disk) == ON_SATA && !is(disk->bus, "sata");
+        if (disk->cdrom && disk->source)
+            job_warn(job, "the OVA does not have the CD in %s: %s", disk->name, disk->source);
+        if (disk->seed)
+            job_warn(job, "the OVA does not have cloud-init's drive and settings");
+    }
+    for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
+        to_e1000 |= !nic_model(nic);
+        if (nic->vlan)
+            job_warn(job, "on another hypervisor, put net%d into VLAN %d yourself",
+                     (int)nic->index, (int)nic->vlan);
+    }
+    for (const GuestDeviceSpec *device = spec->devices; device; device = device->next)
+        job_warn(job, "the OVA does not have %s, which is the node's", device->name);
+    if (to_sata || to_e1000)
+        job_warn(job, "on another hypervisor it gets %s%s%s, and its system needs the drivers",
+                 to_sata ? "SATA disks" : "", to_sata && to_e1000 ? " and " : "",
+                 to_e1000 ? "Intel E1000 cards" : "");
+    warn_of_settings(spec, job);
+    if (extras.firewall)
+        job_warn(job, "another hypervisor does not get its firewall rules");
+    if (spec->tpm)
+        job_warn(job,
+                 "the OVA does not have its TPM's state, and another hypervisor gives it no "
+                 "TPM: an encrypted disk asks for its recovery key");
+    if (is(spec->bios, "ovmf"))
+        job_warn(job, "another hypervisor does not get its UEFI boot entries, and VirtualBox "
+                      "may need EFI switched on");
+}

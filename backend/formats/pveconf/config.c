@@ -1,0 +1,767 @@
+#include "backend/formats/pveconf/config.h"
+
+#include "backend/base/error.h"
+#include "backend/formats/pveconf/config_lxc.h"
+#include "backend/formats/pveconf/schema.h"
+#include "backend/guest/spec/fields.h"
+#include "backend/wire/message.h"
+#include "backend/wire/values/volume_name.h"
+
+#include <string.h>
+
+/* ---- rows ---- */
+
+static gboolean is_option(const ProxmoxKey *row)
+{
+    return row->role & PROXMOX_KEY_OPTION;
+}
+
+static const ProxmoxKey *find_key(GuestKind kind, const char *name)
+{
+    for (const ProxmoxKey *key = proxmox_schema(kind); key->name; key++)
+        if (!is_option(key) && proxmox_name_fits(key->name, name))
+            return key;
+    return NULL;
+}
+
+/* The rows that have a key's values: its own, or those of its options. */
+static const ProxmoxKey *first_row(const ProxmoxKey *key)
+{
+    while (key->role & PROXMOX_KEY_GROUP)
+        key++;
+    return key;
+}
+
+static const ProxmoxKey *next_row(const ProxmoxKey *row)
+{
+    return is_option(row) && is_option(row + 1) ? row + 1 : NULL;
+}
+
+static const ProxmoxKey *find_row(const ProxmoxKey *key, const char *option)
+{
+    const ProxmoxKey *row = first_row(key);
+    while (row && !proxmox_is_one_of(option, row->name))
+        row = next_row(row);
+    return row;
+}
+
+static gint by_row(gconstpointer a, gconstpointer b, gpointer kind)
+{
+    const char *one = *(char *const *)a, *other = *(char *const *)b;
+    ptrdiff_t distance =
+        find_key(*(GuestKind *)kind, one) - find_key(*(GuestKind *)kind, other);
+    return distance ? (gint)distance : strverscmp(one, other);
+}
+
+/* The keys that the guest may have, and those of more, in the order of their rows. */
+static GPtrArray *list_keys(const ProxmoxSubject *guest, const json_t *more)
+{
+    GuestKind kind = guest->spec->kind;
+    g_autoptr(json_t) all = json_copy((json_t *)(gintptr)more);
+    g_autofree const char **disks =
+        (const char **)g_hash_table_get_keys_as_array(guest->disks, NULL);
+    GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
+    (void)json_object_update(all, (json_t *)(gintptr)guest->config);
+    for (const char **disk = disks; *disk; disk++)
+        json_object_set_new(all, *disk, json_null());
+    for (const GuestDeviceSpec *device = guest->spec->devices; device; device = device->next)
+        (void)json_object_set_new(all, device->name, json_null());
+    for (const ProxmoxKey *key = proxmox_schema(kind); key->name; key++) {
+        g_autofree char *stem = g_strndup(key->name, strcspn(key->name, "["));
+        if (!is_option(key) && !strchr(key->name, '['))
+            json_object_set_new(all, key->name, json_null());
+        for (const GuestNicSpec *nic = guest->spec->nics; nic && key->role & PROXMOX_KEY_NIC;
+             nic = nic->next) {
+            g_autofree char *numbered = g_strdup_printf("%s%d", stem, (int)nic->index);
+            json_object_set_new(all, numbered, json_null());
+        }
+    }
+    JSON_MEMBERS (name, unused, all)
+        if (find_key(kind, name))
+            g_ptr_array_add(names, g_strdup(name));
+    g_ptr_array_sort_with_data(names, by_row, &kind);
+    return names;
+}
+
+/* ---- the options of a key ---- */
+
+static const char *first_option(const ProxmoxKey *key)
+{
+    return first_row(key)->flags & PROXMOX_KEY_FIRST ? first_row(key)->name : NULL;
+}
+
+/* An object of strings; a key without options has its text under the row's name. text may be
+ * NULL. */
+static json_t *split_options(const ProxmoxKey *key, const char *text, GError **error)
+{
+    static const char *const models[] = {
+        "virtio",   "e1000",         "e1000e",        "rtl8139",      "vmxnet3",
+        "pcnet",    "ne2k_pci",      "ne2k_isa",      "i82551",       "i82557b",
+        "i82559er", "e1000-82540em", "e1000-82544gc", "e1000-82545em"};
+    if (!(key->role & PROXMOX_KEY_GROUP))
+        return json_pack("{s:s*}", key->name, text);
+    json_t *options = proxmox_property_parse(text ? text : "", first_option(key), error);
+    if (g_strcmp0(first_option(key), "file") == 0 &&
+        json_object_set(options, "file", json_object_get(options, "volume")) == 0)
+        (void)json_object_del(options, "volume");
+    /* virtio=02:00:00:00:00:01 */
+    for (size_t i = 0; g_strcmp0(first_option(key), "model") == 0 && i < G_N_ELEMENTS(models);
+         i++)
+        if (json_object_set(options, "macaddr", json_object_get(options, models[i])) == 0) {
+            json_object_set_new(options, "model", json_string(models[i]));
+            (void)json_object_del(options, models[i]);
+        }
+    return options;
+}
+
+/* A new string; NULL when there are no options. */
+static json_t *join_options(const ProxmoxKey *key, json_t *options)
+{
+    if (!(key->role & PROXMOX_KEY_GROUP))
+        return json_incref(json_object_get(options, key->name));
+    g_autoptr(json_t) parts = json_copy(options);
+    const char *model = wire_get_string(options, "model", NULL),
+               *mac = wire_get_string(options, "macaddr", NULL);
+    if (model && mac) {
+        json_object_set_new(parts, "model", json_sprintf("%s=%s", model, mac));
+        (void)json_object_del(parts, "macaddr");
+    }
+    /* A container's NIC begins with its name, and scripts count on that. */
+    const char *ifname = wire_get_string(options, "name", NULL);
+    if (ifname)
+        json_object_set_new(parts, "name", json_sprintf("name=%s", ifname));
+    const char *first =
+        first_row(key)->syntax == PROXMOX_SYNTAX_NUMBER ? NULL : first_option(key);
+    g_autofree char *text = proxmox_property_print(parts, ifname ? "name" : first);
+    return *text ? wire_string(text) : NULL;
+}
+
+/* ---- the keys of disks ---- */
+
+static gboolean names_seed(const char *text)
+{
+    return g_regex_match_simple("(:|vm-[0-9]+-)cloudinit", text, 0, 0);
+}
+
+/* A USB port that a SPICE client could fill. There is no SPICE, so it is no device. */
+static gboolean is_spice_port(const char *name, const char *text)
+{
+    return text && g_str_has_prefix(name, "usb") &&
+           g_regex_match_simple("(^|,)(host=)?spice(,|$)", text, 0, 0);
+}
+
+/* vda is 0, sdb is 1, sdaa is 26. */
+static int index_of(const char *name)
+{
+    int index = 0;
+    for (size_t i = 2;
+         name && strlen(name) <= 5 && i < strlen(name) && g_ascii_islower(name[i]); i++)
+        index = index * 26 + name[i] - 'a' + 1;
+    return MAX(index - 1, 0);
+}
+
+/* The key under which the disk was given, or NULL. The seed can have no label. */
+static const char *given_key(const GuestSpec *spec, const json_t *config,
+                             const GuestDiskSpec *disk)
+{
+    JSON_MEMBERS (name, text, config) {
+        const ProxmoxKey *key = disk->seed ? find_key(spec->kind, name) : NULL;
+        if (key && key->role & PROXMOX_KEY_DISK && names_seed(json_string_value(text)))
+            return name;
+    }
+    return g_strcmp0(disk->path, "/") == 0 ? "rootfs" : disk->label;
+}
+
+static gboolean claim_key(GHashTable *disks, GuestKind kind, const char *name,
+                          GuestDiskSpec *disk)
+{
+    const ProxmoxKey *key = name ? find_key(kind, name) : NULL;
+    return key && key->role & PROXMOX_KEY_DISK && !g_hash_table_contains(disks, name) &&
+           g_hash_table_insert(disks, g_strdup(name), disk);
+}
+
+static GHashTable *disks_by_key(const GuestSpec *spec, const json_t *config)
+{
+    GHashTable *disks = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        (void)claim_key(disks, spec->kind, given_key(spec, config, disk), disk);
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        gboolean container = spec->kind == GUEST_KIND_CT;
+        const char *bus = container    ? "mp"
+                          : disk->seed ? "ide"
+                          : disk->bus  ? disk->bus
+                                       : "scsi";
+        int first = container ? 0 : disk->seed ? 2 : index_of(disk->name);
+        for (int index = first;
+             index < first + GUEST_DISKS_MAX && !proxmox_subject_key(disks, disk); index++) {
+            g_autofree char *name = g_strdup_printf("%s%d", bus, index);
+            (void)claim_key(disks, spec->kind, name, disk);
+        }
+    }
+    return disks;
+}
+
+/* ---- a guest with its keys ---- */
+
+/* The guest with the keys that it remembers. Only trials may read into it. */
+static ProxmoxSubject subject_of(const GuestSpec *spec)
+{
+    g_autoptr(json_t) loaded = json_loads(spec->remembered ? spec->remembered : "", 0, NULL);
+    json_t *config = json_object();
+    JSON_MEMBERS (name, text, loaded)
+        if (json_is_string(text))
+            json_object_set(config, name, text);
+    return (ProxmoxSubject){.spec = (GuestSpec *)(gintptr)spec,
+                            .config = config,
+                            .disks = disks_by_key(spec, config)};
+}
+
+static void subject_clear(ProxmoxSubject *subject)
+{
+    g_hash_table_unref(subject->disks);
+    json_decref((json_t *)(gintptr)subject->config);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(ProxmoxSubject, subject_clear)
+
+static gint64 number_of(const char *name)
+{
+    return g_ascii_strtoll(name + strcspn(name, "0123456789"), NULL, 10);
+}
+
+/* Adds the key's disk, NIC or device. FALSE: the guest has none of that key. */
+static gboolean narrow(ProxmoxSubject *subject, const ProxmoxKey *key, const char *name)
+{
+    subject->disk =
+        key->role & PROXMOX_KEY_DISK ? g_hash_table_lookup(subject->disks, name) : NULL;
+    subject->nic =
+        key->role & PROXMOX_KEY_NIC ? guest_spec_nic(subject->spec, number_of(name)) : NULL;
+    subject->device =
+        key->role & PROXMOX_KEY_HOST ? guest_spec_device(subject->spec, name) : NULL;
+    return subject->disk || subject->nic || subject->device ||
+           !(key->role & (PROXMOX_KEY_DISK | PROXMOX_KEY_NIC | PROXMOX_KEY_HOST));
+}
+
+static void *object_of(const ProxmoxSubject *subject)
+{
+    return subject->disk     ? (void *)subject->disk
+           : subject->nic    ? (void *)subject->nic
+           : subject->device ? (void *)subject->device
+                             : subject->spec;
+}
+
+static char *write_row(const ProxmoxSubject *subject, const ProxmoxKey *row)
+{
+    if (subject->disk && row->when && !row->when(subject))
+        return NULL;
+    if (row->write || !row->field.name)
+        return row->write ? row->write(subject) : NULL;
+    g_autoptr(json_t) value = guest_field_get(&row->field, object_of(subject));
+    g_autofree char *text = proxmox_key_print(row, value);
+    return proxmox_key_recode(row, subject, text, FALSE);
+}
+
+/* FALSE: the row does not take the text, and nothing is changed. */
+static gboolean read_row(const ProxmoxSubject *subject, const ProxmoxKey *row, const char *text)
+{
+    gboolean applies = !row->when || row->when(subject);
+    g_autofree char *plain = proxmox_key_recode(row, subject, text, TRUE);
+    text = plain ? plain : row->fallback;
+    g_autoptr(json_t) value = text ? proxmox_key_parse(row, text) : json_null();
+    if (!value || (subject->disk && !applies) || (!text && row->flags & PROXMOX_KEY_KEEPS))
+        return value != NULL;
+    json_t *off = row->field.type == WIRE_MEMBER_BOOLEAN ? json_false() : NULL;
+    if (row->field.name)
+        (void)guest_field_set(subject->spec, &row->field, object_of(subject),
+                              applies && !json_is_null(value) ? json_incref(value) : off);
+    if (row->read)
+        row->read(subject, text);
+    return TRUE;
+}
+
+/* Whether the text (NULL: the default) is true of the guest. */
+static gboolean holds(const ProxmoxSubject *subject, const ProxmoxKey *row, const char *text)
+{
+    GuestSpec spec = *subject->spec;
+    GuestDiskSpec disk = subject->disk ? *subject->disk : (GuestDiskSpec){0};
+    GuestNicSpec nic = subject->nic ? *subject->nic : (GuestNicSpec){0};
+    GuestDeviceSpec device = subject->device ? *subject->device : (GuestDeviceSpec){0};
+    const ProxmoxSubject trial = {&spec,
+                                  subject->disk ? &disk : NULL,
+                                  subject->nic ? &nic : NULL,
+                                  subject->config,
+                                  subject->disks,
+                                  TRUE,
+                                  subject->device ? &device : NULL};
+    if (!read_row(&trial, row, text))
+        return FALSE;
+    g_autofree char *before = write_row(subject, row), *after = write_row(&trial, row);
+    return g_strcmp0(before, after) == 0;
+}
+
+/* ---- a name that waits ---- */
+
+/* In `remembered`, beside the keys: [the guest's name, the next]. */
+#define NEXT_NAME "next-name"
+
+char *proxmox_config_next_name(const GuestSpec *spec)
+{
+    g_autoptr(json_t) all = json_loads(spec->remembered ? spec->remembered : "", 0, NULL);
+    const char *now, *next;
+    return json_unpack(all, "{s:[s,s]}", NEXT_NAME, &now, &next) == 0 &&
+                   g_strcmp0(now, spec->name) == 0
+               ? g_strdup(next)
+               : NULL;
+}
+
+void proxmox_config_set_next_name(GuestSpec *spec, const char *name)
+{
+    g_autoptr(json_t) all = json_loads(spec->remembered ? spec->remembered : "{}", 0, NULL);
+    if (name ? json_object_set_new(all, NEXT_NAME, json_pack("[s,s]", spec->name, name)) == 0
+             : json_object_del(all, NEXT_NAME) == 0)
+        spec->remembered =
+            guest_spec_take(spec, json_dumps(all, JSON_COMPACT | JSON_SORT_KEYS));
+}
+
+GuestSpec proxmox_config_named(const GuestSpec *spec)
+{
+    GuestSpec named = *spec;
+    const char *next = guest_spec_take(&named, proxmox_config_next_name(spec));
+    named.name = next ? next : spec->name;
+    return named;
+}
+
+/* ---- the writer ---- */
+
+/* given: the text in which the row was given, or NULL. */
+static char *show_row(const ProxmoxSubject *subject, const ProxmoxKey *row, const char *given)
+{
+    g_autofree char *now = write_row(subject, row);
+    gboolean always = row->flags & PROXMOX_KEY_ALWAYS ||
+                      (row->flags & PROXMOX_KEY_NATIVE && !subject->spec->remembered);
+    if (given && row->flags & PROXMOX_KEY_FACT) {
+        g_autofree char *ours = proxmox_volume_id(given, TRUE);
+        return g_strdup(now && strcmp(now, ours) != 0 ? now : given);
+    }
+    if (given)
+        return holds(subject, row, given) ? g_strdup(given) : g_steal_pointer(&now);
+    if (always)
+        return g_strdup(now || row->field.name || row->read ? now : row->fallback);
+    return !now || row->flags & PROXMOX_KEY_QUIET || holds(subject, row, NULL)
+               ? NULL
+               : g_steal_pointer(&now);
+}
+
+static json_t *write_key(ProxmoxSubject subject, const char *name)
+{
+    const ProxmoxKey *key = find_key(subject.spec->kind, name);
+    json_t *text = json_object_get(subject.config, name);
+    if (!narrow(&subject, key, name))
+        return key->role & PROXMOX_KEY_DEVICE && !is_spice_port(name, json_string_value(text))
+                   ? NULL
+                   : json_incref(text);
+    g_autoptr(json_t) given = split_options(key, json_string_value(text), NULL),
+                      options = json_object();
+    for (const ProxmoxKey *row = first_row(key); row; row = next_row(row)) {
+        g_auto(GStrv) names = g_strsplit(row->name, "|", -1);
+        for (char **option = names; *option; option++) {
+            g_autofree char *shown =
+                show_row(&subject, row, wire_get_string(given, *option, NULL));
+            if (shown && !(is_option(row) && strchr(shown, ',')))
+                json_object_set_new(options, *option, wire_string(shown));
+            else if (row->flags & PROXMOX_KEY_FIRST && json_object_get(given, *option) &&
+                     !subject.disk && !subject.device)
+                return NULL; /* the device that the other options were about is gone */
+        }
+    }
+    /* Proxmox too rewrites disks and NICs, and leaves other keys as they were given. */
+    if (text && json_equal(given, options) && !(key->role & PROXMOX_KEY_DEVICE))
+        return json_incref(text);
+    return join_options(key, options);
+}
+
+/* All keys as strings. */
+static json_t *write_texts(const GuestSpec *spec)
+{
+    g_auto(ProxmoxSubject) guest = subject_of(spec);
+    g_autoptr(GPtrArray) names = list_keys(&guest, guest.config);
+    json_t *texts = json_object();
+    for (guint i = 0; i < names->len; i++)
+        (void)json_object_set_new(texts, names->pdata[i], write_key(guest, names->pdata[i]));
+    return texts;
+}
+
+json_t *proxmox_config_write(const GuestSpec *spec)
+{
+    g_autofree char *next = proxmox_config_next_name(spec);
+    json_t *config = write_texts(spec);
+    if (next && spec->kind == GUEST_KIND_VM) /* a container has it as its host name */
+        json_object_set_new(config, "name", json_string(next));
+    JSON_MEMBERS (name, text, config) {
+        ProxmoxSyntax syntax = find_key(spec->kind, name)->syntax;
+        if (syntax == PROXMOX_SYNTAX_SWITCH || syntax == PROXMOX_SYNTAX_NUMBER ||
+            syntax == PROXMOX_SYNTAX_MIB)
+            json_object_set_new(
+                config, name, json_integer(g_ascii_strtoll(json_string_value(text), NULL, 10)));
+        else if (strcmp(name, "migrate_downtime") == 0) /* unlike cpulimit */
+            json_object_set_new(config, name,
+                                json_real(g_ascii_strtod(json_string_value(text), NULL)));
+    }
+    proxmox_lxc_write(spec, config);
+    return config;
+}
+
+/* ---- the reader ---- */
+
+typedef struct {
+    ProxmoxSubject old, guest; /* the guest before, and as it becomes */
+    json_t *config;            /* guest.config */
+    GPtrArray *skipped;
+} Reader;
+
+/* TRUE when the reader goes on without it. Frees why. */
+static gboolean refuse(const Reader *reader, const char *name, char *why, GError **error)
+{
+    if (reader->skipped)
+        g_ptr_array_add(reader->skipped, g_strdup_printf("%s: %s", name, why));
+    else
+        wire_error_set_field(error, WIRE_ERROR_PARAMS, name, "%s", why);
+    g_free(why);
+    return reader->skipped != NULL;
+}
+
+/* Why the key does not take that text for one of its options (to be freed); NULL: it does. */
+static char *check_option(const ProxmoxKey *key, const char *option, const char *text)
+{
+    const ProxmoxKey *row = find_row(key, option);
+    g_autoptr(json_t) value = row ? proxmox_key_parse(row, text) : NULL;
+    if (!row)
+        return g_strdup_printf("%s has no option %s", key->name, option);
+    if (row->values && !*row->values)
+        return g_strdup_printf("Gantry does not support %s; see pvesh(1)", option);
+    if (!value && !row->values && row->syntax == PROXMOX_SYNTAX_MIB)
+        return g_strdup_printf("%s is a number of MiB without a unit, not '%s'", option, text);
+    if (!value)
+        return g_strdup_printf("Gantry does not support %s=%s; see pvesh(1)", option, text);
+    if (!row->field.name || json_is_null(value))
+        return NULL;
+    const GuestSpecPart *part = key->role & PROXMOX_KEY_DISK   ? &guest_spec_part_disk
+                                : key->role & PROXMOX_KEY_NIC  ? &guest_spec_part_nic
+                                : key->role & PROXMOX_KEY_HOST ? &guest_spec_part_device
+                                                               : &guest_spec_part_guest;
+    WireParameter limits[2] = {
+        part->rows[guest_spec_field(part, row->field.name) - part->fields]};
+    limits[0].when = NULL;
+    g_autoptr(json_t) one = json_pack("{s:O}", row->field.name, value);
+    g_autofree char *expected = wire_parameter_describe(limits);
+    if (!wire_method_check(&(WireMethod){.name = option, .parameters = limits}, one, NULL))
+        return g_strdup_printf("%s must be %s", option, expected);
+    g_autoptr(GError) failure = NULL;
+    if (!(row->flags & PROXMOX_KEY_LOCAL || row->read) || guest_fields_check(one, &failure))
+        return NULL;
+    GString *why = g_string_new(failure->message);
+    (void)g_string_replace(why, row->field.name, option, 1);
+    return g_string_free(why, FALSE);
+}
+
+static void remove_device(const Reader *reader, const ProxmoxKey *key, const char *name)
+{
+    ProxmoxSubject subject = reader->guest;
+    if (key->role & PROXMOX_KEY_DEVICE && narrow(&subject, key, name))
+        guest_spec_remove(subject.spec, object_of(&subject));
+    (void)g_hash_table_remove(subject.disks, name);
+}
+
+static gboolean is_in_storage(const GuestDiskSpec *disk, const char *file)
+{
+    return disk && disk->volume && strncmp(disk->volume, file, strcspn(file, ":") + 1) == 0;
+}
+
+/* q35 has no IDE, and a VM may get that chipset later. The seed goes where the kernel of a
+ * cloud image finds it: that has drivers for virtio and IDE, but none for SATA. */
+static const char *bus_for(const Reader *reader, const char *name, gboolean seed)
+{
+    if (seed && g_str_has_prefix(wire_get_string(reader->config, "scsihw", ""), "virtio"))
+        return "scsi";
+    if (seed)
+        return strstr(wire_get_string(reader->config, "machine", ""), "q35") ? "sata" : "ide";
+    return g_str_has_prefix(name, "scsi")     ? "scsi"
+           : g_str_has_prefix(name, "virtio") ? "virtio"
+                                              : "sata";
+}
+
+/* Clients write a size in bytes, and expect a unit. A directory does not know the size of a
+ * container's volume, so the one that was said is kept. FALSE: what is said is no size. */
+static gboolean settle_size(json_t *options, const char *before)
+{
+    g_autoptr(json_t) old = proxmox_property_parse(before, "file", NULL);
+    const char *text = wire_get_string(options, "size", wire_get_string(old, "size", NULL));
+    gint64 bytes;
+    if (!text || !proxmox_size_parse(text, &bytes))
+        return !text;
+    g_autofree char *size = proxmox_size_print(bytes);
+    json_object_set_new(options, "size", json_string(size));
+    return TRUE;
+}
+
+/* Gives the key its disk, which is the one that it has if the volume is the same. A new one has
+ * no name, and its rows fill it. Returns why that can't be done, or NULL. */
+static char *place_disk(const Reader *reader, const ProxmoxKey *key, const char *name,
+                        json_t *options)
+{
+    GuestSpec *spec = reader->guest.spec;
+    GuestDiskSpec *disk = g_hash_table_lookup(reader->guest.disks, name),
+                  *seed = guest_spec_seed(spec);
+    const char *file = wire_get_string(options, "file", "");
+    g_autofree char *volume = proxmox_volume_id(file, FALSE);
+    gboolean drive = strcmp(wire_get_string(options, "media", ""), "cdrom") == 0 ||
+                     g_pattern_match_simple("*:iso/*.iso", file) ||
+                     (spec->kind == GUEST_KIND_VM && strcmp(file, "none") == 0);
+    gboolean empty = drive && strcmp(file, "none") == 0, is_seed = names_seed(file);
+    double gib = 0;
+    gboolean stays = disk && ((disk->volume && volume_name_means(volume, disk->volume)) ||
+                              (is_seed && disk == seed && is_in_storage(seed, file)));
+    if (!settle_size(options, stays ? wire_get_string(reader->old.config, name, "") : ""))
+        return g_strdup("size must be as 32G");
+    if (stays)
+        return NULL;
+    if (strcmp(file, "cdrom") == 0)
+        return g_strdup("the node's own drive is not passed on: give an ISO image, or none");
+    if (!empty && !proxmox_volume_is_new(file, &gib) &&
+        (*file == '/' ? reader->skipped != NULL : !strchr(file, ':')))
+        return g_strdup_printf("'%s' is not a volume such as local:32", file);
+    if (is_seed && seed && seed != disk)
+        return g_strdup_printf("cloud-init drive is already attached at '%s'",
+                               proxmox_subject_key(reader->guest.disks, seed));
+    if (drive && !is_seed && disk && disk->cdrom) {
+        GUEST_UNSET(disk, volume);
+        GUEST_UNSET(disk, size);
+        disk->volume = empty ? NULL : guest_spec_keep(spec, volume);
+        return NULL;
+    }
+    remove_device(reader, key, name);
+    disk = guest_spec_add_disk(spec);
+    g_hash_table_insert(reader->guest.disks, g_strdup(name), disk);
+    seed = guest_spec_seed(reader->old.spec);
+    if (is_seed && is_in_storage(seed, file)) { /* it only gets another key */
+        *disk = *seed;
+        disk->next = NULL;
+    } else if (strcmp(name, "rootfs") == 0) {
+        disk->path = "/";
+    } else {
+        disk->seed = is_seed;
+        disk->cdrom = drive && !is_seed;
+        disk->label = is_seed ? NULL : guest_spec_keep(spec, name);
+    }
+    if (spec->kind == GUEST_KIND_VM && !disk->bus)
+        disk->bus = bus_for(reader, name, is_seed);
+    g_autofree char *size = gib > 0 ? proxmox_size_print((gint64)(gib * (1 << 30))) : NULL;
+    if (size)
+        json_object_set_new(options, "size", json_string(size));
+    return NULL;
+}
+
+/* Returns why the key can have no device, or NULL. */
+static char *place_device(const Reader *reader, const char *name)
+{
+    static const char *const kinds[] = {"pci", "usb", "directory", "device"};
+    GuestSpec *spec = reader->guest.spec;
+    if (reader->skipped)
+        return g_strdup("a device of the node is not taken over");
+    for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++)
+        if (g_str_has_prefix(name, guest_device_stem(kinds[i])) &&
+            !guest_spec_device(spec, name))
+            *guest_spec_add_device(spec) =
+                (GuestDeviceSpec){.name = guest_spec_keep(spec, name), .kind = kinds[i]};
+    return NULL;
+}
+
+/* Checks what is new in a key, makes its disk or NIC, and puts it into the reader's config. */
+static gboolean take_key(const Reader *reader, const char *name, const char *text,
+                         GError **error)
+{
+    const ProxmoxKey *key = find_key(reader->guest.spec->kind, name);
+    if (reader->skipped && first_row(key)->flags & PROXMOX_KEY_LOCAL)
+        return refuse(reader, name, g_strdup("what reaches into the node is not taken over"),
+                      error);
+    if (strcmp(name, "memory") == 0 && g_str_has_prefix(text, "current="))
+        text += strlen("current=");
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(json_t) options = split_options(key, text, &failure);
+    g_autoptr(json_t) old =
+        split_options(key, wire_get_string(reader->old.config, name, NULL), NULL);
+    g_autoptr(json_t) given = json_copy(options);
+    gboolean on;
+    if (!options || (key->role & PROXMOX_KEY_NIC && number_of(name) >= GUEST_NICS_MAX))
+        return refuse(reader, name,
+                      g_strdup(failure ? failure->message : "the last NIC is net31"), error);
+    JSON_MEMBERS (option, value, given) {
+        char *why = json_equal(value, json_object_get(old, option))
+                        ? NULL
+                        : check_option(key, option, json_string_value(value));
+        if (why && !refuse(reader, name, why, error))
+            return FALSE;
+        if (why)
+            (void)json_object_del(options, option);
+        else if (find_row(key, option)->syntax == PROXMOX_SYNTAX_SWITCH &&
+                 proxmox_boolean_parse(json_string_value(value), &on))
+            json_object_set_new(options, option, json_string(on ? "1" : "0"));
+    }
+    if (is_spice_port(name, text))
+        remove_device(reader, key, name);
+    char *why = key->role & PROXMOX_KEY_DISK ? place_disk(reader, key, name, options)
+                : key->role & PROXMOX_KEY_HOST && !is_spice_port(name, text)
+                    ? place_device(reader, name)
+                    : NULL;
+    if (why)
+        return refuse(reader, name, why, error);
+    if (key->role & PROXMOX_KEY_NIC && key->role & PROXMOX_KEY_DEVICE &&
+        !guest_spec_nic(reader->guest.spec, number_of(name)))
+        (void)guest_spec_add_nic(reader->guest.spec, number_of(name));
+    (void)json_object_set_new(reader->config, name,
+                              json_equal(given, options) && !(key->role & PROXMOX_KEY_DEVICE)
+                                  ? json_string(text)
+                                  : join_options(key, options));
+    return TRUE;
+}
+
+/* A row is read when its text is new, and when the change of other keys has made it untrue. The
+ * others are left alone, for they may have values that no key can give. */
+static void read_key(const Reader *reader, const char *name, gboolean deleted)
+{
+    const ProxmoxKey *key = find_key(reader->guest.spec->kind, name);
+    ProxmoxSubject old = reader->old, subject = reader->guest;
+    if (!narrow(&subject, key, name))
+        return;
+    gboolean made = subject.disk && !subject.disk->name;
+    gboolean all = made || deleted || !old.spec->name || !narrow(&old, key, name);
+    g_autoptr(json_t) before =
+        split_options(key, wire_get_string(old.config, name, NULL), NULL);
+    g_autoptr(json_t) options =
+        split_options(key, wire_get_string(subject.config, name, NULL), NULL);
+    for (const ProxmoxKey *row = first_row(key); row; row = next_row(row)) {
+        const char *text = wire_get_string(options, row->name, NULL);
+        if (row->flags & PROXMOX_KEY_FACT
+                ? made
+                : all || g_strcmp0(text, wire_get_string(before, row->name, NULL)) != 0 ||
+                      (!holds(&subject, row, text) && holds(&old, row, text)))
+            (void)read_row(&subject, row, text);
+    }
+    if (json_object_del(options, "import-from") == 0)
+        (void)json_object_set_new(reader->config, name, join_options(key, options));
+    if (key->flags & PROXMOX_KEY_SECRET)
+        (void)json_object_del(reader->config, name);
+}
+
+static gboolean read_keys(const Reader *reader, const json_t *keys, GError **error)
+{
+    const char *name;
+    json_t *value;
+    /* First what goes, so that its place is free. */
+    json_object_foreach((json_t *)(gintptr)keys, name, value)
+    {
+        const ProxmoxKey *key = find_key(reader->guest.spec->kind, name);
+        if (!key && !refuse(reader, name, g_strdup("Gantry has no such key"), error))
+            return FALSE;
+        if (!key || json_string_length(value) > 0)
+            continue;
+        if (key->values && !*key->values && json_object_get(reader->config, name))
+            return refuse(reader, name, check_option(key, key->name, ""), error);
+        remove_device(reader, key, name);
+        (void)json_object_del(reader->config, name);
+    }
+    g_autoptr(GPtrArray) names = list_keys(&reader->guest, keys);
+    for (guint i = 0; i < names->len; i++) {
+        value = json_object_get(keys, names->pdata[i]);
+        if (json_string_length(value) > 0 &&
+            !json_equal(value, json_object_get(reader->config, names->pdata[i])) &&
+            !take_key(reader, names->pdata[i], json_string_value(value), error))
+            return FALSE;
+    }
+    for (guint i = 0; i < names->len; i++) {
+        value = json_object_get(keys, names->pdata[i]);
+        read_key(reader, names->pdata[i], value && json_string_length(value) == 0);
+    }
+    return TRUE;
+}
+
+gboolean proxmox_config_read(GuestSpec *spec, const json_t *given, GPtrArray *skipped,
+                             GError **error)
+{
+    g_autoptr(json_t) keys = json_copy((json_t *)(gintptr)given);
+    if (!skipped && !proxmox_lxc_read(spec, keys, error))
+        return FALSE;
+    g_autoptr(json_t) before = spec->name ? write_texts(spec) : json_object();
+    g_autoptr(json_t) config = json_copy(before);
+    g_autoptr(GuestSpec) old = guest_spec_copy(spec);
+    g_autoptr(GHashTable) old_disks = disks_by_key(old, before),
+                          disks = disks_by_key(spec, before);
+    const Reader reader = {.old = {.spec = old, .config = before, .disks = old_disks},
+                           .guest = {.spec = spec, .config = config, .disks = disks},
+                           .config = config,
+                           .skipped = skipped};
+    if (!read_keys(&reader, keys, error))
+        return FALSE;
+    g_autofree char *text = json_dumps(config, JSON_COMPACT | JSON_SORT_KEYS);
+    spec->remembered = guest_spec_keep(spec, text);
+    /* A request that is repeated leaves the definition as it is. */
+    g_autoptr(json_t) after = write_texts(spec);
+    if (json_equal(before, after))
+        spec->remembered = old->remembered;
+    gboolean named = json_object_get(keys, "name") || json_object_get(keys, "hostname");
+    g_autofree char *next = named ? NULL : proxmox_config_next_name(old);
+    proxmox_config_set_next_name(spec, next);
+    return TRUE;
+}
+
+/* ---- for other files ---- */
+
+static gboolean is_idle(const ProxmoxKey *row, const char *option, const char *text)
+{
+    /* These tell of a volume or of another option, or say what is so anyway. */
+    static const char facts[] = "file|efitype|format|ms-cert|size|ostype";
+    return row && !row->field.name && !row->read &&
+           (!row->values || row->syntax == PROXMOX_SYNTAX_WORDS) &&
+           !proxmox_is_one_of(option, facts) && strcmp(text, "0") != 0;
+}
+
+GStrv proxmox_config_idle(const GuestSpec *spec)
+{
+    g_auto(ProxmoxSubject) guest = subject_of(spec);
+    g_autoptr(GStrvBuilder) idle = g_strv_builder_new();
+    JSON_MEMBERS (name, text, guest.config) {
+        const ProxmoxKey *key = find_key(spec->kind, name);
+        g_autoptr(json_t) options =
+            key ? split_options(key, json_string_value(text), NULL) : NULL;
+        JSON_MEMBERS (option, value, options) {
+            const gboolean group = key->role & PROXMOX_KEY_GROUP;
+            g_autofree char *line = g_strdup_printf("%s: %s%s%s", name, group ? option : "",
+                                                    group ? "=" : "", json_string_value(value));
+            if (is_idle(find_row(key, option), option, json_string_value(value)))
+                g_strv_builder_add(idle, line);
+        }
+    }
+    return g_strv_builder_end(idle);
+}
+
+char *proxmox_disk_key(const GuestSpec *spec, const GuestDiskSpec *disk)
+{
+    g_auto(ProxmoxSubject) guest = subject_of(spec);
+    return g_strdup(proxmox_subject_key(guest.disks, disk));
+}
+
+GuestDiskSpec *proxmox_disk_find(const GuestSpec *spec, const char *key)
+{
+    g_auto(ProxmoxSubject) guest = subject_of(spec);
+    return g_hash_table_lookup(guest.disks, key);
+}
+
+char *proxmox_field_key(GuestKind kind, const char *field)
+{
+    const ProxmoxKey *key = NULL;
+    for (const ProxmoxKey *row = proxmox_schema(kind); row->name; row++) {
+        key = is_option(row) ? key : row;
+        if (key && !strchr(key->name, '[') && g_strcmp0(row->field.name, field) == 0)
+            return g_strdup(key->name);
+    }
+    return g_strndup(field, strcspn(field, "."));
+}

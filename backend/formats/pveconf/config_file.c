@@ -1,0 +1,89 @@
+/* A guest's keys as the text of qemu-server.conf or pct.conf: "key: value" on each line, and
+ * the description as comments. */
+#include "backend/formats/pveconf/config.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+enum { LINES_MAX = 4096 };
+
+/* What needs no percent-encoding in a text. */
+#define PLAIN " !\"$&'()*+,/;<=>?@[\\]^`{|}"
+/* These tell of the place where the guest was, and nothing of the guest. */
+#define BOOKKEEPING "^(lock|parent|snaptime|meta|digest|vmstate|running.*|unused[0-9]+)$"
+
+GuestSpec *proxmox_config_parse(GuestKind kind, const char *text, GPtrArray *skipped)
+{
+    g_autofree char *valid = g_utf8_make_valid(text, -1);
+    g_auto(GStrv) lines = g_strsplit(valid, "\n", -1);
+    g_autoptr(GString) description = g_string_new(NULL);
+    g_autoptr(json_t) keys = json_object();
+    for (char **line = lines; *line && **line != '['; line++) {
+        g_auto(GStrv) halves = g_strsplit_set(*line, ":=", 2);
+        if (line - lines == LINES_MAX) {
+            g_ptr_array_add(skipped,
+                            g_strdup_printf("line %d: the text is too long", LINES_MAX));
+            break;
+        }
+        if (**line == '#' && !g_regex_match_simple("^#(qmdump|vzdump)#", *line, 0, 0)) {
+            g_autofree char *plain = g_uri_unescape_string(*line + 1, NULL);
+            g_string_append_printf(description, "%s%s", description->len ? "\n" : "",
+                                   plain ? plain : *line + 1);
+        }
+        if (**line == '#' || !*g_strstrip(*line) ||
+            g_regex_match_simple(BOOKKEEPING, g_strstrip(halves[0]), 0, 0))
+            continue;
+        if (halves[1])
+            json_object_set_new(keys, halves[0], json_string(g_strstrip(halves[1])));
+        else
+            g_ptr_array_add(skipped, g_strdup_printf("%s: this is not 'key: value'", *line));
+    }
+    if (description->len > 0)
+        json_object_set_new(keys, "description", wire_string(description->str));
+    GuestSpec *spec = guest_spec_new(kind);
+    (void)proxmox_config_read(spec, keys, skipped, NULL);
+    return spec;
+}
+
+static void append_variables(GString *text, const json_t *env)
+{
+    g_autofree char *lines = proxmox_env_lines(env);
+    g_auto(GStrv) variables = g_strsplit(lines, "\n", -1);
+    for (char **variable = variables; *variable; variable++)
+        g_string_append_printf(text, GUEST_ENV_KEY ": %s\n", *variable);
+}
+
+char *proxmox_config_lines(const json_t *keys)
+{
+    GString *text = g_string_new(NULL);
+    const char *setting, *its_value;
+    JSON_MEMBERS (name, value, keys) {
+        g_autofree char *plain =
+            json_is_number(value) ? json_dumps(value, JSON_ENCODE_ANY | JSON_REAL_PRECISION(12))
+                                  : g_strdup(json_string_value(value));
+        g_autofree char *escaped =
+            plain && strchr(plain, '\n') ? g_uri_escape_string(plain, PLAIN, TRUE) : NULL;
+        if (strcmp(name, "env") == 0)
+            append_variables(text, value);
+        else if (plain && strcmp(name, "digest") != 0)
+            g_string_append_printf(text, "%s: %s\n", name, escaped ? escaped : plain);
+        for (size_t i = 0;
+             json_unpack(json_array_get(value, i), "[ss]", &setting, &its_value) == 0; i++)
+            g_string_append_printf(text, "%s: %s\n", setting, its_value);
+    }
+    return g_string_free(text, FALSE);
+}
+
+char *proxmox_config_print(const GuestSpec *spec)
+{
+    g_autoptr(json_t) keys = proxmox_config_write(spec);
+    g_autofree char *description =
+        g_uri_escape_string(wire_get_string(keys, "description", ""), PLAIN "\n", TRUE);
+    GString *text = g_string_new(description);
+    (void)g_string_replace(text, "\n", "\n#", 0);
+    if (text->len > 0)
+        g_string_append_c(g_string_prepend_c(text, '#'), '\n');
+    (void)json_object_del(keys, "description");
+    g_autofree char *lines = proxmox_config_lines(keys);
+    return g_string_free(g_string_append(text, lines), FALSE);
+}

@@ -1,0 +1,170 @@
+#include "backend/formats/pveconf/config_lxc.h"
+
+#include "backend/base/error.h"
+#include "backend/formats/pveconf/config.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+/* What Gantry writes into every container, or for its init, its addresses, `unprivileged` and
+ * `nesting`. */
+static gboolean is_usual(const char *line)
+{
+    return g_regex_match_simple(
+        "^lxc.(idmap |include = /usr/share/lxc/config/|mount.auto = sys:mixed$|"
+        "apparmor.profile = generated$|signal.(halt|reboot) |net.[0-9]+.ipv[46].)",
+        line, 0, 0);
+}
+
+/* "key = value", or "key =". The caller frees it. */
+static char *tidy_line(const char *line)
+{
+    g_auto(GStrv) halves = g_strsplit_set(line, ":=", 2);
+    return g_strv_length(halves) == 2 ? g_strchomp(g_strconcat(g_strstrip(halves[0]), " = ",
+                                                               g_strchug(halves[1]), NULL))
+                                      : g_strdup(line);
+}
+
+/* Leaves out empty lines and comments. */
+static void add_lines(GPtrArray *lines, const char *text)
+{
+    g_auto(GStrv) all = g_strsplit(text, "\n", -1);
+    for (char **line = all; *line; line++)
+        if (*g_strstrip(*line) && **line != '#')
+            g_ptr_array_add(lines, tidy_line(*line));
+}
+
+static GPtrArray *native_lines(const GuestSpec *spec)
+{
+    GPtrArray *lines = g_ptr_array_new_with_free_func(g_free);
+    const char *line;
+    for (gsize i = 0; (line = wire_strings_at(spec->unknown, i)); i++)
+        if (!spec->remembered || !is_usual(line))
+            add_lines(lines, line);
+    return lines;
+}
+
+static gboolean is_variable(const char *line)
+{
+    return g_regex_match_simple("^\\Q" GUEST_ENV_KEY "\\E *=", line, G_REGEX_RAW, 0);
+}
+
+/* Those among the lines of a field, which may be NULL: one on each line of a new text. */
+static char *variables_of(const char *field)
+{
+    g_auto(GStrv) lines = g_strsplit(field ? field : "", "\n", -1);
+    GString *text = g_string_new(NULL);
+    for (char **line = lines; *line; line++)
+        if (is_variable(*line))
+            g_string_append_printf(text, "%s%s", text->len ? "\n" : "",
+                                   g_strstrip(strchr(*line, '=') + 1));
+    return g_string_free(text, FALSE);
+}
+
+void proxmox_lxc_write(const GuestSpec *spec, json_t *config)
+{
+    g_autoptr(GPtrArray) lines = native_lines(spec);
+    g_autoptr(json_t) list = json_array();
+    g_autofree char *variables = variables_of(spec->lxc);
+    add_lines(lines, spec->lxc ? spec->lxc : "");
+    for (guint i = 0; i < lines->len; i++) {
+        g_auto(GStrv) halves = g_strsplit(lines->pdata[i], " =", 2);
+        if (g_strv_length(halves) == 2 && !is_variable(lines->pdata[i]))
+            json_array_append_new(list, json_pack("[s,s]", halves[0], g_strchug(halves[1])));
+    }
+    if (json_array_size(list) > 0)
+        json_object_set(config, "lxc", list);
+    else
+        (void)json_object_del(config, "lxc");
+    gsize length = strlen(variables);
+    for (gsize i = 0; i < length; i++)
+        if (variables[i] == '\n')
+            variables[i] = '\0';
+    if (length > 0)
+        (void)json_object_set_new(config, "env", json_stringn(variables, length));
+}
+
+char *proxmox_env_lines(const json_t *env)
+{
+    const char *bytes = json_string_value(env);
+    GString *text = g_string_new(NULL);
+    for (size_t i = 0; i < json_string_length(env); i++)
+        g_string_append_c(text, bytes[i] ? bytes[i] : '\n');
+    return g_string_free(text, FALSE);
+}
+
+/* The field that makes the list what text says. */
+static char *field_of(const GuestSpec *spec, const char *text, GError **error)
+{
+    g_autoptr(GPtrArray) native = native_lines(spec),
+                         lines = g_ptr_array_new_with_free_func(g_free);
+    gboolean whole = TRUE; /* the text goes on from the list that was read */
+    guint place;
+    add_lines(lines, text);
+    for (guint i = 0; i < native->len; i++)
+        whole &= g_ptr_array_find_with_equal_func(lines, native->pdata[i], g_str_equal, NULL);
+    for (guint i = 0; i < native->len; i++) {
+        const char *line = native->pdata[i];
+        if ((!whole && is_usual(line)) || is_variable(line))
+            continue;
+        if (!g_ptr_array_find_with_equal_func(lines, line, g_str_equal, &place))
+            return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "lxc",
+                                        "'%s' is in the container's own configuration: keep it "
+                                        "in the list, or change it with 'gantry guest edit'",
+                                        line);
+        g_ptr_array_remove_index(lines, place);
+    }
+    g_ptr_array_add(lines, NULL);
+    return g_strjoinv("\n", (char **)lines->pdata);
+}
+
+/* A message does not repeat the variable, which may be a password. */
+static gboolean append_variables(GString *field, const char *text, GError **error)
+{
+    g_auto(GStrv) all = g_strsplit(text, "\n", -1);
+    for (int i = 0; all[i]; i++) {
+        if (!*all[i])
+            continue;
+        if (!g_regex_match_simple("^[A-Za-z0-9_]+=[^\\x01-\\x08\\x0a-\\x1f\\x7f]*\\z", all[i],
+                                  G_REGEX_RAW, 0))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "env",
+                                   "variable %d is not NAME=VALUE, with a name of letters, "
+                                   "digits and _, and no control characters",
+                                   i + 1);
+        if (g_ascii_isspace(all[i][strlen(all[i]) - 1]))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "env",
+                                   "variable %d ends in a blank, which LXC would drop", i + 1);
+        g_string_append_printf(field, "%s" GUEST_ENV_KEY " = %s", field->len ? "\n" : "",
+                               all[i]);
+    }
+    return TRUE;
+}
+
+gboolean proxmox_lxc_read(const GuestSpec *spec, json_t *keys, GError **error)
+{
+    const json_t *list = json_object_get(keys, "lxc"), *env = json_object_get(keys, "env");
+    if (spec->kind != GUEST_KIND_CT || (!list && !env))
+        return TRUE;
+    if (g_strcmp0(spec->lxc, GUEST_PASSWORD_HIDDEN) == 0)
+        return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, list ? "lxc" : "env",
+                               "changing %s needs the role admin",
+                               list ? "lxc.* lines" : "env");
+    g_autofree char *text = list ? field_of(spec, wire_get_string(keys, "lxc", ""), error)
+                                 : g_strdup(spec->lxc ? spec->lxc : "");
+    if (!text)
+        return FALSE;
+    g_autofree char *listed = variables_of(text);
+    g_autofree char *variables = env       ? proxmox_env_lines(env)
+                                 : *listed ? g_strdup(listed)
+                                           : variables_of(spec->lxc);
+    g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
+    g_autoptr(GString) field = g_string_new(NULL);
+    for (char **line = lines; *line; line++)
+        if (!is_variable(*line))
+            g_string_append_printf(field, "%s%s", field->len ? "\n" : "", *line);
+    if (!append_variables(field, variables, error))
+        return FALSE;
+    (void)json_object_del(keys, "env");
+    json_object_set_new(keys, "lxc", wire_string(field->str));
+    return TRUE;
+}

@@ -1,0 +1,157 @@
+/* Property strings: several values in one, as VALUE,key=value,key=value. */
+#include "backend/formats/pveconf/property.h"
+
+#include "backend/base/error.h"
+#include "backend/wire/compat.h"
+#include "backend/wire/message.h"
+#include "backend/wire/values/volume_name.h"
+
+#include <string.h>
+
+enum { PARTS_MAX = 64 };
+
+gboolean proxmox_is_one_of(const char *word, const char *choices)
+{
+    g_auto(GStrv) words = g_strsplit(choices, "|", -1);
+    return g_strv_contains((const char *const *)words, word);
+}
+
+gboolean proxmox_boolean_parse(const char *text, gboolean *on)
+{
+    g_autofree char *lower = g_ascii_strdown(text, -1);
+    *on = proxmox_is_one_of(lower, "1|on|yes|true");
+    return *on || proxmox_is_one_of(lower, "0|off|no|false");
+}
+
+gboolean proxmox_name_fits(const char *pattern, const char *name)
+{
+    size_t length = strcspn(pattern, "[");
+    if (!pattern[length] || strncmp(pattern, name, length) != 0)
+        return strcmp(pattern, name) == 0;
+    const char *number = name + length;
+    size_t digits = strspn(number, "0123456789");
+    return digits > 0 && digits < 4 && !number[digits] && (*number != '0' || digits == 1);
+}
+
+static const char units[] = "KMGT";
+
+gboolean proxmox_size_parse(const char *text, gint64 *bytes)
+{
+    char *end;
+    double number = g_ascii_strtod(text, &end);
+    const char *unit = *end ? strchr(units, *end) : NULL;
+    for (const char *each = units; unit && each <= unit; each++)
+        number *= 1024;
+    if (end == text || (*end && (!unit || end[1])) || !(number >= 0 && number <= 1e17))
+        return FALSE;
+    *bytes = (gint64)number;
+    return TRUE;
+}
+
+char *proxmox_size_print(gint64 bytes)
+{
+    int unit = -1;
+    for (; unit < 3 && bytes > 0 && bytes % 1024 == 0; unit++)
+        bytes /= 1024;
+    return g_strdup_printf("%" G_GINT64_FORMAT "%.*s", bytes, unit >= 0, units + MAX(unit, 0));
+}
+
+json_t *proxmox_property_parse(const char *text, const char *first, GError **error)
+{
+    g_auto(GStrv) words = g_strsplit(text, ",", PARTS_MAX + 1);
+    g_autoptr(json_t) parts = json_object();
+    for (char **word = words; *word; word++) {
+        char *equals = strchr(*word, '=');
+        const char *name = equals ? *word : first;
+        const char *value = equals ? equals + 1 : *word;
+        if (!**word)
+            continue;
+        if (equals)
+            *equals = '\0';
+        if (!name || !*name || !*value || json_object_get(parts, name) ||
+            word - words >= PARTS_MAX)
+            return wire_fail_null(error, WIRE_ERROR_PARAMS, "invalid format - '%s' in '%s'",
+                                  *word, text);
+        json_object_set_new(parts, name, wire_string(value));
+    }
+    return g_steal_pointer(&parts);
+}
+
+GStrv proxmox_sorted_keys(const json_t *object)
+{
+    GStrv keys = g_new0(char *, json_object_size(object) + 1);
+    size_t count = 0;
+    JSON_MEMBERS (key, unused, object)
+        keys[count++] = g_strdup(key);
+    qsort(keys, count, sizeof *keys, wire_compare_strings);
+    return keys;
+}
+
+char *proxmox_property_print(const json_t *parts, const char *first)
+{
+    g_auto(GStrv) names = proxmox_sorted_keys(parts);
+    GString *text = g_string_new(first ? wire_get_string(parts, first, NULL) : NULL);
+    for (char **name = names; *name; name++)
+        if (g_strcmp0(*name, first) != 0)
+            g_string_append_printf(text, "%s%s=%s", text->len ? "," : "", *name,
+                                   wire_get_string(parts, *name, ""));
+    return g_string_free(text, FALSE);
+}
+
+/* ---- volumes ---- */
+
+/* Proxmox names a volume by what it is, and Gantry by the folder where it lies. */
+static const struct {
+    const char *content, *folder;
+} folders[] = {{"iso", "template/iso"},
+               {"vztmpl", "template/cache"},
+               {"import", "import"},
+               {"snippets", "snippets"}};
+
+char *proxmox_volume_rename(const char *name, gboolean theirs, const char **content)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(folders); i++) {
+        const char *from = theirs ? folders[i].folder : folders[i].content;
+        const char *to = theirs ? folders[i].content : folders[i].folder;
+        if (!g_str_has_prefix(name, from) || name[strlen(from)] != '/')
+            continue;
+        *content = folders[i].content;
+        return g_strconcat(to, name + strlen(from), NULL);
+    }
+    /* In Proxmox every disk of a VM is in that VM's folder. */
+    int folder = theirs ? volume_name_folder(name) : 0;
+    if (folder)
+        return g_strdup_printf("%d%s", folder, strrchr(name, '/'));
+    if (theirs && compat_keeps(COMPAT_VOLUME_IDS))
+        return g_strdup(name);
+    g_auto(GStrv) parts = g_regex_split_simple(
+        theirs ? "^images/((?:vm|base)-([0-9]+)-[^/]+)$" : "^([0-9]+/[^/]+)$", name, 0, 0);
+    if (g_strv_length(parts) < 3)
+        return g_strdup(name);
+    return g_strdup_printf("%s/%s", theirs ? parts[2] : "images", parts[1]);
+}
+
+char *proxmox_volume_id(const char *id, gboolean theirs)
+{
+    const char *colon = *id == '/' ? NULL : strchr(id, ':'), *content;
+    if (!colon)
+        return g_strdup(id);
+    g_autofree char *name = proxmox_volume_rename(colon + 1, theirs, &content);
+    return g_strdup_printf("%.*s:%s", (int)(colon - id), id, name);
+}
+
+char *proxmox_medium_id(const char *id)
+{
+    g_auto(GStrv) parts =
+        g_regex_split_simple("^([^:/]+):(?:iso|import|vztmpl)/([^/]+)$", id, 0, 0);
+    return g_strv_length(parts) < 3 ? proxmox_volume_id(id, FALSE)
+                                    : g_strdup_printf("%s:%s", parts[1], parts[2]);
+}
+
+gboolean proxmox_volume_is_new(const char *id, double *gib)
+{
+    if (!g_regex_match_simple("^([^:/]+:)?[0-9]{1,5}(\\.[0-9]+)?$", id, 0, 0))
+        return FALSE;
+    *gib = g_ascii_strtod(strchr(id, ':') ? strchr(id, ':') + 1 : id, NULL);
+    return TRUE;
+}

@@ -1,0 +1,648 @@
+#include "backend/formats/pveconf/schema.h"
+
+#include "backend/formats/pveconf/property.h"
+#include "backend/guest/spec/words.h"
+#include "backend/wire/compat.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+#define GIB (G_GINT64_CONSTANT(1) << 30)
+
+/* ---- values ---- */
+
+/* The text that the field gets for theirs, or (not forward) theirs for the field's. NULL: the
+ * row has none. The caller frees it. */
+static char *translate(const ProxmoxKey *row, const char *text, gboolean forward)
+{
+    g_auto(GStrv) values = g_strsplit(row->values ? row->values : "*", "|", -1);
+    for (char **value = values; *value; value++) {
+        g_auto(GStrv) pair = g_strsplit(*value, ">", 2);
+        if (forward || !pair[1] ? g_pattern_match_simple(pair[0], text)
+                                : strcmp(pair[1], text) == 0)
+            return g_strdup(pair[1] ? pair[forward] : text);
+    }
+    return NULL;
+}
+
+static gint64 scale_of(const ProxmoxKey *row)
+{
+    return row->syntax == PROXMOX_SYNTAX_MIB     ? 1 << 20
+           : row->syntax == PROXMOX_SYNTAX_MILLI ? 1000
+                                                 : row->syntax == PROXMOX_SYNTAX_NUMBER;
+}
+
+static json_t *parse_number(const ProxmoxKey *row, const char *text)
+{
+    char *end;
+    double number = g_ascii_strtod(text, &end);
+    if (*end || !(number >= 0 && number < 1e9) ||
+        (scale_of(row) == 1 && number != (gint64)number))
+        return NULL;
+    return json_integer((json_int_t)(number * (double)scale_of(row) + 0.5));
+}
+
+/* A list, or for a field that is a text its items with blanks between. */
+static json_t *parse_list(const ProxmoxKey *row, const char *text, const char *separators)
+{
+    g_auto(GStrv) items = g_strsplit_set(text, separators, -1);
+    g_autoptr(GString) joined = g_string_new(NULL);
+    g_autoptr(json_t) list = json_array();
+    for (char **item = items; *item; item++)
+        if (*g_strstrip(*item)) {
+            if (row->values && !proxmox_is_one_of(*item, row->values))
+                return NULL;
+            json_array_append_new(list, wire_string(*item));
+            g_string_append_printf(joined, "%s%s", joined->len ? " " : "", *item);
+        }
+    if (joined->len == 0)
+        return json_null();
+    return row->field.type == WIRE_MEMBER_STRINGS ? json_incref(list)
+                                                  : wire_string(joined->str);
+}
+
+json_t *proxmox_key_parse(const ProxmoxKey *row, const char *text)
+{
+    gboolean on;
+    if (row->syntax == PROXMOX_SYNTAX_SWITCH) {
+        if (!proxmox_boolean_parse(text, &on))
+            return NULL;
+        text = on ? "1" : "0";
+    }
+    if (row->syntax == PROXMOX_SYNTAX_WORDS)
+        return parse_list(row, text, ",; ");
+    g_autofree char *ours = translate(row, text, TRUE);
+    if (!ours || !*ours)
+        return ours ? json_null() : NULL;
+    if (row->field.type == WIRE_MEMBER_BOOLEAN)
+        return json_boolean(*ours == '1');
+    if (scale_of(row))
+        return parse_number(row, ours);
+    g_autofree char *plain = row->syntax == PROXMOX_SYNTAX_MAC ? g_ascii_strdown(ours, -1)
+                             : row->syntax == PROXMOX_SYNTAX_LINES
+                                 ? g_uri_unescape_string(ours, NULL)
+                                 : NULL;
+    return row->syntax == PROXMOX_SYNTAX_LINES ? parse_list(row, plain ? plain : ours, "\n")
+                                               : wire_string(plain ? plain : ours);
+}
+
+static char *print_list(const ProxmoxKey *row, const json_t *list)
+{
+    g_auto(GStrv) items = wire_strings_dup(wire_strings(list));
+    g_autoptr(json_t) set = json_object();
+    for (char **item = items; *item; item++)
+        json_object_set_new(set, *item, json_null());
+    g_auto(GStrv) sorted = proxmox_sorted_keys(set);
+    if (row->syntax == PROXMOX_SYNTAX_WORDS)
+        return g_strjoinv(";", sorted);
+    g_autofree char *lines = g_strjoinv("\n", items),
+                    *escaped = g_uri_escape_string(lines, NULL, FALSE);
+    return g_strconcat(escaped, *escaped ? "%0A" : "", NULL);
+}
+
+static gboolean is_in_capitals(const ProxmoxKey *row)
+{
+    return row->syntax == PROXMOX_SYNTAX_MAC &&
+           !(compat_keeps(COMPAT_API_WORDS) && g_str_equal(row->name, "hwaddr"));
+}
+
+char *proxmox_key_print(const ProxmoxKey *row, const json_t *value)
+{
+    char number[G_ASCII_DTOSTR_BUF_SIZE];
+    g_autofree char *ours = NULL;
+    if (row->field.type == WIRE_MEMBER_BOOLEAN)
+        ours = g_strdup(json_is_true(value) ? "1" : "0");
+    else if (json_is_integer(value))
+        ours = g_strdup(
+            g_ascii_formatd(number, sizeof number, "%.12g",
+                            (double)json_integer_value(value) / (double)scale_of(row)));
+    else if (json_is_array(value))
+        ours = print_list(row, value);
+    else if (value)
+        ours = is_in_capitals(row) ? g_ascii_strup(json_string_value(value), -1)
+                                   : g_strdup(json_string_value(value));
+    if (!ours || !*ours)
+        return NULL;
+    g_autofree char *theirs = translate(row, ours, FALSE),
+                    *again = theirs ? translate(row, theirs, TRUE) : NULL;
+    if (theirs)
+        return again && !*again ? NULL : g_steal_pointer(&theirs);
+    /* A value that Proxmox has no word for is shown as it is; a device that is off is not. */
+    return row->syntax == PROXMOX_SYNTAX_TEXT && row->field.type == WIRE_MEMBER_BOOLEAN
+               ? NULL
+               : g_steal_pointer(&ours);
+}
+
+char *proxmox_key_recode(const ProxmoxKey *row, const ProxmoxSubject *subject, const char *text,
+                         gboolean plain)
+{
+    if (!text || !(row->flags & PROXMOX_KEY_BASE64) ||
+        !g_regex_match_simple("(^|,)base64=1", wire_get_string(subject->config, "smbios1", ""),
+                              0, 0))
+        return g_strdup(text);
+    if (!plain)
+        return g_base64_encode((const guchar *)text, strlen(text));
+    gsize length;
+    g_autofree guchar *bytes = g_base64_decode(text, &length);
+    return length ? g_utf8_make_valid((const char *)bytes, (gssize)length) : g_strdup("");
+}
+
+/* ---- when a row has an effect ---- */
+
+static gboolean starts_at_boot(const ProxmoxSubject *subject)
+{
+    return subject->spec->onboot;
+}
+
+static gboolean has_uefi(const ProxmoxSubject *subject)
+{
+    return g_strcmp0(subject->spec->bios, "ovmf") == 0;
+}
+
+static gboolean has_seed(const ProxmoxSubject *subject)
+{
+    return guest_spec_seed(subject->spec) != NULL;
+}
+
+static gboolean has_screen(const ProxmoxSubject *subject)
+{
+    return g_strcmp0(subject->spec->vga, "none") != 0;
+}
+
+static gboolean has_watchdog(const ProxmoxSubject *subject)
+{
+    return subject->spec->watchdog != NULL;
+}
+
+static gboolean is_hard_disk(const ProxmoxSubject *subject)
+{
+    return !subject->disk->cdrom && !subject->disk->seed;
+}
+
+static gboolean can_rotate(const ProxmoxSubject *subject)
+{
+    return is_hard_disk(subject) && g_strcmp0(subject->disk->bus, "virtio") != 0;
+}
+
+static gboolean is_mount_point(const ProxmoxSubject *subject)
+{
+    return g_strcmp0(subject->disk->path, "/") != 0;
+}
+
+/* ---- keys that are more than a field ---- */
+
+/* Gantry's guests all have a name; Proxmox's VMs need none. */
+static char *write_name(const ProxmoxSubject *subject)
+{
+    const GuestSpec *spec = subject->spec;
+    return spec->name && spec->remembered &&
+                   g_regex_match_simple("^VM[0-9]+$", spec->name, 0, 0)
+               ? NULL
+               : g_strdup(spec->name);
+}
+
+/* Scripts look for the key, not at its value; and a template's clone remembers it. */
+static char *write_template(const ProxmoxSubject *subject)
+{
+    return subject->spec->is_template ? g_strdup("1") : NULL;
+}
+
+static void read_hostname(const ProxmoxSubject *subject, const char *text)
+{
+    if (text)
+        subject->spec->hostname = subject->spec->name;
+}
+
+static char *write_hostname(const ProxmoxSubject *subject)
+{
+    return g_strdup(subject->spec->hostname ? subject->spec->hostname : subject->spec->name);
+}
+
+/* Without the key a container has the node's. */
+static char *write_nameserver(const ProxmoxSubject *subject)
+{
+    const GuestSpec *spec = subject->spec;
+    return g_strcmp0(spec->nameserver, spec->node_nameserver) == 0 ? NULL
+                                                                   : g_strdup(spec->nameserver);
+}
+
+/* virt-install and virt-manager leave libosinfo's name of the system. */
+static char *write_ostype(const ProxmoxSubject *subject)
+{
+    static const char *const systems[][2] = {{"microsoft.com/win/(11|2k2[25])", "win11"},
+                                             {"microsoft.com/win/(10|2k1[69])", "win10"},
+                                             {"microsoft.com/win/(8|2k12)", "win8"},
+                                             {"microsoft.com/win/7", "win7"},
+                                             {"microsoft.com/|bsd", "other"},
+                                             {"^http", "l26"}};
+    const GuestSpec *spec = subject->spec;
+    for (size_t i = 0; !spec->ostype && spec->osinfo && i < G_N_ELEMENTS(systems); i++)
+        if (g_regex_match_simple(systems[i][0], spec->osinfo, 0, 0))
+            return g_strdup(systems[i][1]);
+    return g_strdup(spec->ostype ? spec->ostype : "other");
+}
+
+/* The first that Proxmox has a name for: the system's own, or that of one which it is like. */
+static char *write_distribution(const ProxmoxSubject *subject)
+{
+    static const char *const systems[][2] = {
+        {"alpine|centos|debian|devuan|fedora|gentoo|nixos|openeuler|opensuse|ubuntu"},
+        {"arch", "archlinux"},
+        {"almalinux|rhel|rocky", "centos"},
+        {"sles|suse", "opensuse"}};
+    const char *all = subject->spec->distribution;
+    g_auto(GStrv) ids = g_strsplit(all ? all : "", " ", -1);
+    for (char **id = ids; *id; id++)
+        for (size_t i = 0; i < G_N_ELEMENTS(systems); i++)
+            if (proxmox_is_one_of(*id, systems[i][0]))
+                return g_strdup(systems[i][1] ? systems[i][1] : *id);
+    return NULL;
+}
+
+static char *write_arch(const ProxmoxSubject *subject)
+{
+    static const ProxmoxKey names = {
+        .values = "x86_64>amd64|linux64>amd64|aarch64>arm64|i?86>i386|linux32>i386|x86>i386|*"};
+    return subject->spec->arch ? translate(&names, subject->spec->arch, TRUE) : NULL;
+}
+
+/* A container that has no weight of its own has the usual one. */
+static char *write_cpuunits(const ProxmoxSubject *subject)
+{
+    return g_strdup_printf("%d", subject->spec->cpuunits ? (int)subject->spec->cpuunits : 100);
+}
+
+static void read_localtime(const ProxmoxSubject *subject, const char *text)
+{
+    if (!text)
+        subject->spec->localtime = subject->spec->ostype && *subject->spec->ostype == 'w';
+}
+
+/* 1 asks for a new one, which is what reads back. */
+static void read_genid(const ProxmoxSubject *subject, const char *text)
+{
+    if (g_strcmp0(text, "1") == 0)
+        subject->spec->genid = guest_spec_take(subject->spec, g_uuid_string_random());
+}
+
+/* A new VM is known by it. libvirt lets no other take another, so only its system gets it. */
+static void read_uuid(const ProxmoxSubject *subject, const char *text)
+{
+    GuestSpec *spec = subject->spec;
+    spec->smbios_uuid = guest_spec_take(spec, g_ascii_strdown(text, -1));
+    if (!spec->uuid && !spec->remembered)
+        spec->uuid = spec->smbios_uuid;
+    if (g_strcmp0(spec->uuid, spec->smbios_uuid) == 0)
+        GUEST_UNSET(spec, smbios_uuid);
+}
+
+static char *write_uuid(const ProxmoxSubject *subject)
+{
+    return g_strdup(subject->spec->smbios_uuid ? subject->spec->smbios_uuid
+                                               : subject->spec->uuid);
+}
+
+/* A definition always pins a version: q35 is true of each, and asks for the newest. */
+static void read_machine(const ProxmoxSubject *subject, const char *text)
+{
+    GuestSpec *spec = subject->spec;
+    gboolean q35 = spec->machine_type && strstr(spec->machine_type, "q35");
+    if (strchr(text, '-'))
+        spec->machine_type = guest_spec_take(spec, g_strndup(text, strcspn(text, "+")));
+    else if (!subject->trial || q35 != (strcmp(text, "q35") == 0))
+        GUEST_UNSET(spec, machine_type);
+}
+
+static char *write_machine(const ProxmoxSubject *subject)
+{
+    return g_strdup(subject->spec->machine_type ? subject->spec->machine_type
+                                                : subject->spec->machine);
+}
+
+static char *write_nvram(const ProxmoxSubject *subject)
+{
+    return g_strdup(subject->spec->nvram);
+}
+
+/* A definition says nothing when the guest gets all of its CPUs or memory. More CPUs than it
+ * has wait for the cores that a later change brings. */
+static void read_vcpus(const ProxmoxSubject *subject, const char *text)
+{
+    GuestSpec *spec = subject->spec;
+    if (spec->vcpus >= spec->sockets * spec->cores * MAX(spec->threads, 1))
+        GUEST_UNSET(spec, vcpus);
+}
+
+static void read_balloon(const ProxmoxSubject *subject, const char *text)
+{
+    if (subject->spec->balloon == subject->spec->memory)
+        GUEST_UNSET(subject->spec, balloon);
+}
+
+#define LEVEL "x86-64-v"
+
+/* A level is known by its features, so the flag aes makes another of it. */
+static char *write_cputype(const ProxmoxSubject *subject)
+{
+    const char *type = subject->spec->cpu,
+               *flags = subject->spec->cpu_flags ? subject->spec->cpu_flags : "";
+    if (type && g_str_has_prefix(type, LEVEL) && strstr(flags, "-aes"))
+        return g_strdup(LEVEL "2");
+    return g_strdup(g_strcmp0(type, LEVEL "2") == 0 && strstr(flags, "+aes") ? LEVEL "2-AES"
+                                                                             : type);
+}
+
+/* Other flags go with the level that was given, not with what the earlier ones made of it. */
+static void read_flags(const ProxmoxSubject *subject, const char *text)
+{
+    g_autoptr(json_t) options =
+        proxmox_property_parse(wire_get_string(subject->config, "cpu", ""), "cputype", NULL);
+    const char *type = wire_get_string(options, "cputype", "");
+    if (g_str_has_prefix(type, LEVEL))
+        subject->spec->cpu = guest_spec_keep(subject->spec, type);
+}
+
+static char *write_flags(const ProxmoxSubject *subject)
+{
+    const char *flags = subject->spec->cpu_flags;
+    return flags ? g_strdelimit(g_strdup(flags), " ", ';') : NULL;
+}
+
+static char *write_mount_types(const ProxmoxSubject *subject)
+{
+    const char *types = subject->spec->mount_types;
+    return types ? g_strdelimit(g_strdup(types), " ", ';') : NULL;
+}
+
+/* The key alone asks for one. */
+static void read_watchdog(const ProxmoxSubject *subject, const char *text)
+{
+    if (!text && json_object_get(subject->config, "watchdog"))
+        subject->spec->watchdog = "i6300esb";
+}
+
+/* A new NIC has no connection yet. Without a bridge Proxmox gives a VM QEMU's own NAT. */
+static void read_bridge(const ProxmoxSubject *subject, const char *text)
+{
+    if (!text && !subject->nic->connection)
+        subject->nic->connection = subject->spec->kind == GUEST_KIND_VM ? "user" : "veth";
+}
+
+static char *write_bridge(const ProxmoxSubject *subject)
+{
+    return g_strdup(subject->nic->bridge ? subject->nic->bridge : subject->nic->network);
+}
+
+static void read_trunks(const ProxmoxSubject *subject, const char *text)
+{
+    subject->nic->trunks = guest_spec_take(subject->spec, guest_vlans_tidy(text));
+}
+
+static char *write_trunks(const ProxmoxSubject *subject)
+{
+    return subject->nic->trunks ? g_strdelimit(g_strdup(subject->nic->trunks), ",", ';') : NULL;
+}
+
+static char *write_ifname(const ProxmoxSubject *subject)
+{
+    const GuestNicSpec *nic = subject->nic;
+    return nic->ifname ? g_strdup(nic->ifname) : g_strdup_printf("eth%d", (int)nic->index);
+}
+
+/* ---- disks ---- */
+
+/* "local:32" is a new volume of 32 GiB, and so is "32" in the storage of the call. */
+static void read_volume(const ProxmoxSubject *subject, const char *text)
+{
+    GuestSpec *spec = subject->spec;
+    GuestDiskSpec *disk = subject->disk;
+    const char *colon = strchr(text, ':');
+    double gib;
+    gboolean empty = proxmox_volume_is_new(text, &gib);
+    if (colon && (empty || disk->seed))
+        disk->storage = guest_spec_take(spec, g_strndup(text, (gsize)(colon - text)));
+    if (empty && gib > 0)
+        disk->size = (gint64)(gib * (double)GIB);
+    if (!empty && !disk->seed && strcmp(text, "none") != 0)
+        disk->volume = guest_spec_take(spec, proxmox_volume_id(text, FALSE));
+    if (is_hard_disk(subject) &&
+        g_str_has_prefix(text, spec->kind == GUEST_KIND_CT ? "/" : "/dev/"))
+        disk->passthrough = true;
+}
+
+/* Scripts join paths, and Proxmox takes "//srv/", or "srv". A "." or ".." stays, and is refused
+ * later. */
+static void read_mount_point(const ProxmoxSubject *subject, const char *text)
+{
+    if (!text || !is_mount_point(subject))
+        return;
+    g_auto(GStrv) parts = g_strsplit(text, "/", -1);
+    GString *path = g_string_new(NULL);
+    for (char **part = parts; *part; part++)
+        if (**part)
+            g_string_append_printf(path, "/%s", *part);
+    if (path->len > 0)
+        subject->disk->path = guest_spec_keep(subject->spec, path->str);
+    g_string_free(path, TRUE);
+}
+
+static char *write_volume(const ProxmoxSubject *subject)
+{
+    const GuestDiskSpec *disk = subject->disk;
+    return disk->volume  ? proxmox_volume_id(disk->volume, TRUE)
+           : disk->cdrom ? g_strdup("none")
+                         : NULL;
+}
+
+static char *write_media(const ProxmoxSubject *subject)
+{
+    return is_hard_disk(subject) ? NULL : g_strdup("cdrom");
+}
+
+static void read_import(const ProxmoxSubject *subject, const char *text)
+{
+    if (text)
+        subject->disk->image = guest_spec_take(subject->spec, proxmox_medium_id(text));
+}
+
+/* Whoever restores a volume needs its size. */
+static void read_size(const ProxmoxSubject *subject, const char *text)
+{
+    if (text && subject->disk->volume)
+        (void)proxmox_size_parse(text, &subject->disk->size);
+}
+
+static char *write_size(const ProxmoxSubject *subject)
+{
+    return subject->disk->size > 0 ? proxmox_size_print(subject->disk->size) : NULL;
+}
+
+/* A VM has one I/O thread if any disk asks for it. Only virtio's devices can use it. */
+static void read_iothread(const ProxmoxSubject *subject, const char *text)
+{
+    gboolean scsi = g_str_has_prefix(wire_get_string(subject->config, "scsihw", ""), "virtio");
+    GHashTableIter disks;
+    gpointer key;
+    GUEST_SET(subject->spec, iothread, false);
+    for (g_hash_table_iter_init(&disks, subject->disks);
+         g_hash_table_iter_next(&disks, &key, NULL);)
+        if ((g_str_has_prefix(key, "virtio") || (scsi && g_str_has_prefix(key, "scsi"))) &&
+            strstr(wire_get_string(subject->config, key, ""), ",iothread=1"))
+            subject->spec->iothread = true;
+}
+
+static char *write_iothread(const ProxmoxSubject *subject)
+{
+    return subject->spec->iothread && subject->disk->bus &&
+                   proxmox_is_one_of(subject->disk->bus, "scsi|virtio")
+               ? g_strdup("1")
+               : NULL;
+}
+
+/* ---- devices of the node ---- */
+
+/* What a mapping stands for is not for the guest's keys to say. */
+static char *write_source(const ProxmoxSubject *subject)
+{
+    return subject->device->mapping ? NULL : g_strdup(subject->device->source);
+}
+
+#define ROMS "/usr/share/kvm/"
+
+static void read_rom(const ProxmoxSubject *subject, const char *text)
+{
+    /* A file elsewhere is none that a key could have named. */
+    if (text || g_str_has_prefix(subject->device->rom ? subject->device->rom : "", ROMS))
+        subject->device->rom =
+            text ? guest_spec_take(subject->spec, g_strconcat(ROMS, text, NULL)) : NULL;
+}
+
+static char *write_rom(const ProxmoxSubject *subject)
+{
+    const char *rom = subject->device->rom;
+    return rom && g_str_has_prefix(rom, ROMS) ? g_strdup(rom + strlen(ROMS)) : NULL;
+}
+
+/* Inside, it is known by the text of its key. */
+static void read_target(const ProxmoxSubject *subject, const char *text)
+{
+    if (text)
+        subject->device->target = guest_spec_keep(subject->spec, text);
+}
+
+/* ---- the boot order ---- */
+
+const char *proxmox_subject_key(GHashTable *disks, const GuestDiskSpec *disk)
+{
+    GHashTableIter each;
+    gpointer key, value;
+    for (g_hash_table_iter_init(&each, disks); g_hash_table_iter_next(&each, &key, &value);)
+        if (value == disk)
+            return key;
+    return NULL;
+}
+
+/* As in Proxmox, a device that is not there is passed over. */
+static void add_boot_device(const ProxmoxSubject *subject, const char *key, json_t *order)
+{
+    const GuestDiskSpec *disk = g_hash_table_lookup(subject->disks, key);
+    if (disk ? !disk->seed : guest_spec_nic(subject->spec, guest_nic_index(key)) != NULL)
+        json_array_append_new(order, wire_string(disk && disk->name ? disk->name : key));
+}
+
+/* libvirt gives a VM without a boot order that of its disks. */
+static gboolean boots_from_disks(const GuestSpec *spec)
+{
+    const char *name;
+    for (gsize i = 0; (name = wire_strings_at(spec->boot, i)); i++) {
+        const GuestDiskSpec *disk = guest_spec_disk(spec, name);
+        if (!disk || disk->cdrom)
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* "order=scsi0;net0", or letters: c for the disks, d for the drives, n for the network. */
+static void read_boot(const ProxmoxSubject *subject, const char *text)
+{
+    const char *only = wire_get_string(subject->config, "bootdisk", NULL);
+    const char *value = strchr(text, '=') ? strchr(text, '=') + 1 : text;
+    gboolean listed = g_str_has_prefix(text, "order=");
+    g_auto(GStrv) keys = g_strsplit(listed ? value : "", ";", -1);
+    json_t *order = guest_spec_take_json(subject->spec, json_array());
+    for (char **key = keys; *key; key++)
+        add_boot_device(subject, *key, order);
+    for (; !listed && *value; value++) {
+        for (const GuestDiskSpec *disk = subject->spec->disks; disk; disk = disk->next) {
+            const char *key = proxmox_subject_key(subject->disks, disk);
+            if (key && *value == (disk->cdrom ? 'd' : 'c') &&
+                (disk->cdrom || !only || strcmp(only, key) == 0))
+                add_boot_device(subject, key, order);
+        }
+        if (*value == 'n')
+            add_boot_device(subject, "net0", order);
+    }
+    /* An order whose devices are all yet to come stays true until one of them does. */
+    if (subject->trial && json_array_size(order) == 0 && boots_from_disks(subject->spec))
+        return;
+    subject->spec->boot = wire_strings(order);
+    subject->spec->given.boot = json_array_size(order) > 0;
+}
+
+/* For a key that has its effect where it is looked up. */
+static void read_elsewhere(const ProxmoxSubject *subject, const char *text)
+{
+}
+
+static char *write_boot(const ProxmoxSubject *subject)
+{
+    g_autoptr(GString) text = g_string_new("order=");
+    const char *name;
+    for (gsize i = 0; (name = wire_strings_at(subject->spec->boot, i)); i++) {
+        const char *key =
+            proxmox_subject_key(subject->disks, guest_spec_disk(subject->spec, name));
+        g_string_append_printf(text, "%s%s", i ? ";" : "", key ? key : name);
+    }
+    return subject->spec->boot.count ? g_strdup(text->str) : NULL;
+}
+
+/* ---- the tables ---- */
+
+#define KEY(name, ...)    {name, 0, PROXMOX_SYNTAX_##__VA_ARGS__},
+#define OPTION(name, ...) {name, PROXMOX_KEY_OPTION, PROXMOX_SYNTAX_##__VA_ARGS__},
+#define GROUP(name, of)   {name, PROXMOX_KEY_GROUP | (of)},
+#define GUEST(member)     GUEST_FIELD(GuestSpec, member)
+#define DISK(member)      GUEST_FIELD(GuestDiskSpec, member)
+#define NIC(member)       GUEST_FIELD(GuestNicSpec, member)
+#define HOST(member)      GUEST_FIELD(GuestDeviceSpec, member)
+#define NO_FIELD          .field = {NULL}
+#define NONE              .values = ""
+
+enum {
+    DISKS = PROXMOX_KEY_DISK | PROXMOX_KEY_DEVICE,
+    NICS = PROXMOX_KEY_NIC,
+    HOSTS = PROXMOX_KEY_HOST | PROXMOX_KEY_DEVICE,
+    DEVICE = PROXMOX_KEY_DEVICE,
+    FIRST = PROXMOX_KEY_FIRST,
+    KEEPS = PROXMOX_KEY_KEEPS,
+    SECRET = PROXMOX_KEY_SECRET,
+    ALWAYS = PROXMOX_KEY_ALWAYS,
+    NATIVE = PROXMOX_KEY_NATIVE,
+    QUIET = PROXMOX_KEY_QUIET,
+    FACT = PROXMOX_KEY_FACT,
+    LOCAL = PROXMOX_KEY_LOCAL,
+    BASE64 = PROXMOX_KEY_BASE64,
+};
+
+static const ProxmoxKey vm_keys[] = {
+#include "backend/formats/pveconf/schema_vm.inc"
+    {NULL}};
+
+static const ProxmoxKey ct_keys[] = {
+#include "backend/formats/pveconf/schema_ct.inc"
+    {NULL}};
+
+const ProxmoxKey *proxmox_schema(GuestKind kind)
+{
+    return kind == GUEST_KIND_CT ? ct_keys : vm_keys;
+}

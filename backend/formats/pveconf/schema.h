@@ -1,0 +1,99 @@
+/* pveconf/schema - Proxmox VE's configuration keys, one row for each key and each option of
+ * one. For config.c, which reads and writes by these rows; they are in schema_*.inc.
+ *
+ *   KEY("memory", MIB, GUEST(memory), "512")        a key with one value
+ *   GROUP("net[n]", NIC)                            a key with options; several may share them
+ *   OPTION("tag", NUMBER, NIC(vlan))                one of these
+ *
+ * A row is one of three classes:
+ *
+ *   implemented   it has a field of the spec, or a function that reads it
+ *   remembered    it has neither: it does not change the guest, and only reads back
+ *   refused       NONE: no value is taken
+ *
+ * Facts: qm.conf(5) and pct.conf(5) of Proxmox VE 9.
+ */
+#pragma once
+
+#include "backend/guest/spec/spec.h"
+
+/* What a row is about. */
+typedef struct {
+    GuestSpec *spec;
+    GuestDiskSpec *disk;     /* for the options of a disk */
+    GuestNicSpec *nic;       /* for those of a NIC */
+    const json_t *config;    /* the guest's keys, as texts */
+    GHashTable *disks;       /* the spec's disks by their keys */
+    gboolean trial;          /* on copies, to see whether a text would change anything */
+    GuestDeviceSpec *device; /* for the options of a device of the node */
+} ProxmoxSubject;
+
+typedef enum {
+    PROXMOX_SYNTAX_TEXT,
+    PROXMOX_SYNTAX_SWITCH, /* a boolean in any spelling; it reads back as 1 or 0 */
+    PROXMOX_SYNTAX_NUMBER,
+    PROXMOX_SYNTAX_MIB,   /* the field has bytes */
+    PROXMOX_SYNTAX_MILLI, /* the field has thousandths */
+    PROXMOX_SYNTAX_MAC,
+    PROXMOX_SYNTAX_WORDS, /* with commas, semicolons or blanks between */
+    PROXMOX_SYNTAX_LINES, /* percent-encoded */
+} ProxmoxSyntax;
+
+enum {
+    PROXMOX_KEY_OPTION = 1 << 0,
+    PROXMOX_KEY_GROUP = 1 << 1,
+    /* Of a group: whose fields its options are, if not the guest's. */
+    PROXMOX_KEY_DISK = 1 << 2,
+    PROXMOX_KEY_NIC = 1 << 3,
+    PROXMOX_KEY_DEVICE = 1 << 4, /* the disk or NIC comes and goes with the key */
+
+    PROXMOX_KEY_FIRST = 1 << 5,  /* the option that may go without its name */
+    PROXMOX_KEY_KEEPS = 1 << 6,  /* without it the field stays as it is */
+    PROXMOX_KEY_SECRET = 1 << 7, /* its text is never remembered */
+    /* A row that was not given is shown where the guest differs from the default, or: */
+    PROXMOX_KEY_ALWAYS = 1 << 8,
+    PROXMOX_KEY_NATIVE = 1 << 9, /* also for a guest that was never configured by keys */
+    PROXMOX_KEY_QUIET = 1 << 10, /* never */
+    /* It tells of a volume. Only a new one takes it, and what is measured replaces it. */
+    PROXMOX_KEY_FACT = 1 << 11,
+    /* Of a group: its options are those of the spec's device that has the key's name. */
+    PROXMOX_KEY_HOST = 1 << 12,
+    /* It reaches into the node, so a configuration from elsewhere does without it. */
+    PROXMOX_KEY_LOCAL = 1 << 13,
+    PROXMOX_KEY_BASE64 = 1 << 14, /* its text is encoded if smbios1 has base64=1 */
+};
+
+typedef struct {
+    const char *name; /* scsi[n]: with a number there. NULL ends a table */
+    unsigned role;    /* the first five flags, and the last */
+    ProxmoxSyntax syntax;
+    WireMember field;     /* no name: none */
+    const char *fallback; /* Proxmox's default; NULL: the field is not set */
+    unsigned flags;
+    /* The values that are taken, with | between; NULL: all. Each is a pattern, and may go on
+     * with >TEXT, which the field gets in its place (nothing: the field is not set).
+     * Of WORDS they are for each word, and have no >. */
+    const char *values;
+    /* FALSE: the rest of the guest leaves it without effect for now. */
+    gboolean (*when)(const ProxmoxSubject *subject);
+    /* Runs after the field is set. text is NULL when the row is not given. */
+    void (*read)(const ProxmoxSubject *subject, const char *text);
+    /* In place of the field: a new text, or NULL. */
+    char *(*write)(const ProxmoxSubject *subject);
+} ProxmoxKey;
+
+const ProxmoxKey *proxmox_schema(GuestKind kind);
+
+/* The value for the row's field, which is JSON's null when it is not to be set. NULL: the row
+ * does not take the text. */
+json_t *proxmox_key_parse(const ProxmoxKey *row, const char *text);
+/* The way back: a new text, or NULL. value may be NULL. */
+char *proxmox_key_print(const ProxmoxKey *row, const json_t *value);
+
+/* For a row with PROXMOX_KEY_BASE64: the plain text, or (not plain) the text as the guest's key
+ * has it. Any other row's stays. A new text; NULL of NULL. */
+char *proxmox_key_recode(const ProxmoxKey *row, const ProxmoxSubject *subject, const char *text,
+                         gboolean plain);
+
+/* The key of a disk in a subject's `disks`, borrowed from there; or NULL. */
+const char *proxmox_subject_key(GHashTable *disks, const GuestDiskSpec *disk);

@@ -1,0 +1,284 @@
+#include "backend/formats/vmdk/extent.h"
+
+#include "backend/base/error.h"
+#include "backend/formats/vmdk/format.h"
+
+#include <string.h>
+
+enum { WINDOW = 32 << 10, GRAIN_SECTORS_MAX = 1 << 15, TABLE_ENTRIES_MAX = 4096 };
+enum { COWD_CAPACITY = 12, COWD_GRAIN = 16, COWD_DIRECTORY = 20 };
+/* SEsparse's head is a row of numbers of 8 bytes. */
+enum {
+    SE_VERSION = 1,
+    SE_CAPACITY,
+    SE_GRAIN,
+    SE_TABLE_SECTORS,
+    SE_FLAGS,
+    SE_STATE = 10,
+    SE_DIRECTORY = 16,
+    SE_TABLES = 18,
+    SE_GRAINS = 24,
+};
+enum { SE_STATE_REPLAY = 24 };
+/* The highest four bits of its entries. */
+enum { SE_NONE, SE_UNMAPPED, SE_ZEROS, SE_DATA, SE_HAS_TABLE = 1 };
+
+/* A part of the directory or of a table. */
+typedef struct {
+    guint64 at;
+    size_t length;
+    guint8 bytes[WINDOW];
+} Window;
+
+struct VmdkExtent {
+    ImportFile *file;
+    gboolean flat;
+    guint64 start;                 /* of a flat one */
+    guint64 asked, data, data_end; /* and what its file has said of its holes last */
+
+    size_t entry_size;            /* 8: it is SEsparse */
+    gboolean zero_grains;         /* the entry 1 stands for zeros */
+    guint64 capacity, grain;      /* sectors */
+    guint64 directory_at, tables; /* sectors; tables and grains: where SEsparse's begin */
+    guint64 grains, entries;      /* entries: of a table */
+    Window directory, table;
+};
+
+static gboolean fail_damaged(const VmdkExtent *extent, GError **error)
+{
+    return wire_fail(error, WIRE_ERROR_PARSE, "%s is damaged: copy it again",
+                     extent->file->name);
+}
+
+/* ---- heads ---- */
+
+static gboolean read_hosted(VmdkExtent *extent, const guint8 *head, GError **error)
+{
+    const guint64 flags = import_little_endian(head + VMDK_FLAGS, 4);
+    if (flags & VMDK_FLAG_COMPRESSED)
+        return wire_fail(error, WIRE_ERROR_PARSE,
+                         "%s is compressed and only a part of its disk: make one file of the "
+                         "disk with 'qemu-img convert'",
+                         extent->file->name);
+    extent->zero_grains = (flags & VMDK_FLAG_ZERO_GRAINS) != 0;
+    extent->capacity = import_little_endian(head + VMDK_CAPACITY, 8);
+    extent->grain = import_little_endian(head + VMDK_GRAIN, 8);
+    extent->entries = import_little_endian(head + VMDK_TABLE_ENTRIES, 4);
+    extent->directory_at = import_little_endian(head + VMDK_DIRECTORY, 8);
+    /* A transfer as text changes them. */
+    return !(flags & VMDK_FLAG_LINE_ENDS) || memcmp(head + VMDK_LINE_ENDS, "\n \r\n", 4) == 0 ||
+           fail_damaged(extent, error);
+}
+
+static gboolean read_cowd(VmdkExtent *extent, const guint8 *head, GError **error)
+{
+    extent->capacity = import_little_endian(head + COWD_CAPACITY, 4);
+    extent->grain = import_little_endian(head + COWD_GRAIN, 4);
+    extent->entries = TABLE_ENTRIES_MAX;
+    extent->directory_at = import_little_endian(head + COWD_DIRECTORY, 4);
+    return TRUE;
+}
+
+static guint64 se_number(const guint8 *head, size_t place)
+{
+    return import_little_endian(head + place * 8, 8);
+}
+
+static gboolean read_sesparse(VmdkExtent *extent, const guint8 *head, GError **error)
+{
+    guint8 state[VMDK_SECTOR];
+    extent->entry_size = 8;
+    extent->capacity = se_number(head, SE_CAPACITY);
+    extent->grain = se_number(head, SE_GRAIN);
+    extent->entries = TABLE_ENTRIES_MAX;
+    extent->directory_at = se_number(head, SE_DIRECTORY);
+    extent->tables = se_number(head, SE_TABLES);
+    extent->grains = se_number(head, SE_GRAINS);
+    if (se_number(head, SE_VERSION) != G_GUINT64_CONSTANT(0x200000001) || extent->grain != 8 ||
+        se_number(head, SE_TABLE_SECTORS) != 64 || se_number(head, SE_FLAGS))
+        return wire_fail(error, WIRE_ERROR_PARSE,
+                         "%s is a snapshot in a format that Gantry does not know: delete the "
+                         "VM's snapshots in VMware, which keeps its present state",
+                         extent->file->name);
+    if ((se_number(head, SE_STATE) | extent->tables | extent->grains) >= 2 * VMDK_SECTORS_MAX)
+        return fail_damaged(extent, error);
+    if (!import_file_read(extent->file, se_number(head, SE_STATE) * VMDK_SECTOR, state,
+                          sizeof state, error))
+        return FALSE;
+    if (se_number(state, 0) != 0xcafecafe)
+        return fail_damaged(extent, error);
+    return !import_little_endian(state + SE_STATE_REPLAY, 8) ||
+           wire_fail(error, WIRE_ERROR_STATE,
+                     "%s has changes that VMware has not finished: shut the VM down properly, "
+                     "or delete its snapshots in VMware, which keeps its present state",
+                     extent->file->name);
+}
+
+typedef gboolean (*ReadHead)(VmdkExtent *extent, const guint8 *head, GError **error);
+
+static ReadHead find_format(const guint8 *head, size_t length)
+{
+    static const struct {
+        const char *magic;
+        size_t length;
+        ReadHead read;
+    } formats[] = {
+        {VMDK_MAGIC, 4, read_hosted},
+        {"COWD", 4, read_cowd},
+        {"\xbe\xba\xfe\xca\0\0\0\0", 8, read_sesparse},
+    };
+    for (size_t i = 0; i < G_N_ELEMENTS(formats); i++)
+        if (length >= formats[i].length &&
+            memcmp(head, formats[i].magic, formats[i].length) == 0)
+            return formats[i].read;
+    return NULL;
+}
+
+gboolean vmdk_extent_is_sparse(const guint8 *head, size_t length)
+{
+    return find_format(head, length) != NULL;
+}
+
+static gboolean read_head(VmdkExtent *extent, guint64 size, GError **error)
+{
+    guint8 head[VMDK_SECTOR];
+    if (!import_file_read(extent->file, 0, head, sizeof head, error))
+        return FALSE;
+    const ReadHead read = find_format(head, sizeof head);
+    if (read && !read(extent, head, error))
+        return FALSE;
+    return (read && extent->grain && extent->grain <= GRAIN_SECTORS_MAX && extent->entries &&
+            extent->entries <= TABLE_ENTRIES_MAX && extent->capacity >= size / VMDK_SECTOR &&
+            extent->directory_at && extent->directory_at <= VMDK_SECTORS_MAX) ||
+           fail_damaged(extent, error);
+}
+
+VmdkExtent *vmdk_extent_open(ImportFile *file, gboolean flat, guint64 start, guint64 size,
+                             GError **error)
+{
+    g_autoptr(VmdkExtent) extent = g_new0(VmdkExtent, 1);
+    extent->file = import_file_ref(file);
+    extent->flat = flat;
+    extent->start = start;
+    extent->entry_size = 4;
+    if (flat && file->size < start + size)
+        return wire_fail_null(error, WIRE_ERROR_PARSE, "%s is cut short: copy it again",
+                              file->name);
+    return flat || read_head(extent, size, error) ? g_steal_pointer(&extent) : NULL;
+}
+
+void vmdk_extent_free(VmdkExtent *extent)
+{
+    if (extent)
+        import_file_unref(extent->file);
+    g_free(extent);
+}
+
+ImportFile *vmdk_extent_file(const VmdkExtent *extent)
+{
+    return extent->file;
+}
+
+/* ---- runs ---- */
+
+/* Entry `place` of the `count` that begin at that sector. */
+static gboolean read_entry(const VmdkExtent *extent, Window *window, guint64 sector,
+                           guint64 place, guint64 count, guint64 *entry, GError **error)
+{
+    const guint64 at = sector * VMDK_SECTOR + place * extent->entry_size;
+    if (at < window->at || at + extent->entry_size > window->at + window->length) {
+        const guint64 first = place * extent->entry_size / WINDOW * WINDOW;
+        const size_t length = MIN(count * extent->entry_size - first, WINDOW);
+        window->at = sector * VMDK_SECTOR + first;
+        window->length = 0;
+        if (!import_file_read(extent->file, window->at, window->bytes, length, error))
+            return FALSE;
+        window->length = length;
+    }
+    *entry = import_little_endian(window->bytes + (at - window->at), extent->entry_size);
+    return TRUE;
+}
+
+/* *sector is 0 where there is none. */
+static gboolean find_table(VmdkExtent *extent, guint64 place, guint64 *sector, GError **error)
+{
+    const guint64 count = (extent->capacity - 1) / (extent->grain * extent->entries) + 1;
+    guint64 entry;
+    if (!read_entry(extent, &extent->directory, extent->directory_at, place,
+                    MIN(count, VMDK_SECTORS_MAX), &entry, error))
+        return FALSE;
+    *sector = extent->zero_grains && entry == 1 ? 0 : entry;
+    if (extent->entry_size == 4 || !entry)
+        return TRUE;
+    *sector = extent->tables + (entry & G_MAXUINT32) * (extent->entries * 8 / VMDK_SECTOR);
+    return entry >> 32 == (guint64)SE_HAS_TABLE << 28 || fail_damaged(extent, error);
+}
+
+/* A run of one grain. */
+static gboolean find_grain(VmdkExtent *extent, guint64 table, guint64 place, VmdkRun *run,
+                           GError **error)
+{
+    guint64 entry;
+    if (!read_entry(extent, &extent->table, table, place, extent->entries, &entry, error))
+        return FALSE;
+    *run = (VmdkRun){entry ? VMDK_DATA : VMDK_ABSENT, extent->grain * VMDK_SECTOR};
+    if (extent->entry_size == 4 || !entry) {
+        run->kind = extent->zero_grains && entry == 1 ? VMDK_ZEROS : run->kind;
+        run->at = entry * VMDK_SECTOR;
+        return TRUE;
+    }
+    /* The lowest 12 bits of the grain's number stand above the others. */
+    const guint64 kind = entry >> 60, number = (entry >> 48 & 0xfff) | (entry << 16 >> 4);
+    if (kind == SE_UNMAPPED || kind == SE_ZEROS) {
+        run->kind = VMDK_ZEROS;
+        return TRUE;
+    }
+    run->at = (extent->grains + number * extent->grain) * VMDK_SECTOR;
+    return (kind == SE_DATA && number <= VMDK_SECTORS_MAX) || fail_damaged(extent, error);
+}
+
+static gboolean map_sparse(VmdkExtent *extent, guint64 offset, guint64 wanted, VmdkRun *run,
+                           GError **error)
+{
+    const guint64 grain = extent->grain * VMDK_SECTOR, covered = grain * extent->entries;
+    guint64 table, place = offset % covered / grain;
+    if (!find_table(extent, offset / covered, &table, error))
+        return FALSE;
+    if (!table) {
+        *run = (VmdkRun){VMDK_ABSENT, covered - offset % covered};
+        return TRUE;
+    }
+    if (!find_grain(extent, table, place, run, error))
+        return FALSE;
+    run->at += offset % grain;
+    run->length -= offset % grain;
+    for (VmdkRun next; ++place < extent->entries && run->length < wanted;
+         run->length += grain) {
+        if (!find_grain(extent, table, place, &next, error))
+            return FALSE;
+        if (next.kind != run->kind ||
+            (next.kind == VMDK_DATA && next.at != run->at + run->length))
+            break;
+    }
+    return TRUE;
+}
+
+static gboolean map_flat(VmdkExtent *extent, guint64 offset, VmdkRun *run, GError **error)
+{
+    const guint64 at = extent->start + offset;
+    if (at < extent->asked || at >= extent->data_end) {
+        if (!import_file_find_data(extent->file, at, &extent->data, &extent->data_end, error))
+            return FALSE;
+        extent->asked = at;
+    }
+    *run = at < extent->data ? (VmdkRun){VMDK_ZEROS, extent->data - at}
+                             : (VmdkRun){VMDK_DATA, extent->data_end - at, at};
+    return TRUE;
+}
+
+gboolean vmdk_extent_map(VmdkExtent *extent, guint64 offset, guint64 wanted, VmdkRun *run,
+                         GError **error)
+{
+    return extent->flat ? map_flat(extent, offset, run, error)
+                        : map_sparse(extent, offset, wanted, run, error);
+}

@@ -1,0 +1,30 @@
+/* vmdk/extent - where in one file of a VMDK a part of the disk lies.
+ *
+ * Besides flat files there are three sparse formats, which their first bytes tell apart: that
+ * of Workstation (format.h), and two for the snapshots of ESXi: COWD on VMFS 5, and
+ * SEsparse on VMFS 6. VMware does not document the last; its facts are from block/vmdk.c of
+ * QEMU. A few KiB of the tables are in memory at a time.
+ */
+#pragma once
+
+#include "backend/formats/origin.h"
+
+typedef struct {
+    enum { VMDK_ABSENT /* as in the layer below */, VMDK_ZEROS, VMDK_DATA } kind;
+    guint64 length; /* never 0; it may go past the extent's end */
+    guint64 at;     /* of data, in the file */
+} VmdkRun;
+
+typedef struct VmdkExtent VmdkExtent;
+
+gboolean vmdk_extent_is_sparse(const guint8 *head, size_t length);
+/* It has `size` bytes of the disk; a flat one from `start` of its file on. */
+VmdkExtent *vmdk_extent_open(ImportFile *file, gboolean flat, guint64 start, guint64 size,
+                             GError **error);
+void vmdk_extent_free(VmdkExtent *extent);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(VmdkExtent, vmdk_extent_free)
+
+ImportFile *vmdk_extent_file(const VmdkExtent *extent);
+/* The run that begins at that offset of the extent. It is not followed far past `wanted`. */
+gboolean vmdk_extent_map(VmdkExtent *extent, guint64 offset, guint64 wanted, VmdkRun *run,
+                         GError **error);

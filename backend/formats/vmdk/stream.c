@@ -1,0 +1,188 @@
+#include "backend/formats/vmdk/stream.h"
+
+#include "backend/base/error.h"
+#include "backend/formats/vmdk/format.h"
+
+#include <libdeflate.h>
+#include <string.h>
+
+enum { GRAIN_MAX = 1 << 20, SKIP_PIECE = 64 << 10 };
+
+struct VmdkStream {
+    char *name;
+    VmdkStreamRead read;
+    gpointer user;
+    guint64 size;
+    size_t grain;
+    guint64 sector; /* of the file, that is read next */
+    /* What shows that it is whole. Tables at the end are followed by a footer. With tables in
+     * front, as QEMU writes them, nothing marks the end, but they say where the last grain is.
+     */
+    gboolean lacks_footer;
+    guint64 last_grain;
+    gboolean held, ended; /* held: `marker` is a grain's, and for the next batch */
+    guint8 marker[VMDK_SECTOR];
+};
+
+gboolean vmdk_stream_is(const guint8 *head, size_t length)
+{
+    const guint64 both = VMDK_FLAG_COMPRESSED | VMDK_FLAG_MARKERS;
+    return length >= VMDK_SECTOR && memcmp(head, VMDK_MAGIC, strlen(VMDK_MAGIC)) == 0 &&
+           (import_little_endian(head + VMDK_FLAGS, 4) & both) == both;
+}
+
+static gboolean fail_damaged(const char *name, GError **error)
+{
+    return wire_fail(error, WIRE_ERROR_PARSE, "%s is damaged: copy it again", name);
+}
+
+static gboolean fail_cut(const char *name, GError **error)
+{
+    return wire_fail(error, WIRE_ERROR_PARSE, "%s is cut short: copy it again", name);
+}
+
+gboolean vmdk_stream_check(const char *name, const guint8 *head, size_t length, guint64 *size,
+                           GError **error)
+{
+    if (!vmdk_stream_is(head, length))
+        return fail_damaged(name, error);
+    const guint64 sectors = import_little_endian(head + VMDK_CAPACITY, 8),
+                  grain = import_little_endian(head + VMDK_GRAIN, 8),
+                  overhead = import_little_endian(head + VMDK_OVERHEAD, 8);
+    if (sectors > VMDK_SECTORS_MAX)
+        return wire_fail(error, WIRE_ERROR_LIMIT, "%s is a disk of more than 64 TiB", name);
+    if (!sectors || !overhead || grain < VMDK_GRAIN_MIN / VMDK_SECTOR ||
+        grain > GRAIN_MAX / VMDK_SECTOR || grain & (grain - 1))
+        return fail_damaged(name, error);
+    if (memmem(head, MIN(length, MIN(overhead, length) * VMDK_SECTOR), "parentFileNameHint",
+               strlen("parentFileNameHint")))
+        return wire_fail(error, WIRE_ERROR_PARSE,
+                         "%s has only the changes to another disk: export the VM again "
+                         "without delta disks",
+                         name);
+    *size = sectors * VMDK_SECTOR;
+    return TRUE;
+}
+
+static gboolean read_sectors(VmdkStream *stream, guint8 *data, size_t count, GError **error)
+{
+    const gssize got = count ? stream->read(stream->user, data, count * VMDK_SECTOR, error) : 0;
+    stream->sector += count;
+    return got >= 0 && ((size_t)got == count * VMDK_SECTOR || fail_cut(stream->name, error));
+}
+
+/* With tables, what is passed over are sectors of grains. */
+static gboolean skip(VmdkStream *stream, guint64 count, gboolean tables, GError **error)
+{
+    g_autofree guint8 *piece = g_malloc(SKIP_PIECE);
+    for (size_t some; count > 0; count -= some) {
+        some = MIN(count, SKIP_PIECE / VMDK_SECTOR);
+        if (!read_sectors(stream, piece, some, error))
+            return FALSE;
+        for (size_t at = 0; tables && at < some * VMDK_SECTOR; at += 4)
+            stream->last_grain = MAX(stream->last_grain, import_little_endian(piece + at, 4));
+    }
+    return TRUE;
+}
+
+VmdkStream *vmdk_stream_new(const char *name, VmdkStreamRead read, gpointer user,
+                            GError **error)
+{
+    guint8 head[VMDK_SECTOR];
+    g_autoptr(VmdkStream) stream = g_new(VmdkStream, 1);
+    *stream = (VmdkStream){g_strdup(name), read, user};
+    if (!read_sectors(stream, head, 1, error) ||
+        !vmdk_stream_check(name, head, sizeof head, &stream->size, error))
+        return NULL;
+    const guint64 overhead = import_little_endian(head + VMDK_OVERHEAD, 8),
+                  directory = import_little_endian(head + VMDK_DIRECTORY, 8),
+                  tables = CLAMP(directory, 1, overhead);
+    stream->grain = import_little_endian(head + VMDK_GRAIN, 8) * VMDK_SECTOR;
+    stream->lacks_footer = directory == VMDK_DIRECTORY_AT_END;
+    if (!skip(stream, tables - 1, FALSE, error) ||
+        !skip(stream, overhead - tables, directory != 0, error))
+        return NULL;
+    if (directory > overhead && !stream->lacks_footer)
+        stream->last_grain = directory; /* it was filled in when the file was written */
+    return g_steal_pointer(&stream);
+}
+
+void vmdk_stream_free(VmdkStream *stream)
+{
+    if (stream)
+        g_free(stream->name);
+    g_free(stream);
+}
+
+/* Up to the marker of the next grain, or the end. */
+static gboolean find_grain(VmdkStream *stream, GError **error)
+{
+    const guint8 *marker = stream->marker;
+    while (!stream->held && !stream->ended) {
+        const gssize got = stream->read(stream->user, stream->marker, VMDK_SECTOR, error);
+        if (got < 0)
+            return FALSE;
+        if (got > 0 && got < (gssize)VMDK_SECTOR)
+            return fail_cut(stream->name, error);
+        const guint64 type = import_little_endian(marker + VMDK_MARKER_TYPE, 4);
+        stream->held = got && import_little_endian(marker + VMDK_MARKER_SIZE, 4);
+        stream->ended = !got || (!stream->held && type == VMDK_TYPE_END);
+        if (stream->ended && (stream->lacks_footer || stream->sector <= stream->last_grain))
+            return got ? fail_damaged(stream->name, error) : fail_cut(stream->name, error);
+        stream->sector++;
+        if (stream->held || stream->ended)
+            break;
+        if (!skip(stream, import_little_endian(marker, 8), FALSE, error))
+            return FALSE;
+        stream->lacks_footer &= type != VMDK_TYPE_FOOTER;
+    }
+    return TRUE;
+}
+
+gboolean vmdk_stream_next(VmdkStream *stream, VmdkBatch *batch, GError **error)
+{
+    enum { INSIDE = VMDK_SECTOR - VMDK_MARKER_DATA };
+    guint8 *end = batch->deflated;
+    batch->length = 0;
+    batch->grain = stream->grain;
+    for (guint count = 0; batch->length < VMDK_BATCH; count++) {
+        if (!find_grain(stream, error))
+            return FALSE;
+        if (stream->ended)
+            break;
+        const guint64 sector = import_little_endian(stream->marker, 8),
+                      size = import_little_endian(stream->marker + VMDK_MARKER_SIZE, 4),
+                      offset = sector * VMDK_SECTOR;
+        if (sector >= stream->size / VMDK_SECTOR || offset % stream->grain ||
+            size > 2 * stream->grain - VMDK_SECTOR)
+            return fail_damaged(stream->name, error);
+        if (count && offset != batch->offset + batch->length)
+            break;
+        memcpy(end, stream->marker + VMDK_MARKER_DATA, INSIDE);
+        if (!read_sectors(stream, end + INSIDE, (size + VMDK_MARKER_DATA - 1) / VMDK_SECTOR,
+                          error))
+            return FALSE;
+        stream->held = FALSE;
+        batch->offset = offset - batch->length;
+        batch->length += MIN(stream->grain, stream->size - offset);
+        batch->sizes[count] = (guint32)size;
+        end += size;
+    }
+    return TRUE;
+}
+
+/* The disk's last grain may be whole, or end with the disk. */
+gboolean vmdk_stream_inflate(const VmdkStream *stream, const VmdkBatch *batch, guint8 *data,
+                             GError **error)
+{
+    struct libdeflate_decompressor *inflater = libdeflate_alloc_decompressor();
+    const guint8 *from = batch->deflated;
+    const guint32 *size = batch->sizes;
+    gboolean good = inflater != NULL;
+    for (size_t at = 0, got; good && at < batch->length; at += batch->grain, from += *size++)
+        good = libdeflate_zlib_decompress(inflater, from, *size, data + at, batch->grain,
+                                          &got) == LIBDEFLATE_SUCCESS &&
+               got >= MIN(batch->grain, batch->length - at);
+    libdeflate_free_decompressor(inflater);
+    return good || fail_damaged(stream->name, error);
+}

@@ -1,0 +1,33 @@
+/* vmdk/vmdk - a VMware disk that is read at any offset, with the deltas of its snapshots.
+ *
+ * A disk has layers, the newest on top. A layer is a descriptor that names extents, or one
+ * sparse file with its descriptor inside. Extents are flat, or sparse in one of three formats
+ * (extent.h); one of each layer is open at a time. For streamOptimized, see stream.h.
+ *
+ * Every file is opened in the origin of the first, and is a .vmdk by its name; an extent lies
+ * beside its descriptor. A layer whose parent was changed after the snapshot is refused. All
+ * calls block; errors name the file.
+ */
+#pragma once
+
+#include "backend/formats/origin.h"
+
+#define VMDK_LAYERS_MAX  64
+#define VMDK_EXTENTS_MAX 4096 /* of a layer */
+
+typedef struct {
+    guint64 size;   /* bytes that the guest sees */
+    guint64 stored; /* bytes of all extents */
+    char *stranger; /* the first extent that is not named after its descriptor; may be NULL */
+    GPtrArray *layers;
+} Vmdk;
+
+/* Whether a file that begins so is a descriptor or a sparse extent. */
+gboolean vmdk_is(const guint8 *head, size_t length);
+/* Reads descriptors, and asks for the sizes of the extents that they name. */
+Vmdk *vmdk_open(ImportFile *file, GError **error);
+void vmdk_free(Vmdk *vmdk);
+
+/* The disk as the guest has seen it at that layer; 0 is the top. With alone, only what that
+ * layer has, zeros too, counts as data. One view at a time, which the disk must outlive. */
+ImportFile *vmdk_view(Vmdk *vmdk, guint layer, gboolean alone);

@@ -1,0 +1,117 @@
+#include "backend/formats/vmx/text.h"
+
+#include "backend/base/text.h"
+
+#include <string.h>
+
+/* An editor may have saved it as UTF-8 without changing what it says of itself. */
+static char *decode(const char *bytes, size_t length)
+{
+    if (length >= 2 && (memcmp(bytes, "\xff\xfe", 2) == 0 || memcmp(bytes, "\xfe\xff", 2) == 0))
+        return wire_text_decode(bytes, length & ~(size_t)1);
+    g_autofree char *raw = g_strndup(bytes, length);
+    g_autoptr(GRegex) declaration =
+        g_regex_new("^\\.?encoding *= *\"?([\\w-]{1,32})",
+                    G_REGEX_CASELESS | G_REGEX_MULTILINE | G_REGEX_RAW, 0, NULL);
+    g_autoptr(GMatchInfo) match = NULL;
+    g_autofree char *encoding =
+        !g_utf8_validate(raw, -1, NULL) && g_regex_match(declaration, raw, 0, &match)
+            ? g_match_info_fetch(match, 1)
+            : NULL;
+    char *text = encoding ? g_convert(raw, -1, "UTF-8", encoding, NULL, NULL, NULL) : NULL;
+    return text ? text : wire_text_decode(raw, strlen(raw));
+}
+
+static char *read_value(const char *at)
+{
+    g_autoptr(GString) value = g_string_new(NULL);
+    at += strspn(at, " \t");
+    const gboolean quoted = *at == '"';
+    for (at += quoted; *at && *at != (quoted ? '"' : '#'); at++) {
+        char byte = *at;
+        if (byte == '|' && g_ascii_isxdigit(at[1]) && g_ascii_isxdigit(at[2])) {
+            byte = (char)(g_ascii_xdigit_value(at[1]) << 4 | g_ascii_xdigit_value(at[2]));
+            at += 2;
+        }
+        g_string_append_c(value, byte);
+    }
+    return g_utf8_make_valid(quoted ? value->str : g_strchomp(value->str), -1);
+}
+
+static void read_line(VmxText *text, const char *line)
+{
+    const size_t length = strcspn(line, "= \t\"");
+    const char *equals = line + length + strspn(line + length, " \t");
+    if (!*line || *line == '#')
+        return;
+    if (*equals != '=') {
+        g_ptr_array_add(text->lines, g_strdup(line));
+        return;
+    }
+    g_autofree char *key = g_ascii_strdown(line, (gssize)length);
+    VmxSetting *setting = g_hash_table_lookup(text->by_key, key);
+    if (!setting) {
+        setting = g_new0(VmxSetting, 1);
+        setting->key = g_strndup(line, length);
+        g_ptr_array_add(text->settings, setting);
+        (void)g_hash_table_insert(text->by_key, g_steal_pointer(&key), setting);
+    }
+    g_free(setting->value);
+    setting->value = read_value(equals + 1);
+}
+
+static void setting_free(gpointer data)
+{
+    VmxSetting *setting = data;
+    g_free(setting->key);
+    g_free(setting->value);
+    g_free(setting);
+}
+
+VmxText *vmx_text_parse(const char *bytes, size_t length)
+{
+    g_autofree char *decoded = length ? decode(bytes, length) : NULL;
+    if (!decoded)
+        return NULL;
+    VmxText *text = g_new(VmxText, 1);
+    *text = (VmxText){g_ptr_array_new_with_free_func(setting_free),
+                      g_ptr_array_new_with_free_func(g_free),
+                      g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL)};
+    g_auto(GStrv) lines = g_strsplit_set(decoded, "\r\n", -1);
+    for (char **line = lines; *line; line++)
+        read_line(text, g_strstrip(*line));
+    return text;
+}
+
+void vmx_text_free(VmxText *text)
+{
+    if (!text)
+        return;
+    g_hash_table_unref(text->by_key);
+    g_ptr_array_unref(text->settings);
+    g_ptr_array_unref(text->lines);
+    g_free(text);
+}
+
+const char *vmx_text_get(VmxText *text, const char *device, const char *key)
+{
+    g_autofree char *whole = device ? g_strconcat(device, ".", key, NULL) : g_strdup(key);
+    g_autofree char *lower = g_ascii_strdown(whole, -1);
+    VmxSetting *setting = g_hash_table_lookup(text->by_key, lower);
+    if (!setting)
+        return NULL;
+    setting->asked = TRUE;
+    return *setting->value ? setting->value : NULL;
+}
+
+gboolean vmx_text_is(VmxText *text, const char *device, const char *key, const char *value)
+{
+    const char *found = vmx_text_get(text, device, key);
+    return found && g_ascii_strcasecmp(found, value) == 0;
+}
+
+gboolean vmx_text_is_true(VmxText *text, const char *device, const char *key)
+{
+    return vmx_text_is(text, device, key, "true") || vmx_text_is(text, device, key, "yes") ||
+           vmx_text_is(text, device, key, "1");
+}

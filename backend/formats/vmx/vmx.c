@@ -1,0 +1,336 @@
+#include "backend/formats/vmx/vmx.h"
+
+#include "backend/base/error.h"
+#include "backend/formats/foreign_vm.h"
+#include "backend/formats/format.h"
+#include "backend/formats/vmx/text.h"
+
+#include <string.h>
+
+enum { DEFAULT_MEMORY = 32 /* MiB */, NUMBER_MAX = 1 << 24 };
+
+/* What has a key DEVICE.present. */
+typedef struct {
+    char *name; /* in lower case: scsi0:1 */
+    int bus;    /* its place in buses[]; -1: it is no drive */
+    guint rank; /* of that bus in the guest's order */
+    guint64 number, unit;
+    gconstpointer item; /* what it has become in the spec */
+} Device;
+
+typedef struct {
+    ForeignVm *vm;
+    ImportFile *file;
+    VmxText *text;
+    GArray *devices; /* that are present, drives first and in the guest's order */
+    const Job *job;
+} Reader;
+
+static const char *const buses[] = {"scsi", "nvme", "sata", "ide"};
+
+static gboolean matches(const char *pattern, const char *text)
+{
+    return text && g_regex_match_simple(pattern, text, G_REGEX_CASELESS | G_REGEX_RAW, 0);
+}
+
+/* 0 where it is absent. */
+static gboolean get_number(const Reader *reader, const char *key, guint64 *number,
+                           GError **error)
+{
+    const char *text = vmx_text_get(reader->text, NULL, key);
+    *number = 0;
+    return !text || g_ascii_string_to_unsigned(text, 10, 0, NUMBER_MAX, number, NULL) ||
+           wire_fail(error, WIRE_ERROR_PARSE, "%s is damaged: its %s is '%.40s'",
+                     reader->file->name, key, text);
+}
+
+/* ---- devices ---- */
+
+static int compare_devices(gconstpointer a, gconstpointer b)
+{
+    const Device *one = a, *other = b;
+    if (one->rank != other->rank)
+        return one->rank < other->rank ? -1 : 1;
+    if (one->number != other->number)
+        return one->number < other->number ? -1 : 1;
+    return (one->unit > other->unit) - (one->unit < other->unit);
+}
+
+static void device_clear(gpointer device)
+{
+    g_free(((Device *)device)->name);
+}
+
+/* A BIOS has IDE first, and so those disks keep their places when others join them there. */
+static GArray *find_devices(VmxText *text)
+{
+    const gboolean bios = !matches("^efi", vmx_text_get(text, NULL, "firmware"));
+    GArray *devices = g_array_new(FALSE, FALSE, sizeof(Device));
+    g_array_set_clear_func(devices, device_clear);
+    for (guint i = 0; i < text->settings->len; i++) {
+        g_autofree char *key =
+            g_ascii_strdown(((VmxSetting *)text->settings->pdata[i])->key, -1);
+        if (!g_str_has_suffix(key, ".present") || !vmx_text_is_true(text, NULL, key))
+            continue;
+        Device device = {g_strndup(key, strlen(key) - strlen(".present")), -1};
+        const size_t stem = strcspn(device.name, G_CSET_DIGITS);
+        char *rest = NULL;
+        device.number = g_ascii_strtoull(device.name + stem, &rest, 10);
+        device.unit = *rest == ':' ? g_ascii_strtoull(rest + 1, NULL, 10) : 0;
+        for (size_t bus = 0; *rest == ':' && bus < G_N_ELEMENTS(buses); bus++)
+            if (stem == strlen(buses[bus]) && g_str_has_prefix(device.name, buses[bus]))
+                device.bus = (int)bus;
+        device.rank = device.bus < 0                                  ? G_MAXUINT
+                      : bios && g_str_equal(buses[device.bus], "ide") ? 0
+                                                                      : (guint)device.bus + 1;
+        g_array_append_val(devices, device);
+    }
+    g_array_sort(devices, compare_devices);
+    return devices;
+}
+
+static ForeignController controller_of(const Reader *reader, const Device *drive)
+{
+    static const ForeignController plain[] = {FOREIGN_LSI, FOREIGN_NVME, FOREIGN_SATA,
+                                              FOREIGN_IDE};
+    g_autofree char *name = g_strndup(drive->name, strcspn(drive->name, ":"));
+    const char *model = vmx_text_get(reader->text, name, "virtualDev");
+    return matches("pvscsi", model)     ? FOREIGN_PVSCSI
+           : matches("lsisas", model)   ? FOREIGN_LSI_SAS
+           : matches("buslogic", model) ? FOREIGN_BUSLOGIC
+                                        : plain[drive->bus];
+}
+
+static gboolean is_cd(const Reader *reader, const Device *drive)
+{
+    return matches("cdrom", vmx_text_get(reader->text, drive->name, "deviceType"));
+}
+
+static gboolean read_disk(const Reader *reader, Device *drive, GError **error)
+{
+    GuestSource *source = &reader->vm->base;
+    const char *name = vmx_text_get(reader->text, drive->name, "fileName");
+    if (vmx_text_is(reader->text, drive->name, "deviceType", "scsi-passthru")) {
+        foreign_vm_drop_device(reader->vm, drive->name);
+        return TRUE;
+    }
+    if (!name)
+        return wire_fail(error, WIRE_ERROR_PARSE, "%s is damaged: its disk %s has no file",
+                         source->name, drive->name);
+    g_autoptr(ImportFile) file = import_file_open_beside(reader->file, name, error);
+    GuestDiskSpec *disk =
+        file ? foreign_vm_add_disk(reader->vm, drive->name, controller_of(reader, drive), file,
+                                   0, reader->job, error)
+             : NULL;
+    if (!disk && error && wire_error_code(*error) == WIRE_ERROR_NOT_FOUND)
+        return wire_fail_prefix(error,
+                                "a file of the disk %s is missing: copy all .vmdk files of "
+                                "the VM into the folder of %s: ",
+                                drive->name, source->name);
+    if (!disk)
+        return wire_fail_prefix(error, "the disk %s of %s: ", drive->name, source->name);
+    drive->item = disk;
+    if (matches("nonpersistent", vmx_text_get(reader->text, drive->name, "mode")))
+        guest_source_warn(source, "its disk %s keeps what is written to it, which it did not",
+                          drive->name);
+    if (matches("multi-writer", vmx_text_get(reader->text, drive->name, "sharing")))
+        guest_source_warn(source, "its disk %s becomes its own copy, which no other VM shares",
+                          drive->name);
+    return TRUE;
+}
+
+static void read_nic(const Reader *reader, Device *device)
+{
+    static const char *const networks[] = {"networkName", "dvs.portgroupId", "opaqueNetwork.id",
+                                           "vnet", "connectionType"};
+    VmxText *text = reader->text;
+    const char *name = device->name, *model = vmx_text_get(text, name, "virtualDev"),
+               *fixed = vmx_text_get(text, name, "address"),
+               *generated = vmx_text_get(text, name, "generatedAddress"), *network = NULL;
+    for (size_t i = 0; i < G_N_ELEMENTS(networks) && !network; i++)
+        network = vmx_text_get(text, name, networks[i]);
+    GuestNicSpec *nic = foreign_vm_add_nic(
+        reader->vm, name, model ? model : "vlance",
+        fixed && (vmx_text_is(text, name, "addressType", "static") || !generated) ? fixed
+                                                                                  : generated,
+        network ? network : "bridged");
+    device->item = nic;
+    if (nic && vmx_text_is(text, name, "startConnected", "false"))
+        GUEST_SET(nic, disconnect, true);
+}
+
+static void read_other(const Reader *reader, Device *device)
+{
+    const char *name = device->name;
+    if (matches("^ethernet\\d+$", name))
+        read_nic(reader, device);
+    else if (matches("^sata\\d+$", name))
+        reader->vm->has_sata = TRUE;
+    else if (g_str_equal(name, "vtpm"))
+        foreign_vm_add_tpm(reader->vm);
+    else if (g_str_equal(name, "serial0"))
+        guest_source_change(&reader->vm->base, "its serial port leads to Gantry's console");
+    else if (!matches(
+                 "^((scsi|nvme|ide|pcibridge|hpet)\\d+|svga|ehci(:.*)?|usb(_xhci)?(:.*)?)$",
+                 name))
+        foreign_vm_drop_device(reader->vm, name);
+}
+
+static gboolean read_devices(const Reader *reader, GError **error)
+{
+    Device *all = (Device *)(void *)reader->devices->data;
+    const guint count = reader->devices->len;
+    for (guint i = 0; i < count; i++)
+        if (all[i].bus >= 0 && !is_cd(reader, &all[i]) && !read_disk(reader, &all[i], error))
+            return FALSE;
+    for (guint i = 0; i < count; i++) {
+        const char *name = all[i].name;
+        if (all[i].bus < 0)
+            read_other(reader, &all[i]);
+        else if (is_cd(reader, &all[i]))
+            all[i].item =
+                foreign_vm_add_cd(reader->vm, name,
+                                  vmx_text_is(reader->text, name, "deviceType", "cdrom-image")
+                                      ? vmx_text_get(reader->text, name, "fileName")
+                                      : NULL);
+    }
+    return TRUE;
+}
+
+/* ---- the boot order ---- */
+
+static void boot_from_named(const Reader *reader, const char *name)
+{
+    for (guint i = 0; i < reader->devices->len; i++) {
+        const Device *device = &g_array_index(reader->devices, Device, i);
+        if (g_ascii_strcasecmp(device->name, name) == 0)
+            foreign_vm_boot_from(reader->vm, device->item);
+    }
+}
+
+static GStrv get_list(const Reader *reader, const char *key, const char *fallback)
+{
+    const char *text = vmx_text_get(reader->text, "bios", key);
+    return g_strsplit_set(text ? text : fallback, ", ", FOREIGN_DISKS_MAX);
+}
+
+/* bios.bootOrder = "cdrom,hdd,ethernet0", and bios.hddOrder = "scsi0:1" */
+static void read_boot_order(const Reader *reader)
+{
+    g_auto(GStrv) kinds = get_list(reader, "bootOrder", "hdd");
+    g_auto(GStrv) disks = get_list(reader, "hddOrder", "");
+    for (char **kind = kinds; *kind; kind++) {
+        const gboolean hdd = g_ascii_strcasecmp(*kind, "hdd") == 0;
+        for (char **disk = disks; hdd && *disk; disk++)
+            boot_from_named(reader, *disk);
+        if (hdd || g_ascii_strcasecmp(*kind, "cdrom") == 0)
+            foreign_vm_boot_from_drives(reader->vm, !hdd);
+        else
+            boot_from_named(reader, *kind);
+    }
+}
+
+/* ---- the machine ---- */
+
+static gboolean read_machine(const Reader *reader, GError **error)
+{
+    ForeignVm *vm = reader->vm;
+    GuestSpec *spec = vm->base.spec;
+    VmxText *text = reader->text;
+    guint64 memory, cpus, cores, version;
+    if (!get_number(reader, "memSize", &memory, error) ||
+        !get_number(reader, "numvcpus", &cpus, error) ||
+        !get_number(reader, "cpuid.coresPerSocket", &cores, error) ||
+        !get_number(reader, "virtualHW.version", &version, error) ||
+        !foreign_vm_set_system(vm, vmx_text_get(text, NULL, "guestOS"), error))
+        return FALSE;
+    spec->name = guest_spec_keep(spec, vmx_text_get(text, NULL, "displayName"));
+    spec->notes = guest_spec_keep(spec, vmx_text_get(text, NULL, "annotation"));
+    GUEST_SET(spec, memory, (gint64)(memory ? memory : DEFAULT_MEMORY) << 20);
+    foreign_vm_set_cpus(vm, cpus, MAX(cores, 1));
+    foreign_vm_set_uuid(vm, vmx_text_get(text, "uuid", "bios"),
+                        vmx_text_is(text, "acpi", "smbiosVersion2.7", "false") ? 0 : version);
+    const gboolean has_low = vmx_text_get(text, "vm", "genid") != NULL;
+    if (vmx_text_get(text, "vm", "genidX") && has_low)
+        spec->genid = guest_spec_take(spec, g_uuid_string_random());
+    if (vmx_text_get(text, "checkpoint", "vmState"))
+        guest_source_warn(&vm->base,
+                          "it is suspended, and its memory is left out: it starts as "
+                          "after a power cut, unless you shut it down in VMware first");
+    GUEST_SET(spec, secureboot, vmx_text_is_true(text, "uefi", "secureBoot.enabled"));
+    if (!matches("^efi", vmx_text_get(text, NULL, "firmware")))
+        return TRUE;
+    const char *nvram = vmx_text_get(text, NULL, "nvram");
+    spec->bios = "ovmf";
+    vm->nvram = import_file_open_beside(reader->file, nvram ? nvram : "nvram", NULL);
+    return TRUE;
+}
+
+/* A device that is there was told of as a whole, and one that is not has no settings. */
+static void drop_settings(const Reader *reader)
+{
+    const GPtrArray *settings = reader->text->settings;
+    for (guint i = 0; i < settings->len; i++) {
+        const VmxSetting *setting = settings->pdata[i];
+        g_autofree char *device = g_strndup(setting->key, strcspn(setting->key, "."));
+        if (setting->asked ||
+            matches("^(floppy|sound|serial|parallel|vtpm|encryption)", device) ||
+            (matches("^(scsi|nvme|sata|ide|ethernet)\\d", device) &&
+             (!vmx_text_is_true(reader->text, device, "present") ||
+              matches("\\.(virtualDev|fileName|startConnected|clientDevice|autodetect|exclusive"
+                      "|addressType|connectionType|vnet|(dvs|opaqueNetwork)\\..*)$",
+                      setting->key))))
+            continue;
+        foreign_vm_drop_setting(reader->vm, setting->key, setting->value);
+    }
+}
+
+GuestSource *vmx_source_open(ImportFile *file, const Job *job, GError **error)
+{
+    g_autoptr(GBytes) bytes = import_file_load(file, VMX_TEXT_MAX, error);
+    if (!bytes || !import_file_check_unlocked(file, error))
+        return NULL;
+    g_autoptr(VmxText) text = vmx_text_parse(g_bytes_get_data(bytes, NULL), file->size);
+    if (!text)
+        return wire_fail_null(error, WIRE_ERROR_PARSE, "%s is no text, as a .vmx file is",
+                              file->name);
+    if (vmx_text_get(text, "encryption", "data") && !vmx_text_get(text, NULL, "memSize"))
+        return wire_fail_null(error, WIRE_ERROR_PARSE,
+                              "%s is encrypted: decrypt the VM in VMware", file->name);
+    g_autoptr(GArray) devices = find_devices(text);
+    const Reader reader = {foreign_vm_new(file->name), file, text, devices, job};
+    g_autoptr(GuestSource) source = &reader.vm->base;
+    if (text->lines->len)
+        guest_source_warn(source, "%u lines of its file are no settings, and are left out",
+                          text->lines->len);
+    if (!read_machine(&reader, error) || !read_devices(&reader, error))
+        return NULL;
+    read_boot_order(&reader);
+    drop_settings(&reader);
+    if (!source->spec->name) {
+        g_autofree char *name = g_path_get_basename(file->name);
+        const char *dot = strrchr(name, '.');
+        source->spec->name = guest_spec_take(
+            source->spec, g_strndup(name, dot ? (size_t)(dot - name) : strlen(name)));
+    }
+    foreign_vm_finish(reader.vm);
+    return g_steal_pointer(&source);
+}
+
+static gboolean recognise(const guint8 *head, size_t length)
+{
+    g_autoptr(VmxText) text = vmx_text_parse((const char *)head, length);
+    return text &&
+           (vmx_text_get(text, "config", "version") ||
+            vmx_text_get(text, "virtualHW", "version") || vmx_text_get(text, NULL, "memSize") ||
+            (vmx_text_get(text, "encryption", "data") &&
+             !vmx_text_get(text, NULL, "createType")));
+}
+
+static GuestSource *open_vmx(const ImportFrom *from, const char *id, const Job *job,
+                             GError **error)
+{
+    return vmx_source_open(from->file, job, error);
+}
+
+const ImportFormat import_format_vmx = {"vmx", "a VMware VM", recognise, NULL, open_vmx};

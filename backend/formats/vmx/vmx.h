@@ -1,0 +1,13 @@
+/* vmx/vmx - a VM of VMware ESXi, Workstation or Fusion, by its .vmx file and the disks that
+ * this names. The source is a ForeignVm (foreign_vm.h).
+ *
+ * VMware does not document the keys; their meaning is from files that it has written.
+ */
+#pragma once
+
+#include "backend/formats/origin.h"
+#include "backend/guest/backup/source.h"
+
+/* Reads no data of a disk. WIRE_ERROR_STATE for a VM that VMware has locked, unless the origin
+ * is its host's, which knows better whether it runs. */
+GuestSource *vmx_source_open(ImportFile *file, const Job *job, GError **error);

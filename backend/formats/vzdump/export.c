@@ -1,0 +1,255 @@
+/* A backup as a vzdump archive, through zstd. */
+#include "backend/backup/name.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/formats/backup.h"
+#include "backend/formats/child.h"
+#include "backend/formats/pveconf/config.h"
+#include "backend/formats/vzdump/proxmox.h"
+#include "backend/formats/vzdump/tar.h"
+#include "backend/formats/vzdump/vma.h"
+#include "backend/formats/vzdump/vzdump.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+enum { BUFFER = 1 << 20 };
+
+typedef struct {
+    GuestSource *source;
+    const char *group;
+    const Job *job;
+    int compressor;
+    gboolean hung_up; /* the compressor has, and will say why */
+    GByteArray *buffer;
+    double done, all; /* bytes, for the progress */
+} Export;
+
+static gboolean flush(Export *export, GError **error)
+{
+    job_progress(export->job, MIN(99, 100 * export->done / export->all), "writing the archive");
+    job_pace(export->job, export->buffer->len);
+    export->hung_up =
+        !io_send_all(export->compressor, export->buffer->data, export->buffer->len);
+    g_byte_array_set_size(export->buffer, 0);
+    return export->hung_up ? wire_fail(error, WIRE_ERROR_STORAGE, "zstd has ended early")
+                           : job_continue(export->job, error);
+}
+
+static gboolean put(gpointer user, const void *data, size_t length, GError **error)
+{
+    Export *export = user;
+    g_byte_array_append(export->buffer, data, (guint)length);
+    export->done += export->source->spec->kind == GUEST_KIND_VM ? 0 : (double)length;
+    return export->buffer->len < BUFFER || flush(export, error);
+}
+
+static const char *rules_of(const GuestSource *source)
+{
+    return source->firewall && *source->firewall ? source->firewall : NULL;
+}
+
+/* ---- a VM ---- */
+
+static gboolean write_image(Export *export, VmaWriter *writer, guint device,
+                            const GuestDiskSpec *disk, GError **error)
+{
+    g_autoptr(BackupIndex) index = backup_source_image(export->source, disk, error);
+    if (!index)
+        return FALSE;
+    g_autoptr(ChunkReader) chunks =
+        chunk_reader_new(backup_source_reader(export->source)->session, index);
+    g_autofree guint8 *cluster = g_malloc(VMA_CLUSTER);
+    const ChunkDigest zeros = disk_zero_digest(index);
+    for (guint64 offset = 0; offset < index->size; offset += VMA_CLUSTER) {
+        const size_t length = MIN(index->size - offset, VMA_CLUSTER);
+        gboolean empty =
+            index->chunk_size >= VMA_CLUSTER &&
+            chunk_digest_equal(backup_index_digest(index, backup_index_find(index, offset)),
+                               &zeros);
+        memset(cluster + length, 0, VMA_CLUSTER - length);
+        export->done += (double)length;
+        if ((!empty && !chunk_reader_read(chunks, offset, cluster, length, error)) ||
+            !vma_writer_add(writer, device, offset, empty ? NULL : cluster, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+static gboolean write_state(VmaWriter *writer, guint device, GBytes *state, GError **error)
+{
+    gsize size;
+    const guint8 *data = g_bytes_get_data(state, &size);
+    g_autofree guint8 *padded = g_malloc0(size + VMA_CLUSTER);
+    memcpy(padded, data, size);
+    for (gsize offset = 0; offset < size; offset += VMA_CLUSTER)
+        if (!vma_writer_add(writer, device, offset, padded + offset, error))
+            return FALSE;
+    return TRUE;
+}
+
+static gboolean is_exported(const GuestSource *source, const GuestDiskSpec *disk)
+{
+    return guest_source_content(source, disk) && !disk->seed;
+}
+
+static gboolean write_vm(Export *export, gint64 time, GError **error)
+{
+    GuestSource *source = export->source;
+    g_autoptr(GArray) devices = g_array_new(FALSE, FALSE, sizeof(VmaDevice));
+    for (const GuestDiskSpec *disk = source->spec->disks; disk; disk = disk->next) {
+        g_autofree char *key = proxmox_disk_key(source->spec, disk);
+        if (!key && is_exported(source, disk))
+            return wire_fail(error, WIRE_ERROR_STATE,
+                             "the VM can't be exported: its disk %s is on a bus that Proxmox "
+                             "VE does not have",
+                             disk->name);
+    }
+    if (!backup_source_read_state(source, error))
+        return FALSE;
+    g_auto(ProxmoxState) state = proxmox_state_new(source->nvram, source->tpm);
+    GBytes *efi = state.efi, *tpm = state.tpm;
+    if (source->nvram && !efi)
+        job_warn(export->job,
+                 "its UEFI variables are left out: they are not those of OVMF with 4 MiB");
+    if (efi)
+        g_array_append_val(devices, ((VmaDevice){PROXMOX_EFI_DRIVE, g_bytes_get_size(efi)}));
+    if (tpm)
+        g_array_append_val(devices, ((VmaDevice){PROXMOX_TPM_DRIVE, g_bytes_get_size(tpm)}));
+    guint number = devices->len;
+    for (const GuestDiskSpec *disk = source->spec->disks; disk; disk = disk->next)
+        if (is_exported(source, disk))
+            g_array_append_val(devices, ((VmaDevice){guest_source_content(source, disk),
+                                                     (guint64)disk->size}));
+        else if (disk->seed)
+            job_log(export->job, "cloud-init's seed is left out: Proxmox VE makes its own");
+    g_autofree char *config = proxmox_source_config(source, export->group, &state);
+    const VmaConfig configs[] = {{proxmox_config_name(GUEST_KIND_VM), config},
+                                 {PROXMOX_FIREWALL, rules_of(source)},
+                                 {NULL}};
+    g_autoptr(VmaWriter) writer = vma_writer_new(
+        put, export, configs, (VmaDevice *)(void *)devices->data, devices->len, time, error);
+    if (!writer || (efi && !write_state(writer, 1, efi, error)) ||
+        (tpm && !write_state(writer, number, tpm, error)))
+        return FALSE;
+    for (const GuestDiskSpec *disk = source->spec->disks; disk; disk = disk->next)
+        if (is_exported(source, disk) && !write_image(export, writer, ++number, disk, error))
+            return FALSE;
+    return vma_writer_finish(writer, error);
+}
+
+/* ---- a container ---- */
+
+static gboolean write_tree(const Export *export, const TarWriter *writer,
+                           const GuestDiskSpec *disk, GError **error)
+{
+    g_auto(Archive) archive = {0};
+    if (!backup_source_tree(export->source, disk, &archive, error))
+        return FALSE;
+    g_autoptr(ChunkReader) metadata = chunk_reader_new(archive.session, archive.metadata);
+    g_autoptr(ChunkReader) payload =
+        archive.payload ? chunk_reader_new(archive.session, archive.payload) : NULL;
+    g_autoptr(ArchiveReader) reader = archive_reader_new(metadata, payload);
+    return tar_write_tree(writer, reader, disk->path, error);
+}
+
+static gboolean write_container(Export *export, GError **error)
+{
+    const GuestSpec *spec = export->source->spec;
+    g_autofree char *config =
+        proxmox_source_config(export->source, export->group, &(ProxmoxState){0});
+    TarWriter writer = {put, export, .job = export->job};
+    backup_source_tar_ids(export->source, &writer);
+    const char *rules = rules_of(export->source);
+    if (!tar_write_text(&writer, TAR_CONFIG, config, error) ||
+        (rules && !tar_write_text(&writer, TAR_FIREWALL, rules, error)))
+        return FALSE;
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (is_exported(export->source, disk) &&
+            (!backup_source_is_one_tree(export->source) || g_strcmp0(disk->path, "/") == 0) &&
+            !write_tree(export, &writer, disk, error))
+            return FALSE;
+    return tar_write_end(&writer, error);
+}
+
+/* ---- the file ---- */
+
+static gboolean compress_into(GuestSource *source, int file, const char *path, const Job *job,
+                              GError **error)
+{
+    static const char *const argv[] = {"zstd", "-q1c", NULL};
+    g_auto(ImportChild) zstd = {0};
+    g_autoptr(GByteArray) buffer = g_byte_array_new();
+    g_autoptr(GError) failure = NULL;
+    g_autofree char *group = NULL, *messages = NULL;
+    gint64 time = 0;
+    int ends[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
+        return wire_fail(error, WIRE_ERROR_FAILED, "no socket can be made: %s",
+                         g_strerror(errno));
+    gboolean good = backup_name_split(source->name, &group, &time, &failure) &&
+                    import_child_start(&zstd, argv, ends[0], file, &failure);
+    (void)close(ends[0]);
+    Export export = {
+        source, group,
+        job,    ends[1],
+        FALSE,  buffer,
+        0,      1 + (double)backup_file_size(backup_source_reader(source)->manifest, NULL)};
+    good = good &&
+           (source->spec->kind == GUEST_KIND_VM ? write_vm(&export, time, &failure)
+                                                : write_container(&export, &failure)) &&
+           flush(&export, &failure);
+    (void)close(ends[1]);
+    if ((good || export.hung_up) && !import_child_finish(&zstd, &messages))
+        return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", path, messages);
+    if (!good)
+        g_propagate_error(error, g_steal_pointer(&failure));
+    return good;
+}
+
+/* The log has only the lines that lists read. The archive is whole without either file. */
+static void write_beside(const GuestSource *source, const char *path, const char *lines,
+                         const Job *job)
+{
+    const char *notes = backup_notes(backup_source_reader(source)->manifest);
+    g_autofree char *log =
+        g_strdup_printf("%.*s.log", (int)(strlen(path) - strlen(".vma.zst")), path);
+    g_autofree char *line = g_strdup_printf("INFO: %s Name: %s\n%s",
+                                            source->spec->kind == GUEST_KIND_VM ? "VM" : "CT",
+                                            source->spec->name, lines);
+    g_autofree char *notes_path = g_strconcat(path, ".notes", NULL);
+    g_autoptr(GError) failure = NULL;
+    if (!g_file_set_contents(log, line, -1, &failure) ||
+        (notes && !g_file_set_contents(notes_path, notes, -1, &failure)))
+        job_warn(job, "the archive lacks its log or its notes: %s", failure->message);
+}
+
+gboolean vzdump_export(GuestSource *source, const char *path, const char *log, const Job *job,
+                       GError **error)
+{
+    g_autofree char *part = g_strconcat(path, ".part", NULL),
+                    *directory = g_path_get_dirname(path);
+    if (access(path, F_OK) == 0)
+        return wire_fail(error, WIRE_ERROR_STATE, "%s is there already", path);
+    int file = open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (file < 0)
+        return wire_fail(error, errno == EEXIST ? WIRE_ERROR_STATE : WIRE_ERROR_STORAGE,
+                         "%s can't be made: %s", part, g_strerror(errno));
+    gboolean good = compress_into(source, file, path, job, error) &&
+                    ((fsync(file) == 0 && rename(part, path) == 0 && io_sync_path(directory)) ||
+                     wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", path,
+                               g_strerror(errno)));
+    (void)close(file);
+    if (!good) {
+        (void)unlink(part);
+        return FALSE;
+    }
+    write_beside(source, path, log, job);
+    for (guint i = 0; i < source->warnings->len; i++)
+        job_warn(job, "%s", (char *)source->warnings->pdata[i]);
+    return TRUE;
+}

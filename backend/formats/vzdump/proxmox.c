@@ -1,0 +1,307 @@
+#include "backend/formats/vzdump/proxmox.h"
+
+#include "backend/base/error.h"
+#include "backend/formats/pveconf/config.h"
+
+#include <string.h>
+
+/* OVMF's store of variables is a firmware volume, whose head says how long it is. */
+enum { EFI_LENGTH_AT = 32, EFI_MAGIC_AT = 40, EFI_LENGTH = 540672 };
+/* More of that head, and of the store's own behind it. SMALL: of efitype=2m. */
+enum { EFI_SUM_AT = 50, EFI_BLOCKS_AT = 56, EFI_HEAD = 72, EFI_STORE_SIZE_AT = 88 };
+enum { EFI_BLOCK = 4096, EFI_STORE_END = 0x40000, SMALL_LENGTH = 0x20000, SMALL_END = 0xe000 };
+/* swtpm's linear store: a head with offset, length and space of each file; the first is the
+ * permanent state. Little-endian. */
+#define TPM_MAGIC "nilmptws\1"
+enum { TPM_HEAD_SIZE_AT = 10, TPM_FILE_AT = 12, TPM_HEAD = 192, TPM_DRIVE = 4 << 20 };
+
+const char *proxmox_config_name(GuestKind kind)
+{
+    return kind == GUEST_KIND_VM ? "qemu-server.conf" : "pct.conf";
+}
+
+/* ---- from Proxmox ---- */
+
+/* The drive that the text names for a key, or NULL. */
+static char *mapped_drive(const char *config, const char *key)
+{
+    g_autofree char *start = g_strdup_printf("\n#qmdump#map:%s:", key);
+    const char *line = strstr(config, start);
+    return line ? g_strndup(line + strlen(start), strcspn(line + strlen(start), ":\n")) : NULL;
+}
+
+static gboolean is_state(const char *drive)
+{
+    return g_str_equal(drive, PROXMOX_EFI_DRIVE) || g_str_equal(drive, PROXMOX_TPM_DRIVE);
+}
+
+static gboolean is_content(gpointer disk, gpointer name, gpointer wanted)
+{
+    return g_str_equal(name, wanted);
+}
+
+static gboolean find_drives(GuestSource *source, const char *config, const ProxmoxDrive *drives,
+                            guint count, GError **error)
+{
+    for (GuestDiskSpec *disk = source->spec->disks; disk; disk = disk->next) {
+        g_autofree char *key = proxmox_disk_key(source->spec, disk);
+        g_autofree char *name =
+            key && !disk->cdrom && !disk->seed ? mapped_drive(config, key) : NULL;
+        guint i = 0;
+        while (i < count && g_strcmp0(drives[i].name, name) != 0)
+            i++;
+        if (name && (i == count || g_hash_table_find(source->contents, is_content, name)))
+            return wire_fail(error, WIRE_ERROR_PARSE,
+                             "it is damaged: it has no data for its disk %s", key);
+        if (name)
+            guest_source_add_content(source, disk, g_steal_pointer(&name), drives[i].size);
+    }
+    return TRUE;
+}
+
+/* Its key has been skipped, as that of a disk of the node is. The data is worth more. */
+static gboolean add_stray_drive(GuestSource *source, const ProxmoxDrive *drive, GError **error)
+{
+    if (!g_regex_match_simple("^drive-(scsi|virtio|sata|ide)\\d{1,2}$", drive->name, 0, 0))
+        return wire_fail(error, WIRE_ERROR_PARSE, "it has %s, which is no disk of a VM",
+                         drive->name);
+    const char *key = drive->name + strlen("drive-");
+    GuestDiskSpec *disk = proxmox_disk_find(source->spec, key);
+    if (disk && (disk->cdrom || disk->seed || guest_source_content(source, disk)))
+        return wire_fail(error, WIRE_ERROR_PARSE,
+                         "it is damaged: %s is not what its configuration says", key);
+    if (!disk) {
+        disk = guest_spec_add_disk(source->spec);
+        disk->label = guest_spec_keep(source->spec, key);
+        disk->bus = guest_spec_take(source->spec, g_strndup(key, strcspn(key, G_CSET_DIGITS)));
+        guest_source_warn(source, "its disk %s comes back as a volume with default settings",
+                          key);
+    }
+    guest_source_add_content(source, disk, g_strdup(drive->name), drive->size);
+    return TRUE;
+}
+
+/* A mount point is in a backup only if it says so. */
+static gboolean find_trees(GuestSource *source, const char *config, GError **error)
+{
+    for (GuestDiskSpec *disk = source->spec->disks; disk; disk = disk->next) {
+        g_autofree char *key = proxmox_disk_key(source->spec, disk);
+        if (disk->path)
+            disk->path =
+                guest_spec_take(source->spec, g_canonicalize_filename(disk->path, "/"));
+        g_autofree char *saved =
+            g_strdup_printf("^%s:(.*,)?\\s*backup=(1|true|on|yes)\\b", key);
+        if (g_strcmp0(disk->path, "/") == 0 ||
+            g_regex_match_simple(saved, config, G_REGEX_MULTILINE | G_REGEX_RAW, 0))
+            guest_source_add_content(source, disk, g_strdup(PROXMOX_TREE), (guint64)disk->size);
+    }
+    /* Without the key it is privileged, unlike a new one. */
+    GUEST_SET(source->spec, unprivileged,
+              g_regex_match_simple("^unprivileged:\\s*(1|true|on|yes)\\b", config,
+                                   G_REGEX_MULTILINE | G_REGEX_RAW, 0));
+    return g_hash_table_size(source->contents) > 0 ||
+           wire_fail(error, WIRE_ERROR_PARSE,
+                     "it is damaged: its configuration has no root file system");
+}
+
+/* 0: it is not known. */
+static gint64 find_number(const char *group, const char *config)
+{
+    g_autoptr(GRegex) volume = g_regex_new("^\\w+: .*\\b(?:vm|subvol|base)-(\\d{1,9})-disk-",
+                                           G_REGEX_MULTILINE | G_REGEX_RAW, 0, NULL);
+    g_autoptr(GMatchInfo) match = NULL;
+    g_autofree char *digits = group ? g_path_get_basename(group)
+                              : g_regex_match(volume, config, 0, &match)
+                                  ? g_match_info_fetch(match, 1)
+                                  : g_strdup("");
+    guint64 number = 0;
+    (void)g_ascii_string_to_unsigned(digits, 10, 0, GUEST_NUMBER_MAX, &number, NULL);
+    return (gint64)number;
+}
+
+gboolean proxmox_source_fill(GuestSource *source, GuestKind kind, const char *group,
+                             const char *config, const ProxmoxDrive *drives, guint count,
+                             GError **error)
+{
+    g_autoptr(GPtrArray) skipped = g_ptr_array_new_with_free_func(g_free);
+    g_autofree char *keys = proxmox_same_prepare(source, config);
+    GuestSpec *spec = source->spec = proxmox_config_parse(kind, keys, skipped);
+    source->proxmox_config = g_strdup(config);
+    source->number = find_number(group, keys);
+    for (guint i = 0; i < skipped->len; i++)
+        guest_source_warn(source, "this setting is left out: %s", (char *)skipped->pdata[i]);
+    if (!spec->name)
+        spec->name = guest_spec_take(
+            spec, g_strdup_printf("%s%d", guest_kind_name(kind), (int)source->number));
+    if (!(kind == GUEST_KIND_VM ? find_drives(source, config, drives, count, error)
+                                : find_trees(source, keys, error)))
+        return FALSE;
+    for (guint i = 0; kind == GUEST_KIND_VM && i < count; i++) {
+        source->has_nvram |= g_str_equal(drives[i].name, PROXMOX_EFI_DRIVE);
+        source->has_tpm |= spec->tpm && g_str_equal(drives[i].name, PROXMOX_TPM_DRIVE);
+        if (!is_state(drives[i].name) &&
+            !g_hash_table_find(source->contents, is_content,
+                               (gpointer)(gintptr)drives[i].name) &&
+            !add_stray_drive(source, &drives[i], error))
+            return FALSE;
+    }
+    proxmox_same_finish(source, keys);
+    return TRUE;
+}
+
+static guint32 number_at(const guint8 *at)
+{
+    return at[0] | (guint32)at[1] << 8 | (guint32)at[2] << 16 | (guint32)at[3] << 24;
+}
+
+static gboolean has_efi_variables(const guint8 *data, size_t length, guint32 wanted)
+{
+    return length >= wanted && memcmp(data + EFI_MAGIC_AT, "_FVH", 4) == 0 &&
+           number_at(data + EFI_LENGTH_AT) == wanted;
+}
+
+static void put_number(guint8 *at, guint32 number, size_t bytes)
+{
+    for (size_t i = 0; i < bytes; i++)
+        at[i] = (guint8)(number >> 8 * i);
+}
+
+/* The same variables in a store of efitype=4m. What lies behind the store stays erased, and the
+ * firmware formats it. */
+static GBytes *enlarge_efi_variables(const guint8 *small)
+{
+    guint8 *data = memset(g_malloc(EFI_LENGTH), 0xff, EFI_LENGTH);
+    guint32 sum = 0;
+    memcpy(data, small, SMALL_END);
+    put_number(data + EFI_LENGTH_AT, EFI_LENGTH, 4);
+    put_number(data + EFI_BLOCKS_AT, EFI_LENGTH / EFI_BLOCK, 4);
+    put_number(data + EFI_STORE_SIZE_AT, EFI_STORE_END - EFI_HEAD, 4);
+    put_number(data + EFI_SUM_AT, 0, 2);
+    for (size_t at = 0; at < EFI_HEAD; at += 2)
+        sum += data[at] | (guint32)data[at + 1] << 8;
+    put_number(data + EFI_SUM_AT, -sum, 2);
+    return g_bytes_new_take(data, EFI_LENGTH);
+}
+
+static GBytes *tpm_state(const guint8 *data, size_t length)
+{
+    if (length < TPM_HEAD || memcmp(data, TPM_MAGIC, strlen(TPM_MAGIC)) != 0)
+        return NULL;
+    const guint64 offset = number_at(data + TPM_FILE_AT),
+                  size = number_at(data + TPM_FILE_AT + 4);
+    return size > 0 && offset + size <= length ? g_bytes_new(data + offset, size) : NULL;
+}
+
+void proxmox_source_set_state(GuestSource *source, const char *drive, const guint8 *data,
+                              size_t length)
+{
+    if (g_str_equal(drive, PROXMOX_EFI_DRIVE)) {
+        if (has_efi_variables(data, length, EFI_LENGTH))
+            source->nvram = g_bytes_new(data, EFI_LENGTH);
+        else if (has_efi_variables(data, length, SMALL_LENGTH))
+            source->nvram = enlarge_efi_variables(data);
+        else
+            guest_source_warn(source,
+                              "its UEFI variables are left out, since its EFI disk has none: "
+                              "its boot entries and keys are the firmware's defaults");
+    } else if (!(source->tpm = tpm_state(data, length))) {
+        guest_source_warn(source, "its TPM starts empty, since its drive has no state that can "
+                                  "be read: an encrypted disk asks for its recovery key");
+    }
+}
+
+/* ---- to Proxmox ---- */
+
+static GBytes *tpm_drive(GBytes *state)
+{
+    const gsize length = g_bytes_get_size(state),
+                size = ((TPM_HEAD + length) / TPM_DRIVE + 1) * TPM_DRIVE;
+    const guint32 file[] = {GUINT32_TO_LE(TPM_HEAD), GUINT32_TO_LE((guint32)length),
+                            GUINT32_TO_LE((guint32)length)};
+    guint8 *drive = g_malloc0(size);
+    memcpy(drive, TPM_MAGIC, sizeof TPM_MAGIC);
+    drive[TPM_HEAD_SIZE_AT] = TPM_HEAD;
+    memcpy(drive + TPM_FILE_AT, file, sizeof file);
+    if (length)
+        memcpy(drive + TPM_HEAD, g_bytes_get_data(state, NULL), length);
+    return g_bytes_new_take(drive, size);
+}
+
+ProxmoxState proxmox_state_new(GBytes *nvram, GBytes *tpm)
+{
+    const gboolean fits = nvram && has_efi_variables(g_bytes_get_data(nvram, NULL),
+                                                     g_bytes_get_size(nvram), EFI_LENGTH);
+    return (ProxmoxState){fits ? g_bytes_ref(nvram) : NULL, tpm ? tpm_drive(tpm) : NULL};
+}
+
+void proxmox_state_clear(ProxmoxState *state)
+{
+    g_clear_pointer(&state->efi, g_bytes_unref);
+    g_clear_pointer(&state->tpm, g_bytes_unref);
+}
+
+static void replace(char **text, const char *pattern, const char *replacement)
+{
+    g_autoptr(GRegex) regex = g_regex_new(pattern, G_REGEX_MULTILINE | G_REGEX_RAW, 0, NULL);
+    g_autofree char *before = *text;
+    *text = g_regex_replace(regex, before, -1, 0, replacement, 0, NULL);
+}
+
+/* Proxmox makes new volumes, on `local` unless it is told another storage. */
+static void name_volumes(const GuestSource *source, GuestSpec *spec, const char *number,
+                         GString *map)
+{
+    const GuestDiskSpec *saved = source->spec->disks;
+    guint count = 0;
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next, saved = saved->next) {
+        g_autofree char *key = proxmox_disk_key(source->spec, saved);
+        const char *drive = guest_source_content(source, saved);
+        if (disk->cdrom)
+            guest_spec_set_address(spec, disk, NULL);
+        else if (disk->seed)
+            disk->volume =
+                guest_spec_take(spec, g_strdup_printf("local:vm-%s-cloudinit", number));
+        else if (drive && key)
+            disk->volume =
+                guest_spec_take(spec, g_strdup_printf("local:vm-%s-disk-%u", number, count++));
+        else if (!disk->path || disk->own)
+            guest_spec_remove(spec, disk);
+        if (drive && key && !disk->seed && !disk->path)
+            g_string_append_printf(map, "#qmdump#map:%s:%s:local:raw:\n", key, drive);
+    }
+}
+
+char *proxmox_source_config(const GuestSource *source, const char *group,
+                            const ProxmoxState *state)
+{
+    const guint64 efi = state->efi ? g_bytes_get_size(state->efi) : 0,
+                  tpm = state->tpm ? g_bytes_get_size(state->tpm) : 0;
+    const char *number = strrchr(group, '/') + 1;
+    g_autoptr(GuestSpec) spec = guest_spec_copy(source->spec);
+    g_autoptr(GString) end = g_string_new(NULL), map = g_string_new(NULL);
+    name_volumes(source, spec, number, map);
+    if (efi) {
+        g_string_append_printf(
+            end, "efidisk0: local:vm-%s-disk-efi,efitype=4m,%ssize=%" G_GUINT64_FORMAT "\n",
+            number, spec->secureboot ? "pre-enrolled-keys=1," : "", efi);
+        g_string_append(map, "#qmdump#map:efidisk0:" PROXMOX_EFI_DRIVE ":local:raw:\n");
+    }
+    if (tpm) {
+        g_string_append_printf(
+            end, "tpmstate0: local:vm-%s-disk-tpm,size=%" G_GUINT64_FORMAT ",version=v2.0\n",
+            number, tpm);
+        g_string_append(map, "#qmdump#map:tpmstate0:" PROXMOX_TPM_DRIVE ":local:raw:\n");
+    }
+    char *text = proxmox_config_print(spec);
+    replace(&text, "^(efidisk0|tpmstate0|digest|cipassword):.*\n", "");
+    /* Proxmox restores no volume without a size, and 0 is its word for no limit. */
+    replace(&text, "^(rootfs|mp\\d+): local:(?!.*,size=).*", "\\0,size=0");
+    /* It has a plain map of its own, and would refuse one with this node's range of IDs. */
+    if (!g_regex_match_simple("^lxc\\.idmap: (?![ug] 0 \\d+ 65536$)", text,
+                              G_REGEX_MULTILINE | G_REGEX_RAW, 0))
+        replace(&text, "^lxc\\.idmap: .*\n", "");
+    replace(&text, "^(mp\\d+: local:.*),backup=\\w+", "\\1");
+    replace(&text, "^mp\\d+: local:.*", "\\0,backup=1");
+    g_autofree char *keys = text;
+    return g_strconcat(keys, end->str, map->str, NULL);
+}

@@ -1,0 +1,249 @@
+/* The same guest as on Proxmox VE: see proxmox.h. What a key means there beyond its field is
+ * either made so here, or said. */
+#include "backend/formats/vzdump/proxmox.h"
+
+#include "backend/formats/pveconf/config.h"
+
+#include <string.h>
+
+#define LINES (G_REGEX_MULTILINE | G_REGEX_RAW)
+
+enum { UNUSED_MAX = 256 /* as in Proxmox VE */ };
+
+/* The first line that fits, or NULL. The caller frees it. */
+static char *find_line(const char *config, const char *pattern)
+{
+    g_autofree char *whole = g_strdup_printf("^(?:%s).*", pattern);
+    g_autoptr(GRegex) regex = g_regex_new(whole, LINES, 0, NULL);
+    g_autoptr(GMatchInfo) match = NULL;
+    g_autofree char *line =
+        g_regex_match(regex, config, 0, &match) ? g_match_info_fetch(match, 0) : NULL;
+    return line ? g_utf8_make_valid(g_strchomp(line), -1) : NULL;
+}
+
+static gboolean has_line(const char *config, const char *pattern)
+{
+    g_autofree char *line = find_line(config, pattern);
+    return line != NULL;
+}
+
+static void replace(char **text, const char *pattern, const char *replacement)
+{
+    g_autoptr(GRegex) regex = g_regex_new(pattern, LINES, 0, NULL);
+    g_autofree char *before = *text;
+    *text = g_regex_replace(regex, before, -1, 0, replacement, 0, NULL);
+    if (!*text)
+        *text = g_steal_pointer(&before);
+}
+
+static GStrv read_id_map(const char *config)
+{
+    g_autoptr(GRegex) regex = g_regex_new("^lxc\\.idmap[ \t]*[:=](.*)", LINES, 0, NULL);
+    g_autoptr(GStrvBuilder) lines = g_strv_builder_new();
+    g_autoptr(GMatchInfo) match = NULL;
+    if (!g_regex_match(regex, config, 0, &match))
+        return NULL;
+    do {
+        g_autofree char *line = g_match_info_fetch(match, 1),
+                        *valid = g_utf8_make_valid(g_strstrip(line), -1);
+        g_strv_builder_add(lines, valid);
+    } while (g_match_info_next(match, NULL));
+    return g_strv_builder_end(lines);
+}
+
+/* A raw line of LXC's may come several times, and a key only once. */
+static void name_raw_lines(GuestSource *source, const char *config)
+{
+    enum { NAMED_MAX = 64 };
+    g_autoptr(GRegex) regex = g_regex_new("^lxc\\.(?!idmap\\b).*", LINES, 0, NULL);
+    g_autoptr(GMatchInfo) match = NULL;
+    guint count = 0;
+    for ((void)g_regex_match(regex, config, 0, &match); g_match_info_matches(match);
+         (void)g_match_info_next(match, NULL)) {
+        g_autofree char *line = g_match_info_fetch(match, 0),
+                        *valid = g_utf8_make_valid(line, -1);
+        if (++count <= NAMED_MAX)
+            guest_source_warn(source, "this setting is left out: %s", g_strchomp(valid));
+    }
+    if (count > NAMED_MAX)
+        guest_source_warn(source, "%u more lxc.* settings are left out", count - NAMED_MAX);
+}
+
+/* Whoever retires the old host must know that they are still there. */
+static void name_unused(GuestSource *source, const char *config)
+{
+    g_autoptr(GRegex) regex = g_regex_new("^(unused\\d{1,3}):[ \t]*(.{0,200})", LINES, 0, NULL);
+    g_autoptr(GMatchInfo) match = NULL;
+    guint count = 0;
+    for ((void)g_regex_match(regex, config, 0, &match);
+         g_match_info_matches(match) && count++ < UNUSED_MAX;
+         (void)g_match_info_next(match, NULL)) {
+        g_autofree char *key = g_match_info_fetch(match, 1),
+                        *volume = g_match_info_fetch(match, 2),
+                        *valid = g_utf8_make_valid(g_strchomp(volume), -1);
+        guest_source_warn(source,
+                          "its detached disk %s (%s) is left out: to bring it along, attach it "
+                          "on Proxmox VE first",
+                          key, valid);
+    }
+}
+
+static void drop_bind_mounts(GuestSource *source, char **keys)
+{
+    static const char pattern[] = "^(mp\\d{1,3}):[ \t]*(?:volume=)?(/[^,\n]{0,200}).*";
+    g_autoptr(GRegex) regex = g_regex_new(pattern, LINES, 0, NULL);
+    g_autofree char *before = g_strdup(*keys);
+    g_autoptr(GMatchInfo) match = NULL;
+    guint count = 0;
+    for ((void)g_regex_match(regex, before, 0, &match);
+         g_match_info_matches(match) && count++ < UNUSED_MAX;
+         (void)g_match_info_next(match, NULL)) {
+        g_autofree char *key = g_match_info_fetch(match, 1),
+                        *path = g_match_info_fetch(match, 2),
+                        *valid = g_utf8_make_valid(g_strchomp(path), -1);
+        guest_source_warn(
+            source,
+            "its mount point %s is left out with its files, since it is %s of its "
+            "node: copy them yourself, and see 'gantry guest device-add'",
+            key, valid);
+    }
+    replace(keys, pattern, "");
+}
+
+/* A path is never taken over, but its data has come along: the key keeps its options and its
+ * place in the boot order. */
+static void name_devices(GuestSource *source, char **keys, const char *config)
+{
+    g_autoptr(GRegex) regex =
+        g_regex_new("^((?:scsi|virtio|sata|ide)\\d\\d?): *(/[^,\n]*)", LINES, 0, NULL);
+    g_autofree char *before = g_strdup(*keys);
+    g_autoptr(GHashTable) seen = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    g_autoptr(GMatchInfo) match = NULL;
+    for ((void)g_regex_match(regex, before, 0, &match); g_match_info_matches(match);
+         (void)g_match_info_next(match, NULL)) {
+        g_autofree char *key = g_match_info_fetch(match, 1),
+                        *path = g_match_info_fetch(match, 2);
+        g_autofree char *map = g_strdup_printf("\n#qmdump#map:%s:", key),
+                        *pattern = g_strdup_printf("^(%s): */[^,\n]*", key),
+                        *valid = g_utf8_make_valid(path, -1);
+        if (!g_hash_table_add(seen, g_strdup(key)) || !strstr(config, map))
+            continue;
+        replace(keys, pattern, "\\1: device:\\1");
+        guest_source_change(source, "its disk %s was %s of its node, and becomes a volume", key,
+                            valid);
+    }
+}
+
+char *proxmox_same_prepare(GuestSource *source, const char *config)
+{
+    const char *section = strstr(config, "\n[");
+    char *keys = g_strndup(config, section ? (gsize)(section + 1 - config) : strlen(config));
+    source->id_map = read_id_map(keys);
+    name_raw_lines(source, keys);
+    name_unused(source, keys);
+    replace(&keys, "^lxc\\..*", "");
+    name_devices(source, &keys, config);
+    drop_bind_mounts(source, &keys);
+    replace(&keys, "^memory:[ \t]*current=", "memory: ");
+    replace(&keys, "^(machine:.*)\\.pxe\\b", "\\1");
+    if (has_line(keys, "tpmstate0:(?!.*version=v2)")) {
+        guest_source_warn(source, "its TPM is left out, since it is of version 1.2: an "
+                                  "encrypted disk asks for its recovery key");
+        replace(&keys, "^tpmstate0:.*", "");
+    }
+    return keys;
+}
+
+static void tell_differences(GuestSource *source, const char *config)
+{
+    static const struct {
+        const char *pattern, *here;
+    } rows[] = {
+        {"scsihw: *virtio-scsi-single", "its disks share VirtIO SCSI controllers here"},
+        {"scsihw: *lsi53c810", "it gets an LSI 53C895A"},
+        {"ostype: *(?!(l26|win1[01]|other)\\b)w", "it gets the settings for Windows 10"},
+        {"ostype: *l24", "it gets the settings for Linux 2.6 and later"},
+        {"ostype: *solaris", "it gets the settings for any other system"},
+        {"vga: *(type=)?qxl", "its screen is shown over VNC here, not over SPICE"},
+        {"balloon: *0\\s*$", "it has a balloon device here, which takes no memory from it"},
+        {"balloon: *[1-9]", "it starts with that much memory, and gets no more by itself"},
+        {"hugepages: *any", "it gets pages of 2 MiB"},
+        {"rng0:.*/dev/(hwrng|random)", "its random numbers come from /dev/urandom"},
+        {"machine:.*\\+pve[1-9]", "Proxmox's own changes to that machine version are not made"},
+        {"net\\d+:.*e1000-8254[45]", "it gets an Intel 82540EM, which has the same driver"},
+        {"boot: *$", "it tries its disks, then its CD drives, then the network"},
+    };
+    for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
+        g_autofree char *line = find_line(config, rows[i].pattern);
+        if (line)
+            guest_source_change(source, "'%s': %s", line, rows[i].here);
+    }
+}
+
+static void refuse_essentials(GuestSource *source, const char *config)
+{
+    static const struct {
+        const char *pattern, *why;
+    } rows[] = {
+        {"arch: *(?!(x86_64|amd64|i386)\\b)\\w", "Gantry imports only guests for x86"},
+        {"(amd-sev|intel-tdx):", "its memory would not be encrypted here. If it runs without "
+                                 "that, remove the setting on Proxmox VE first"},
+    };
+    for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
+        g_autofree char *line = find_line(config, rows[i].pattern);
+        if (line)
+            g_ptr_array_add(source->refusals, g_strdup_printf("'%s': %s", line, rows[i].why));
+    }
+}
+
+/* A system that was installed on IDE may have no other driver at boot. Linux has a SCSI disk
+ * under /dev/disk/by-id with the name of its drive, which is where GRUB looks for it. */
+static void keep_disks(GuestSpec *spec, gboolean genuine)
+{
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        if (!disk->label)
+            continue;
+        if (g_str_has_prefix(disk->label, "ide"))
+            disk->bus = g_strcmp0(spec->machine, "q35") == 0 ? "sata" : "ide";
+        else if (genuine && g_str_has_prefix(disk->label, "scsi") && !disk->cdrom &&
+                 !disk->serial && g_strcmp0(spec->ostype, "l26") == 0)
+            disk->serial = guest_spec_take(spec, g_strconcat("drive-", disk->label, NULL));
+    }
+}
+
+/* Images for 'qmrestore --unique', such as those of NixOS, have zeros. */
+static void drop_empty_macs(GuestSource *source)
+{
+    for (GuestNicSpec *nic = source->spec->nics; nic; nic = nic->next)
+        if (g_strcmp0(nic->mac, "00:00:00:00:00:00") == 0) {
+            GUEST_UNSET(nic, mac);
+            guest_source_change(source,
+                                "net%d gets a new MAC address, since it has no valid one",
+                                (int)nic->index);
+        }
+}
+
+void proxmox_same_finish(GuestSource *source, const char *config)
+{
+    GuestSpec *spec = source->spec;
+    g_auto(GStrv) idle = proxmox_config_idle(spec);
+    for (char **line = idle; *line; line++)
+        guest_source_change(source, "'%s' has no effect here", *line);
+    refuse_essentials(source, config);
+    drop_empty_macs(source);
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (disk->volume) /* as people know it there */
+            disk->volume = guest_spec_take(spec, proxmox_volume_id(disk->volume, TRUE));
+    if (spec->kind != GUEST_KIND_VM) {
+        if (source->id_map)
+            GUEST_SET(spec, unprivileged, true);
+        if (spec->unprivileged && !has_line(config, "features:.*\\bkeyctl="))
+            guest_source_change(source, "it may use keyctl here, unlike on Proxmox VE: the "
+                                        "setting keyctl=no forbids that");
+        return;
+    }
+    /* Only proxmox_source_config() names volumes so, and its guests had libvirt's hardware. */
+    source->proxmox_slots = !has_line(config, "\\w+: local:vm-\\d+-disk-");
+    keep_disks(spec, source->proxmox_slots);
+    tell_differences(source, config);
+}

@@ -1,0 +1,316 @@
+/* A vzdump archive as a source: its beginning is read when it is opened, and all of it again
+ * for the disks. */
+#include "backend/base/error.h"
+#include "backend/formats/format.h"
+#include "backend/formats/vzdump/proxmox.h"
+#include "backend/formats/vzdump/tar.h"
+#include "backend/formats/vzdump/vma_format.h"
+#include "backend/formats/vzdump/vzdump.h"
+
+#include <string.h>
+
+enum { THREADS = 3 }; /* one reads while others wait for their writes */
+
+typedef struct {
+    GuestSource base;
+    BackupStore *store;
+    ImportFile *file; /* where it is in no store */
+} Source;
+
+static ImportInput *open_input(const GuestSource *source, gboolean trusted, GError **error)
+{
+    const Source *self = (const Source *)source;
+    if (self->file)
+        return import_input_open_file(self->file, trusted, error);
+    int file = vzdump_store_open_file(self->store, source->name, error);
+    return file < 0 ? NULL : import_input_open(file, trusted, error);
+}
+
+/* ---- a VM ---- */
+
+typedef struct {
+    ImportInput *input;
+    VmaReader *reader;
+} Vma;
+
+static void vma_clear(Vma *vma)
+{
+    vma_reader_free(vma->reader);
+    import_input_close(vma->input);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Vma, vma_clear)
+
+static gssize read_input(gpointer input, void *data, size_t length, GError **error)
+{
+    return import_input_read(input, data, length, error);
+}
+
+static gboolean vma_open(Vma *vma, const GuestSource *source, gboolean trusted, GError **error)
+{
+    return (vma->input = open_input(source, trusted, error)) &&
+           (vma->reader = vma_reader_new(read_input, vma->input, error));
+}
+
+/* Its number; 0: the archive has none of that name. */
+static guint find_device(const Vma *vma, const char *name)
+{
+    for (guint i = 1; i < VMA_DEVICES; i++)
+        if (g_strcmp0(vma_reader_devices(vma->reader)[i].name, name) == 0)
+            return i;
+    return 0;
+}
+
+static gboolean open_vm(GuestSource *source, const char *group, GError **error)
+{
+    g_auto(Vma) vma = {0};
+    ProxmoxDrive drives[VMA_DEVICES];
+    guint count = 0;
+    if (!vma_open(&vma, source, FALSE, error))
+        return FALSE;
+    g_autofree char *config = vma_reader_config(vma.reader, proxmox_config_name(GUEST_KIND_VM));
+    source->firewall = vma_reader_config(vma.reader, PROXMOX_FIREWALL);
+    if (!config)
+        return wire_fail(error, WIRE_ERROR_PARSE, "it has no qemu-server.conf");
+    for (const VmaDevice *all = vma_reader_devices(vma.reader), *device = all;
+         device < all + VMA_DEVICES; device++)
+        if (device->name)
+            drives[count++] = (ProxmoxDrive){device->name, device->size};
+    return proxmox_source_fill(source, GUEST_KIND_VM, group, config, drives, count, error);
+}
+
+/* Where the runs of each device go. */
+typedef struct {
+    DiskWriter *image;
+    guint8 *state; /* of the UEFI variables or the TPM */
+    size_t state_size;
+} Sink;
+
+typedef struct {
+    Vma *vma;
+    const Job *job;
+    Sink sinks[VMA_DEVICES];
+    GMutex mutex; /* over the archive, the job and what follows */
+    gboolean over;
+    GError *failure;
+} Copy;
+
+static gboolean next_extent(const Vma *vma, VmaExtent *extent, const Job *job,
+                            const char *doing, GError **error)
+{
+    job_progress(job, 0.98 * import_input_percent(vma->input), doing);
+    return job_continue(job, error) && vma_reader_next(vma->reader, extent, error);
+}
+
+static gboolean write_extent(const Copy *copy, const VmaExtent *extent, GError **error)
+{
+    for (const VmaRun *run = extent->runs; run < extent->runs + extent->count; run++) {
+        const Sink *sink = &copy->sinks[run->device];
+        if (sink->image &&
+            !disk_writer_write(sink->image, run->offset, run->data, run->length, error))
+            return FALSE;
+        if (run->offset < sink->state_size)
+            memcpy(sink->state + run->offset, run->data,
+                   MIN(run->length, sink->state_size - run->offset));
+    }
+    return TRUE;
+}
+
+static gpointer run_copy(gpointer data)
+{
+    Copy *copy = data;
+    g_autofree VmaExtent *extent = g_new(VmaExtent, 1);
+    g_autoptr(GError) error = NULL;
+    for (gboolean more = TRUE; more;) {
+        g_mutex_lock(&copy->mutex);
+        more = !copy->over && !error &&
+               next_extent(copy->vma, extent, copy->job, "restoring disks", &error) &&
+               !extent->end;
+        copy->over = !more;
+        if (error && !copy->failure)
+            copy->failure = g_steal_pointer(&error);
+        g_mutex_unlock(&copy->mutex);
+        if (more)
+            (void)write_extent(copy, extent, &error);
+    }
+    return NULL;
+}
+
+static gboolean read_vm(GuestSource *source, const GuestSourceRead *read, GError **error)
+{
+    static const char *const states[] = {PROXMOX_EFI_DRIVE, PROXMOX_TPM_DRIVE};
+    g_auto(Vma) vma = {0};
+    Copy copy = {&vma, read->job};
+    GThread *threads[THREADS];
+    if (!vma_open(&vma, source, read->trusted, error))
+        return FALSE;
+    const VmaDevice *devices = vma_reader_devices(vma.reader);
+    for (const GuestSourceTarget *target = read->targets; target < read->targets + read->count;
+         target++) {
+        guint device = find_device(&vma, guest_source_content(source, target->disk));
+        if (devices[device].size != (guint64)target->disk->size)
+            return wire_fail(error, WIRE_ERROR_CONFLICT, "it has changed during the restore");
+        copy.sinks[device].image = target->image;
+    }
+    for (size_t i = 0; i < G_N_ELEMENTS(states); i++) {
+        guint device = find_device(&vma, states[i]);
+        copy.sinks[device].state_size = MIN(devices[device].size, PROXMOX_STATE_MAX);
+        copy.sinks[device].state = g_malloc0(copy.sinks[device].state_size);
+    }
+    g_mutex_init(&copy.mutex);
+    for (size_t i = 0; i < THREADS; i++)
+        threads[i] = g_thread_new("restore", run_copy, &copy);
+    for (size_t i = 0; i < THREADS; i++)
+        (void)g_thread_join(threads[i]);
+    g_mutex_clear(&copy.mutex);
+    for (guint i = 1; i < VMA_DEVICES; i++) {
+        if (copy.sinks[i].state)
+            proxmox_source_set_state(source, devices[i].name, copy.sinks[i].state,
+                                     copy.sinks[i].state_size);
+        g_free(copy.sinks[i].state);
+    }
+    if (copy.failure)
+        g_propagate_error(error, copy.failure);
+    return copy.failure == NULL;
+}
+
+static gboolean measure_vm(const GuestSource *source, const GuestDiskSpec *disk,
+                           const GuestSourceRead *read, guint64 *bytes, GError **error)
+{
+    g_auto(Vma) vma = {0};
+    g_autofree VmaExtent *extent = g_new0(VmaExtent, 1);
+    guint64 sum = 0;
+    if (!vma_open(&vma, source, read->trusted, error))
+        return FALSE;
+    const guint device = find_device(&vma, guest_source_content(source, disk));
+    while (!extent->end) {
+        if (!next_extent(&vma, extent, read->job, "measuring the data of a disk", error))
+            return FALSE;
+        for (guint i = 0; i < extent->count; i++)
+            sum += extent->runs[i].device == device ? extent->runs[i].length : 0;
+    }
+    *bytes = sum;
+    return TRUE;
+}
+
+/* ---- a container ---- */
+
+static gboolean open_container(GuestSource *source, const char *group, GError **error)
+{
+    g_autoptr(ImportInput) input = open_input(source, FALSE, error);
+    g_autofree guint8 *head = g_malloc(TAR_HEAD);
+    gssize length = input ? import_input_read(input, head, TAR_HEAD, error) : -1;
+    if (length < 0)
+        return FALSE;
+    g_autofree char *config = tar_find_file(head, (size_t)length, TAR_CONFIG);
+    source->firewall = tar_find_file(head, (size_t)length, TAR_FIREWALL);
+    if (!config)
+        return wire_fail(
+            error, WIRE_ERROR_PARSE,
+            "it does not begin with " TAR_CONFIG
+            ". To use a plain root file system, run 'gantry guest create ct --template'");
+    return proxmox_source_fill(source, GUEST_KIND_CT, group, config, NULL, 0, error);
+}
+
+static int compare_volumes(const void *a, const void *b)
+{
+    return strcmp(((const TarVolume *)a)->path, ((const TarVolume *)b)->path);
+}
+
+static gboolean read_container(const GuestSource *source, const GuestSourceRead *read,
+                               GError **error)
+{
+    g_autoptr(ImportInput) input = open_input(source, read->trusted, error);
+    g_autofree TarVolume *volumes = g_new(TarVolume, read->count + 1);
+    for (guint i = 0; i < read->count; i++)
+        volumes[i] = (TarVolume){read->targets[i].disk->path, read->targets[i].directory};
+    qsort(volumes, read->count, sizeof *volumes, compare_volumes);
+    return input && tar_unpack(input, volumes, read->count, &read->ids, read->job, error);
+}
+
+/* ---- the source ---- */
+
+/* The readers say "it". */
+static gboolean name_it(const GuestSource *source, GError **error)
+{
+    if (error && wire_error_code(*error) != WIRE_ERROR_CANCELLED &&
+        wire_error_code(*error) != WIRE_ERROR_NOT_FOUND)
+        g_prefix_error(error, "%s: ", source->name);
+    return FALSE;
+}
+
+static gboolean source_read(GuestSource *source, const GuestSourceRead *read, GError **error)
+{
+    if (read->salvage)
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "salvage",
+            "an archive of vzdump can't be salvaged: nothing behind its damage can be read");
+    return (source->spec->kind == GUEST_KIND_VM ? read_vm(source, read, error)
+                                                : read_container(source, read, error)) ||
+           name_it(source, error);
+}
+
+static gboolean data_size(GuestSource *source, const GuestDiskSpec *disk,
+                          const GuestSourceRead *read, guint64 *bytes, GError **error)
+{
+    return measure_vm(source, disk, read, bytes, error) || name_it(source, error);
+}
+
+static void source_clear(GuestSource *source)
+{
+    g_clear_pointer(&((Source *)source)->file, import_file_unref);
+}
+
+/* Of the store and the file, one is NULL. */
+static GuestSource *source_open(BackupStore *store, ImportFile *file, const char *name,
+                                gboolean vm, const char *group, GError **error)
+{
+    static const GuestSourceOps operations = {source_read, data_size, source_clear};
+    g_autoptr(GuestSource) source = guest_source_new(sizeof(Source), &operations, name);
+    ((Source *)source)->store = store;
+    ((Source *)source)->file = file ? import_file_ref(file) : NULL;
+    source->stored = file ? file->size : 0;
+    gboolean good = vm ? open_vm(source, group, error) : open_container(source, group, error);
+    return good || name_it(source, error) ? g_steal_pointer(&source) : NULL;
+}
+
+GuestSource *vzdump_source_open(BackupStore *store, const char *name, const Job *job,
+                                GError **error)
+{
+    g_autofree char *group = NULL;
+    gint64 time;
+    if (!vzdump_name_split(name, &group, &time, error))
+        return NULL;
+    return source_open(store, NULL, name, g_str_has_prefix(group, "vm"), group, error);
+}
+
+/* ---- as a format of imports ---- */
+
+static gboolean is_vma(const guint8 *head, size_t length)
+{
+    return length >= sizeof VMA_MAGIC - 1 && memcmp(head, VMA_MAGIC, sizeof VMA_MAGIC - 1) == 0;
+}
+
+static gboolean recognise(const guint8 *head, size_t length)
+{
+    g_autofree char *config = tar_find_file(head, length, TAR_CONFIG);
+    return config || is_vma(head, length);
+}
+
+/* A file that has been renamed has its guest's number only in the names of its volumes. */
+static GuestSource *open_file(const ImportFrom *from, const char *id, const Job *job,
+                              GError **error)
+{
+    guint8 head[sizeof VMA_MAGIC];
+    g_autofree char *name = g_path_get_basename(from->file->name), *group = NULL;
+    g_autoptr(ImportInput) input = import_input_open_file(from->file, FALSE, error);
+    const gssize length = input ? import_input_read(input, head, sizeof head, error) : -1;
+    gint64 time;
+    g_clear_pointer(&input, import_input_close);
+    if (length < 0)
+        return wire_fail_prefix_null(error, "%s: ", name);
+    (void)vzdump_name_split(name, &group, &time, NULL);
+    return source_open(NULL, from->file, name, is_vma(head, (size_t)length), group, error);
+}
+
+const ImportFormat import_format_vzdump = {
+    .name = "vzdump", .noun = "a vzdump archive", .recognise = recognise, .open = open_file};

@@ -1,0 +1,133 @@
+#include "backend/formats/vzdump/tar.h"
+
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/formats/child.h"
+#include "backend/formats/vzdump/tar_acl.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define ROOT "/volumes" /* in the cell */
+
+enum { BLOCK = 512, NAME_SIZE = 100, SIZE_AT = 124, SIZE_SIZE = 12, TYPE_AT = 156 };
+enum { PIECE = 1 << 20, END_MARK = 2 * BLOCK };
+
+/* Extended headers are members like any other here, and are passed over. */
+char *tar_find_file(const guint8 *head, size_t length, const char *name)
+{
+    for (size_t at = 0; at + BLOCK <= length;) {
+        const char *member = (const char *)head + at;
+        g_autofree char *digits = g_strndup(member + SIZE_AT, SIZE_SIZE);
+        guint64 size;
+        at += BLOCK;
+        if (!g_ascii_string_to_unsigned(g_strstrip(digits), 8, 0, length - at, &size, NULL))
+            return NULL;
+        if (strncmp(member, name, NAME_SIZE) == 0 &&
+            (member[TYPE_AT] == '0' || !member[TYPE_AT]))
+            return g_strndup(member + BLOCK, size);
+        at += (size + BLOCK - 1) / BLOCK * BLOCK;
+    }
+    return NULL;
+}
+
+void tar_cell(GStrvBuilder *argv, const TarVolume *volumes, guint count, const ArchiveIds *ids,
+              const char *const *more)
+{
+    /* Where it finds no newuidmap, root writes the map itself. So /etc/subuid need not have the
+     * IDs before the container exists, and a failed import leaves no entry there. */
+    if (ids->count)
+        g_strv_builder_add_many(argv, "env", "PATH=/nonexistent", "/usr/bin/lxc-usernsexec",
+                                NULL);
+    for (const ArchiveIdRange *range = ids->ranges; range < ids->ranges + ids->count; range++) {
+        g_autofree char *map = g_strdup_printf("%c:%u:%u:%u", range->groups ? 'g' : 'u',
+                                               range->inside, range->first, range->count);
+        g_strv_builder_add_many(argv, "-m", map, NULL);
+    }
+    if (ids->count)
+        g_strv_builder_add_many(argv, "--", "/usr/bin/env",
+                                "PATH=/usr/sbin:/usr/bin:/sbin:/bin", NULL);
+    g_strv_builder_add_many(argv, "bwrap", "--die-with-parent", "--unshare-ipc",
+                            "--unshare-net", "--unshare-pid", "--ro-bind", "/usr", "/usr",
+                            "--symlink", "usr/lib", "/lib", "--symlink", "usr/lib64", "/lib64",
+                            NULL);
+    for (guint i = 0; i < count; i++) {
+        g_autofree char *inside = g_strconcat(ROOT, volumes[i].path, NULL);
+        g_strv_builder_add_many(argv, "--bind", volumes[i].directory, inside, NULL);
+    }
+    for (; more && *more; more++)
+        g_strv_builder_add(argv, *more);
+    g_strv_builder_add_many(argv, "--remount-ro", "/", "--chdir", ROOT, NULL);
+}
+
+static GStrv command(const TarVolume *volumes, guint count, const ArchiveIds *ids)
+{
+    g_autoptr(GStrvBuilder) argv = g_strv_builder_new();
+    tar_cell(argv, volumes, count, ids, NULL);
+    /* The attributes are those that vzdump saves. LXC fills /dev itself. Without --ignore-zeros
+     * a damaged block could pass for the archive's end. */
+    g_strv_builder_add_many(argv, "/usr/bin/tar", "--extract", "--file=-", "--ignore-zeros",
+                            "--blocking-factor=256", "--numeric-owner", "--same-owner",
+                            "--preserve-permissions", "--delay-directory-restore", "--acls",
+                            "--xattrs", "--xattrs-include=user.*",
+                            "--xattrs-include=security.capability", "--warning=no-timestamp",
+                            "--warning=no-unknown-keyword", "--anchored", "--exclude=./dev/*",
+                            "--exclude=" TAR_CONFIG, "--exclude=" TAR_FIREWALL, NULL);
+    return g_strv_builder_end(argv);
+}
+
+/* Until the archive ends or tar does. *whole: it ended with its mark, which tar does not miss.
+ */
+static gboolean feed(ImportInput *input, int tar, const Job *job, gboolean *whole,
+                     GError **error)
+{
+    g_autofree guint8 *piece = g_malloc(PIECE);
+    g_autoptr(TarAcls) acls = tar_acls_new(job);
+    size_t zeros = 0, kept = 0;
+    for (gboolean more = TRUE; more;) {
+        gssize got;
+        job_progress(job, 0.98 * import_input_percent(input), "restoring files");
+        if (!job_continue(job, error) ||
+            (got = import_input_read(input, piece + kept, PIECE - kept, error)) < 0)
+            return FALSE;
+        const size_t filled = kept + (size_t)got, done = tar_acls_pass(acls, piece, filled);
+        more = filled == PIECE;
+        size_t length = more ? done : filled, last = length;
+        while (last > 0 && length - last < END_MARK && piece[last - 1] == 0)
+            last--;
+        zeros = length - last + (last ? 0 : zeros);
+        job_pace(job, length);
+        if (!io_send_all(tar, piece, length))
+            return TRUE;
+        kept = filled - length;
+        memmove(piece, piece + length, kept);
+    }
+    *whole = zeros >= END_MARK;
+    return TRUE;
+}
+
+gboolean tar_unpack(ImportInput *input, const TarVolume *volumes, guint count,
+                    const ArchiveIds *ids, const Job *job, GError **error)
+{
+    g_auto(GStrv) argv = command(volumes, count, ids);
+    g_auto(ImportChild) tar = {0};
+    g_autofree char *messages = NULL;
+    gboolean whole = FALSE;
+    int ends[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
+        return wire_fail(error, WIRE_ERROR_FAILED, "no socket can be made: %s",
+                         g_strerror(errno));
+    gboolean good = import_child_start(&tar, (const char *const *)argv, ends[0], -1, error);
+    (void)close(ends[0]);
+    good = good && feed(input, ends[1], job, &whole, error);
+    (void)close(ends[1]);
+    /* Also after a failure: when its volumes are removed, tar must not be at work in them. */
+    if (tar.process && !import_child_finish(&tar, &messages) && good)
+        return wire_fail(error, WIRE_ERROR_PARSE, "it can't be unpacked: %s", messages);
+    if (good && messages && *messages)
+        job_warn(job, "not all of its files are as they were: %s", messages);
+    return good &&
+           (whole || wire_fail(error, WIRE_ERROR_PARSE, "it is cut short: copy it again"));
+}

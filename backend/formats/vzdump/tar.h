@@ -1,0 +1,50 @@
+/* vzdump/tar - the archive that Proxmox VE's vzdump makes of a container: its configuration,
+ * then its files with those of its mount points, owned by users as the container sees them.
+ *
+ * GNU tar unpacks it, as the container's root and in a cell in which nothing but the new
+ * volumes can be written. Errors say "it" for the archive.
+ */
+#pragma once
+
+#include "backend/backup/pxar/archive.h"
+#include "backend/backup/pxar/ids.h"
+#include "backend/formats/input.h"
+
+#define TAR_CONFIG   "./etc/vzdump/pct.conf"
+#define TAR_FIREWALL "./etc/vzdump/pct.fw"
+#define TAR_HEAD     (256 << 10) /* bytes at the beginning in which those two are looked for */
+
+/* The text of a regular file that lies whole in these first bytes of an archive, or NULL. The
+ * caller frees it. Pure. */
+char *tar_find_file(const guint8 *head, size_t length, const char *name);
+
+typedef struct {
+    const char *path;      /* in the container: "/", "/srv" */
+    const char *directory; /* on the node: empty, and owned by the container's root */
+} TarVolume;
+
+/* Adds the words after which a program of /usr runs in that cell, in the container's root
+ * directory. A volume comes after those that it lies in. more: options of bwrap's; may be NULL.
+ */
+void tar_cell(GStrvBuilder *argv, const TarVolume *volumes, guint count, const ArchiveIds *ids,
+              const char *const *more);
+/* What tar cannot set is a warning of the job. */
+gboolean tar_unpack(ImportInput *input, const TarVolume *volumes, guint count,
+                    const ArchiveIds *ids, const Job *job, GError **error);
+
+/* ---- writing ---- */
+
+typedef struct {
+    gboolean (*write)(gpointer user, const void *data, size_t length, GError **error);
+    gpointer user;
+    guint32 first_id, id_count; /* the container's IDs on the node; 0: it has the node's */
+    const Job *job;
+} TarWriter;
+
+gboolean tar_write_text(const TarWriter *writer, const char *name, const char *text,
+                        GError **error);
+/* All that the reader has, below that path of the container. The job is warned of what tar has
+ * no place for, and of owners that the container does not have. */
+gboolean tar_write_tree(const TarWriter *writer, ArchiveReader *reader, const char *path,
+                        GError **error);
+gboolean tar_write_end(const TarWriter *writer, GError **error);

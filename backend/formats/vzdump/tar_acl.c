@@ -1,0 +1,191 @@
+#include "backend/formats/vzdump/tar_acl.h"
+
+#include "backend/base/text.h"
+#include "backend/formats/ovf/ova.h"
+
+#include <string.h>
+
+#define FIXED_USERS  "/usr/share/base-passwd/passwd.master"
+#define FIXED_GROUPS "/usr/share/base-passwd/group.master"
+
+enum { BLOCK = 512, NAME_SIZE = 100, SIZE_AT = 124, SIZE_SIZE = 12, TYPE_AT = 156 };
+enum { WARNINGS_MAX = 20, SHOWN_MAX = 300 /* bytes */ };
+
+struct TarAcls {
+    const Job *job;
+    GHashTable *numbers; /* as text, by "user:man" and "group:adm" */
+    guint64 skip;        /* bytes before the next header */
+    gboolean lost;       /* it is not known where that is, so nothing is changed any more */
+    guint files;         /* that have lost entries */
+    /* What an extended header has said of the next member. */
+    char *path, *size;
+    GString *dropped;
+};
+
+/* ---- entries ---- */
+
+/* _apt has had a fixed number only since Debian 12. */
+static void read_numbers(GHashTable *numbers, const char *kind, const char *path)
+{
+    g_autofree char *text = NULL;
+    g_auto(GStrv) lines =
+        g_file_get_contents(path, &text, NULL, NULL) ? g_strsplit(text, "\n", -1) : NULL;
+    for (char **line = lines; line && *line; line++) {
+        g_auto(GStrv) fields = g_strsplit(*line, ":", 4);
+        if (g_strv_length(fields) == 4 && *fields[0] != '_')
+            (void)g_hash_table_insert(numbers, g_strconcat(kind, ":", fields[0], NULL),
+                                      g_strdup(fields[2]));
+    }
+}
+
+static gboolean is_number(const char *text)
+{
+    return text[strspn(text, G_CSET_DIGITS)] == '\0';
+}
+
+/* group:adm:r-x, to which star and bsdtar add the number. Newlines fill what it leaves. */
+static void change_entry(TarAcls *acls, char *entry, size_t length)
+{
+    g_autofree char *text = g_strndup(entry, length);
+    g_auto(GStrv) fields = g_strsplit(text, ":", 4);
+    if (g_strv_length(fields) < 3 || is_number(fields[1]))
+        return;
+    g_autofree char *key = g_strconcat(fields[0], ":", fields[1], NULL);
+    const char *number = fields[3] && *fields[3] && is_number(fields[3])
+                             ? fields[3]
+                             : g_hash_table_lookup(acls->numbers, key);
+    g_autofree char *now =
+        number ? g_strconcat(fields[0], ":", number, ":", fields[2], NULL) : NULL;
+    const size_t kept = now ? strlen(now) : 0;
+    memset(entry, '\n', length);
+    if (now && kept <= length)
+        memcpy(entry, now, kept); /* NOLINT: a part of a text has no end */
+    else if (acls->dropped->len < SHOWN_MAX)
+        g_string_append_printf(acls->dropped, "%s%s", acls->dropped->len ? ", " : "", text);
+}
+
+static void change_acl(TarAcls *acls, char *text, size_t length)
+{
+    for (size_t begin = 0, end = 0; begin < length; begin = ++end) {
+        while (end < length && text[end] != '\n' && text[end] != ',')
+            end++;
+        /* No comma may be left without an entry in front of it. */
+        if (end < length)
+            text[end] = '\n';
+        change_entry(acls, text + begin, end - begin);
+    }
+}
+
+/* ---- headers ---- */
+
+static void keep(char **text, const char *value, size_t length)
+{
+    g_free(*text);
+    *text = g_strndup(value, length);
+}
+
+/* Each is "LENGTH KEY=VALUE\n". */
+static void read_records(TarAcls *acls, char *record, size_t left)
+{
+    for (guint64 length; left > 0; record += length, left -= length) {
+        char *key = memchr(record, ' ', left);
+        g_autofree char *digits = key ? g_strndup(record, (size_t)(key - record)) : NULL;
+        if (!key ||
+            !g_ascii_string_to_unsigned(digits, 10, (guint64)(key - record) + 2, G_MAXUINT64,
+                                        &length, NULL) ||
+            length > left)
+            return;
+        const char *end = record + length - 1;
+        char *equals = memchr(key, '=', (size_t)(end - key));
+        if (!equals)
+            return;
+        g_autofree char *name = g_strndup(key + 1, (size_t)(equals - key - 1));
+        const size_t size = (size_t)(end - equals - 1);
+        if (g_str_has_prefix(name, "SCHILY.acl."))
+            change_acl(acls, equals + 1, size);
+        else if (g_str_equal(name, "size"))
+            keep(&acls->size, equals + 1, size);
+        else if (g_str_equal(name, "GNU.sparse.name") ||
+                 (g_str_equal(name, "path") && !acls->path))
+            keep(&acls->path, equals + 1, size);
+    }
+}
+
+static void end_member(TarAcls *acls, const char *head)
+{
+    const char *name = acls->path ? acls->path : head;
+    if (acls->dropped->len && ++acls->files <= WARNINGS_MAX) {
+        g_autofree char *path = wire_text_clean(
+            name, (gssize)strnlen(name, acls->path ? SHOWN_MAX : NAME_SIZE), FALSE);
+        g_autofree char *entries = wire_text_clean(
+            acls->dropped->str, MIN((gssize)acls->dropped->len, SHOWN_MAX), FALSE);
+        job_warn(
+            acls->job,
+            "the ACL of %s has lost %s, since only the old host knows the numbers of these "
+            "names: add them with setfacl%s",
+            path, entries, acls->files == WARNINGS_MAX ? ". Further files are not named" : "");
+    }
+    g_string_truncate(acls->dropped, 0);
+    g_clear_pointer(&acls->path, g_free);
+    g_clear_pointer(&acls->size, g_free);
+}
+
+/* Of what follows the head. GNU's old sparse files have more heads than that says. */
+static gboolean read_size(const TarAcls *acls, const char *head, guint64 *size)
+{
+    const char type = head[TYPE_AT];
+    g_autofree char *digits = g_strndup(head + SIZE_AT, SIZE_SIZE);
+    const gboolean extended = acls->size && type != 'x';
+    *size = 0;
+    return ova_is_tar((const guint8 *)head, BLOCK) && type != 'S' &&
+           (type == '1' || type == '5' ||
+            g_ascii_string_to_unsigned(extended ? acls->size : g_strstrip(digits),
+                                       extended ? 10 : 8, 0, G_MAXINT64, size, NULL));
+}
+
+size_t tar_acls_pass(TarAcls *acls, guint8 *data, size_t length)
+{
+    static const guint8 zeros[BLOCK];
+    for (size_t at = 0; !acls->lost; at += BLOCK) {
+        const size_t passed = MIN(acls->skip, length - at);
+        guint64 size;
+        acls->skip -= passed;
+        at += passed;
+        if (length - at < BLOCK)
+            return at;
+        char *head = (char *)data + at;
+        if (memcmp(head, zeros, BLOCK) == 0 || (acls->lost = !read_size(acls, head, &size)))
+            continue;
+        if (head[TYPE_AT] != 'x')
+            end_member(acls, head);
+        else if (size <= length - at - BLOCK)
+            read_records(acls, head + BLOCK, size);
+        else if (size <= TAR_ACLS_KEPT_MAX - BLOCK)
+            return at;
+        else
+            acls->lost = TRUE;
+        acls->skip = (size + BLOCK - 1) / BLOCK * BLOCK;
+    }
+    return length;
+}
+
+TarAcls *tar_acls_new(const Job *job)
+{
+    TarAcls *acls = g_new(TarAcls, 1);
+    *acls = (TarAcls){job, g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free),
+                      .dropped = g_string_new(NULL)};
+    read_numbers(acls->numbers, "user", FIXED_USERS);
+    read_numbers(acls->numbers, "group", FIXED_GROUPS);
+    return acls;
+}
+
+void tar_acls_free(TarAcls *acls)
+{
+    if (!acls)
+        return;
+    g_hash_table_unref(acls->numbers);
+    g_string_free(acls->dropped, TRUE);
+    g_free(acls->path);
+    g_free(acls->size);
+    g_free(acls);
+}

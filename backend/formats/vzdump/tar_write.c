@@ -1,0 +1,305 @@
+/* Files as members of a pax archive. An extended header says all that does not fit the old one,
+ * and attributes as GNU tar writes them. */
+#include "backend/formats/vzdump/tar.h"
+
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+enum { BLOCK = 512, PIECE = 1 << 20 };
+
+typedef struct {
+    char name[100], mode[8], uid[8], gid[8], size[12], time[12], sum[8], type, link[100],
+        magic[8];
+    char user[32], group[32], major[8], minor[8], rest[167];
+} Head;
+G_STATIC_ASSERT(sizeof(Head) == BLOCK);
+
+static const guint8 zeros[2 * BLOCK];
+
+/* A number that does not fit is 0 here, and stands in the extended header. */
+#define PUT_NUMBER(field, value) put_number(field, sizeof(field), (guint64)(value))
+
+static void put_number(char *field, size_t size, guint64 value)
+{
+    g_snprintf(field, size, "%0*" G_GINT64_MODIFIER "o", (int)size - 1,
+               value >> 3 * (size - 1) ? 0 : value);
+}
+
+static gboolean pad(const TarWriter *writer, guint64 length, GError **error)
+{
+    return writer->write(writer->user, zeros, (BLOCK - length % BLOCK) % BLOCK, error);
+}
+
+static gboolean write_head(const TarWriter *writer, const char *name, char type,
+                           const ArchiveEntry *entry, GError **error)
+{
+    Head head = {.type = type};
+    guint sum = 0;
+    g_strlcpy(head.name, name, sizeof head.name);
+    g_strlcpy(head.link, entry->target ? entry->target : "", sizeof head.link);
+    PUT_NUMBER(head.mode, entry->mode & 07777);
+    PUT_NUMBER(head.uid, entry->uid);
+    PUT_NUMBER(head.gid, entry->gid);
+    PUT_NUMBER(head.size, entry->size);
+    PUT_NUMBER(head.time, entry->modified.tv_sec);
+    PUT_NUMBER(head.major, major(entry->device));
+    PUT_NUMBER(head.minor, minor(entry->device));
+    memcpy(head.magic, "ustar\00000", sizeof head.magic);
+    memset(head.sum, ' ', sizeof head.sum);
+    for (size_t i = 0; i < sizeof head; i++)
+        sum += ((const guint8 *)&head)[i];
+    put_number(head.sum, sizeof head.sum - 1, sum);
+    return writer->write(writer->user, &head, sizeof head, error);
+}
+
+static gboolean write_small(const TarWriter *writer, const char *name, char type,
+                            const char *data, size_t length, GError **error)
+{
+    const ArchiveEntry entry = {.mode = 0644, .size = length};
+    return write_head(writer, name, type, &entry, error) &&
+           writer->write(writer->user, data, length, error) && pad(writer, length, error);
+}
+
+gboolean tar_write_text(const TarWriter *writer, const char *name, const char *text,
+                        GError **error)
+{
+    return write_small(writer, name, '0', text, strlen(text), error);
+}
+
+gboolean tar_write_end(const TarWriter *writer, GError **error)
+{
+    return writer->write(writer->user, zeros, sizeof zeros, error);
+}
+
+/* ---- the extended header ---- */
+
+/* "LENGTH key=value\n", whose length counts its own digits. */
+static void add_record(GString *records, const char *key, const char *value, size_t length)
+{
+    char digits[24];
+    const size_t rest = strlen(key) + length + 3;
+    const size_t guess = rest + (size_t)g_snprintf(digits, sizeof digits, "%zu", rest);
+    g_string_append_printf(records, "%zu %s=",
+                           rest + (size_t)g_snprintf(digits, sizeof digits, "%zu", guess), key);
+    g_string_append_c(g_string_append_len(records, value, (gssize)length), '\n');
+}
+
+G_GNUC_PRINTF(3, 4)
+static void add_text(GString *records, const char *key, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    g_autofree char *text = g_strdup_vprintf(format, arguments);
+    va_end(arguments);
+    add_record(records, key, text, strlen(text));
+}
+
+/* From the kernel's form, rows of tag, permissions and id, to that of acl(5). */
+static void add_acl(GString *records, const char *key, const guint8 *value, size_t length)
+{
+    enum { HEAD = 4, ROW = 8, USER = 2, GROUP = 8, MASK = 16 };
+    g_autoptr(GString) text = g_string_new(NULL);
+    for (const guint8 *row = value + HEAD; length >= HEAD && row + ROW <= value + length;
+         row += ROW) {
+        guint32 id;
+        memcpy(&id, row + 4, sizeof id);
+        g_string_append(text, *row <= USER    ? "user:"
+                              : *row <= GROUP ? "group:"
+                              : *row == MASK  ? "mask:"
+                                              : "other:");
+        if (*row == USER || *row == GROUP)
+            g_string_append_printf(text, "%u", GUINT32_FROM_LE(id));
+        g_string_append_printf(text, ":%c%c%c\n", row[2] & 4 ? 'r' : '-',
+                               row[2] & 2 ? 'w' : '-', row[2] & 1 ? 'x' : '-');
+    }
+    add_record(records, key, text->str, text->len);
+}
+
+typedef struct {
+    const TarWriter *writer;
+    ArchiveReader *reader;
+    guint8 *piece;
+    ArchiveIds ids;
+    guint strangers, sockets, flagged; /* files */
+} Tree;
+
+static void add_attribute(Tree *tree, GString *records, GBytes *saved)
+{
+    const char *given = g_bytes_get_data(saved, NULL);
+    gboolean whole = !g_str_has_prefix(given, ARCHIVE_NODE);
+    g_autoptr(GBytes) attribute =
+        whole ? archive_attribute_map(&tree->ids, ARCHIVE_TO_INSIDE, saved, &whole) : NULL;
+    tree->strangers += !whole && !g_str_has_prefix(given, ARCHIVE_NODE "security.");
+    if (!attribute)
+        return;
+    const char *name = g_bytes_get_data(attribute, NULL), *value = name + strlen(name) + 1;
+    const size_t length = g_bytes_get_size(attribute) - strlen(name) - 1;
+    g_autoptr(GString) key = g_string_new(name);
+    (void)g_string_replace(key, "%", "%25", 0);
+    (void)g_string_replace(key, "=", "%3D", 0);
+    if (g_str_equal(name, ACL_ACCESS) || g_str_equal(name, ACL_DEFAULT))
+        add_acl(records,
+                g_str_equal(name, ACL_ACCESS) ? "SCHILY.acl.access" : "SCHILY.acl.default",
+                (const guint8 *)value, length);
+    else
+        add_record(records, g_string_prepend(key, "SCHILY.xattr.")->str, value, length);
+}
+
+/* ---- a tree ---- */
+
+static guint32 id_inside(Tree *tree, guint32 id)
+{
+    const gboolean known = archive_id_map(&tree->ids, ARCHIVE_TO_INSIDE, FALSE, &id);
+    tree->strangers += !known;
+    return known ? id : ARCHIVE_NOBODY;
+}
+
+static char type_of(mode_t mode)
+{
+    return mode == 0        ? '1'
+           : S_ISLNK(mode)  ? '2'
+           : S_ISCHR(mode)  ? '3'
+           : S_ISBLK(mode)  ? '4'
+           : S_ISDIR(mode)  ? '5'
+           : S_ISFIFO(mode) ? '6'
+                            : '0';
+}
+
+typedef struct {
+    guint64 offset, length;
+} Part;
+
+/* What of a file is no hole, in whole blocks as tar reads them. The last part ends where the
+ * file does, so it may be empty. */
+static GArray *find_parts(const Tree *tree, guint64 size)
+{
+    GArray *parts = g_array_new(FALSE, FALSE, sizeof(Part));
+    for (Part part = {0}; part.offset + part.length < size;) {
+        part.offset += part.length;
+        guint64 hole = archive_reader_run(tree->reader, part.offset, size - part.offset, TRUE);
+        part.offset += part.offset + hole < size ? hole - hole % BLOCK : hole;
+        /* The rest of that hole's last block is data. */
+        const guint64 data = MIN(part.offset + BLOCK, size);
+        part.length =
+            data - part.offset + archive_reader_run(tree->reader, data, size - data, FALSE);
+        part.length = MIN((part.length + BLOCK - 1) / BLOCK * BLOCK, size - part.offset);
+        g_array_append_val(parts, part);
+    }
+    return parts;
+}
+
+/* GNU's sparse format 1.0: the member is a list of the parts, and their bytes. Returns that
+ * list, which is empty for a file without holes, and sets the member's size. */
+static GString *map_parts(const GArray *parts, const char *path, GString *records,
+                          guint64 *size)
+{
+    GString *map = g_string_new(NULL);
+    if (parts->len == 0 || g_array_index(parts, Part, 0).length == *size)
+        return map;
+    add_text(records, "GNU.sparse.major", "1");
+    add_text(records, "GNU.sparse.minor", "0");
+    add_text(records, "GNU.sparse.name", "%s", path);
+    add_text(records, "GNU.sparse.realsize", "%" G_GUINT64_FORMAT, *size);
+    g_string_printf(map, "%u\n", parts->len);
+    *size = 0;
+    for (guint i = 0; i < parts->len; i++) {
+        const Part *part = &g_array_index(parts, Part, i);
+        g_string_append_printf(map, "%" G_GUINT64_FORMAT "\n%" G_GUINT64_FORMAT "\n",
+                               part->offset, part->length);
+        *size += part->length;
+    }
+    g_string_append_len(map, (const char *)zeros, (gssize)(-map->len % BLOCK));
+    *size += map->len;
+    return map;
+}
+
+static gboolean write_parts(const Tree *tree, const GArray *parts, GError **error)
+{
+    const TarWriter *writer = tree->writer;
+    for (guint i = 0; i < parts->len; i++) {
+        const Part *part = &g_array_index(parts, Part, i);
+        for (guint64 done = 0; done < part->length; done += PIECE) {
+            const size_t length = MIN(part->length - done, PIECE);
+            if (!archive_reader_content(tree->reader, part->offset + done, tree->piece, length,
+                                        error) ||
+                !writer->write(writer->user, tree->piece, length, error))
+                return FALSE;
+        }
+    }
+    return TRUE;
+}
+
+/* top: the path of the tree's root. */
+static gboolean write_entry(Tree *tree, const char *top, const char *path,
+                            const ArchiveEntry *saved, GError **error)
+{
+    ArchiveEntry entry = *saved;
+    g_autoptr(GString) records = g_string_new(NULL);
+    g_autofree char *first = entry.mode ? NULL : g_build_filename(top, entry.target, NULL);
+    tree->flagged += entry.flags != 0;
+    if (S_ISSOCK(entry.mode)) {
+        tree->sockets++;
+        return TRUE;
+    }
+    entry.target = first ? first : entry.target;
+    entry.uid = first ? 0 : id_inside(tree, entry.uid);
+    entry.gid = first ? 0 : id_inside(tree, entry.gid);
+    add_text(records, "path", "%s", path);
+    if (entry.target)
+        add_text(records, "linkpath", "%s", entry.target);
+    g_autoptr(GArray) parts = find_parts(tree, entry.size);
+    g_autoptr(GString) map = map_parts(parts, path, records, &entry.size);
+    if (entry.size >> 33) /* the old header has 11 octal digits */
+        add_text(records, "size", "%" G_GUINT64_FORMAT, entry.size);
+    add_text(records, "uid", "%u", entry.uid);
+    add_text(records, "gid", "%u", entry.gid);
+    add_text(records, "mtime", "%" G_GINT64_FORMAT ".%09ld", (gint64)entry.modified.tv_sec,
+             entry.modified.tv_sec < 0 ? 0 : entry.modified.tv_nsec);
+    for (guint i = 0; i < entry.attributes->len; i++)
+        add_attribute(tree, records, entry.attributes->pdata[i]);
+    return write_small(tree->writer, "./PaxHeader", 'x', records->str, records->len, error) &&
+           write_head(tree->writer, path, type_of(entry.mode), &entry, error) &&
+           tree->writer->write(tree->writer->user, map->str, map->len, error) &&
+           write_parts(tree, parts, error) && pad(tree->writer, entry.size, error);
+}
+
+gboolean tar_write_tree(const TarWriter *writer, ArchiveReader *reader, const char *path,
+                        GError **error)
+{
+    g_autofree guint8 *piece = g_malloc(PIECE);
+    g_autofree char *top = g_build_filename(".", path, "/", NULL);
+    g_autoptr(GString) directory = g_string_new(top); /* with its last slash */
+    Tree tree = {writer, reader, piece, archive_ids_simple(writer->first_id, writer->id_count)};
+    ArchiveEvent event;
+    const ArchiveEntry *entry;
+    for (;;) {
+        if (!archive_reader_next(reader, &event, &entry, error))
+            return FALSE;
+        if (event == ARCHIVE_END)
+            break;
+        if (event == ARCHIVE_LEAVE) {
+            const char *slash = memrchr(directory->str, '/', directory->len - 1);
+            g_string_truncate(directory, slash ? (gsize)(slash + 1 - directory->str) : 0);
+            continue;
+        }
+        g_autofree char *name = g_strconcat(
+            directory->str, entry->name, S_ISDIR(entry->mode) && entry->depth ? "/" : "", NULL);
+        if (!write_entry(&tree, top, name, entry, error))
+            return FALSE;
+        if (S_ISDIR(entry->mode))
+            g_string_assign(directory, name);
+    }
+    if (tree.strangers)
+        job_warn(writer->job,
+                 "%s: %u owners, ACL entries or attributes are the node's, which the container "
+                 "can't see: such owners become nobody, and the others are left out",
+                 path, tree.strangers);
+    if (tree.flagged)
+        job_warn(writer->job,
+                 "%s: the chattr attributes and subvolume marks of %u files are left out", path,
+                 tree.flagged);
+    if (tree.sockets)
+        job_log(writer->job, "%s: %u sockets are left out", path, tree.sockets);
+    return TRUE;
+}

@@ -1,0 +1,79 @@
+/* vzdump/vma - the archive that Proxmox VE's vzdump makes of a VM.
+ *
+ * A header with the configuration files and the devices, then extents of up to 59 clusters of
+ * 64 KiB, in any order. Nothing in it is trusted: each cluster of each device must come exactly
+ * once, and none outside of its device. Only heads have checksums, so damaged data goes
+ * unnoticed unless the compressor's checksum finds it.
+ *
+ * Pure, but for what the caller's function does. Errors are WIRE_ERROR_PARSE and that
+ * function's, and say "it" for the archive. Format: vma_spec.txt of Proxmox's pve-qemu.
+ */
+#pragma once
+
+#include <glib.h>
+
+enum { VMA_CLUSTER = 64 << 10, VMA_ROWS = 59, VMA_DEVICES = 256 };
+#define VMA_SIZE_MAX (G_GUINT64_CONSTANT(64) << 40) /* bytes of all devices together */
+
+typedef struct {
+    const char *name; /* drive-scsi0: letters, digits and "_.-"; NULL: there is none */
+    guint64 size;     /* bytes; not 0 */
+} VmaDevice;
+
+/* Data of a device. What no run has is zeros. */
+typedef struct {
+    guint device;
+    guint64 offset;
+    size_t length;
+    const guint8 *data; /* in its extent */
+} VmaRun;
+
+typedef struct {
+    gboolean end; /* the archive is over, and was whole */
+    guint count;
+    VmaRun runs[VMA_ROWS];
+    guint8 data[VMA_ROWS * VMA_CLUSTER];
+} VmaExtent;
+
+/* As import_input_read(). */
+typedef gssize (*VmaRead)(gpointer user, void *data, size_t length, GError **error);
+
+typedef struct VmaReader VmaReader;
+
+/* Reads the header. */
+VmaReader *vma_reader_new(VmaRead read, gpointer user, GError **error);
+void vma_reader_free(VmaReader *reader);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(VmaReader, vma_reader_free)
+
+/* VMA_DEVICES of them, by their numbers. Borrowed. */
+const VmaDevice *vma_reader_devices(const VmaReader *reader);
+/* The text of a configuration file, or NULL. The caller frees it. */
+char *vma_reader_config(const VmaReader *reader, const char *name);
+/* Of those that it has. The caller frees them. */
+GStrv vma_reader_config_names(const VmaReader *reader);
+/* When it was made, in seconds since 1970. */
+gint64 vma_reader_time(const VmaReader *reader);
+gboolean vma_reader_next(VmaReader *reader, VmaExtent *extent, GError **error);
+
+/* ---- writing ---- */
+
+typedef gboolean (*VmaWrite)(gpointer user, const void *data, size_t length, GError **error);
+
+typedef struct VmaWriter VmaWriter;
+
+typedef struct {
+    const char *name, *text; /* one without a text ends a list */
+} VmaConfig;
+
+/* Writes the header. The devices get the numbers from 1 on; time is in seconds since 1970.
+ * WIRE_ERROR_LIMIT. */
+VmaWriter *vma_writer_new(VmaWrite write, gpointer user, const VmaConfig *configs,
+                          const VmaDevice *devices, guint count, gint64 time, GError **error);
+void vma_writer_free(VmaWriter *writer);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(VmaWriter, vma_writer_free)
+
+/* Once for each cluster of each device. data has VMA_CLUSTER bytes, zeros past the device's
+ * end; NULL: it is all zeros. */
+gboolean vma_writer_add(VmaWriter *writer, guint device, guint64 offset, const guint8 *data,
+                        GError **error);
+gboolean vma_writer_finish(VmaWriter *writer, GError **error);

@@ -1,0 +1,305 @@
+#include "backend/formats/vzdump/vzdump.h"
+
+#include "backend/backup/name.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/formats/backup.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { NOTES_MAX = 64 << 10, LOG_HEAD = 4096 };
+
+typedef struct {
+    char *name, *group;
+    gint64 time;
+} Entry;
+
+typedef struct {
+    BackupStore base;
+    int directory;
+    GArray *entries; /* as they were when it was opened: by group, the newest first */
+} Dumps;
+
+static gboolean split(const char *name, char **group, gint64 *time)
+{
+    static const char pattern[] =
+        "^vzdump-(?=qemu.*[.]vma|lxc.*[.]t)(?:qemu|lxc)-([1-9]\\d{0,8})-"
+        "(\\d{4})_(\\d\\d)_(\\d\\d)-(\\d\\d)_(\\d\\d)_(\\d\\d)[.](?:tgz|(?:vma|tar)(?:[.](?:"
+        "zst|gz|lzo))?)\\z";
+    static GRegex *regex;
+    if (g_once_init_enter(&regex))
+        g_once_init_leave(&regex, g_regex_new(pattern, G_REGEX_RAW, 0, NULL));
+    g_autoptr(GMatchInfo) match = NULL;
+    int numbers[7];
+    if (!g_regex_match(regex, name, 0, &match))
+        return FALSE;
+    for (size_t i = 0; i < G_N_ELEMENTS(numbers); i++) {
+        g_autofree char *digits = g_match_info_fetch(match, (gint)i + 1);
+        numbers[i] = (int)g_ascii_strtoll(digits, NULL, 10);
+    }
+    g_autoptr(GDateTime) moment = g_date_time_new_local(numbers[1], numbers[2], numbers[3],
+                                                        numbers[4], numbers[5], numbers[6]);
+    if (!moment)
+        return FALSE;
+    *group = g_strdup_printf("%s/%d", g_str_has_prefix(name, "vzdump-qemu") ? "vm" : "ct",
+                             numbers[0]);
+    *time = g_date_time_to_unix(moment);
+    return TRUE;
+}
+
+gboolean vzdump_name_split(const char *name, char **group, gint64 *time, GError **error)
+{
+    return split(name, group, time) ||
+           wire_fail_field(error, WIRE_ERROR_PARAMS, "backup",
+                           "an archive of vzdump is named like "
+                           "vzdump-qemu-100-2026_12_17-20_00_00.vma.zst, not %s",
+                           name);
+}
+
+char *vzdump_name(const char *group, gint64 time)
+{
+    GuestKind kind = GUEST_KIND_VM;
+    (void)guest_backup_kind(group, &kind, NULL);
+    g_autoptr(GDateTime) moment = g_date_time_new_from_unix_local(time);
+    g_autofree char *when = g_date_time_format(moment, "%Y_%m_%d-%H_%M_%S");
+    return g_strdup_printf(kind == GUEST_KIND_VM ? "vzdump-qemu-%s-%s.vma.zst"
+                                                 : "vzdump-lxc-%s-%s.tar.zst",
+                           strrchr(group, '/') + 1, when);
+}
+
+static int directory_of(const BackupStore *store)
+{
+    return ((const Dumps *)store)->directory;
+}
+
+/* The log is named after the archive without its endings, the others after all of it. */
+static char *beside(const char *name, const char *ending)
+{
+    int length = (int)(g_str_equal(ending, ".log") ? strcspn(name, ".") : strlen(name));
+    return g_strdup_printf("%.*s%s", length, name, ending);
+}
+
+static gboolean is_protected(const BackupStore *store, const char *name)
+{
+    g_autofree char *mark = beside(name, ".protected");
+    return faccessat(directory_of(store), mark, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+/* ---- the list ---- */
+
+static json_t *word_after(const char *head, const char *label)
+{
+    const char *found = strstr(head, label), *text = found ? found + strlen(label) : "";
+    size_t length = strspn(text, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "_.-/");
+    return length ? json_stringn(text, length) : NULL;
+}
+
+/* BackupInfo, from the log: the archive has the name too, but would have to be unpacked. */
+static json_t *read_info(const BackupStore *store, const char *name)
+{
+    char head[LOG_HEAD + 1] = "";
+    g_autofree char *log = beside(name, ".log");
+    int file = openat(directory_of(store), log, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (file >= 0) {
+        (void)io_read_up_to_at(file, head, LOG_HEAD, 0);
+        (void)close(file);
+    }
+    return json_pack("{s:o*,s:o*,s:o*}", "name", word_after(head, " Name: "), "native",
+                     word_after(head, VZDUMP_LOG_GUEST), "job",
+                     word_after(head, VZDUMP_LOG_JOB));
+}
+
+static Backup *read_backup(const BackupStore *store, const Entry *entry)
+{
+    struct stat status = {0};
+    g_autofree char *notes_name = beside(entry->name, ".notes");
+    g_autoptr(GString) notes = io_read_file(directory_of(store), notes_name, NOTES_MAX);
+    Backup *backup = g_new(Backup, 1);
+    *backup = (Backup){g_strdup(entry->name), g_strdup(entry->group), entry->time,
+                       .is_protected = is_protected(store, entry->name)};
+    if (fstatat(directory_of(store), entry->name, &status, 0) != 0 || !S_ISREG(status.st_mode))
+        backup->problem = g_strdup("it is not a file that can be read");
+    else
+        backup->manifest =
+            json_pack("{s:[{s:s,s:I}],s:{s:o,s:o}}", "files", "filename", entry->name, "size",
+                      (json_int_t)status.st_size, "unprotected", "notes",
+                      wire_string(notes ? g_strchomp(notes->str) : NULL), "gantry",
+                      read_info(store, entry->name));
+    return backup;
+}
+
+static gboolean dumps_groups(BackupStore *store, GPtrArray *groups, GError **error)
+{
+    const GArray *entries = ((Dumps *)store)->entries;
+    for (guint i = 0; i < entries->len; i++) {
+        const Entry *entry = &g_array_index(entries, Entry, i);
+        if (i == 0 || !g_str_equal(entry->group, entry[-1].group))
+            g_ptr_array_add(groups, g_strdup(entry->group));
+    }
+    return TRUE;
+}
+
+static gboolean dumps_list(BackupStore *store, const char *group, GPtrArray *backups,
+                           GError **error)
+{
+    const GArray *entries = ((Dumps *)store)->entries;
+    for (guint i = 0; i < entries->len; i++)
+        if (g_str_equal(g_array_index(entries, Entry, i).group, group))
+            g_ptr_array_add(backups, read_backup(store, &g_array_index(entries, Entry, i)));
+    return TRUE;
+}
+
+/* ---- one archive ---- */
+
+static gboolean refuse(GError **error, const char *what, const char *name)
+{
+    return wire_fail(error, WIRE_ERROR_STORAGE, "can't %s the backup %s: %s", what, name,
+                     g_strerror(errno));
+}
+
+static gboolean find(const BackupStore *store, const char *name, GError **error)
+{
+    const GArray *entries = ((const Dumps *)store)->entries;
+    for (guint i = 0; i < entries->len; i++)
+        if (g_str_equal(g_array_index(entries, Entry, i).name, name))
+            return TRUE;
+    return wire_fail(error, WIRE_ERROR_NOT_FOUND, "there is no backup %s in %s", name,
+                     store->label);
+}
+
+static gboolean remove_beside(const BackupStore *store, const char *name, const char *ending)
+{
+    g_autofree char *file = beside(name, ending);
+    return unlinkat(directory_of(store), file, 0) == 0 || errno == ENOENT;
+}
+
+static gboolean write_beside(const BackupStore *store, const char *name, const char *ending,
+                             const char *text)
+{
+    g_autofree char *file = beside(name, ending);
+    return io_replace_file(directory_of(store), file, text, strlen(text), 0644, TRUE);
+}
+
+static gboolean dumps_remove(BackupStore *store, const char *name, GError **error)
+{
+    if (!find(store, name, error))
+        return FALSE;
+    if (is_protected(store, name))
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "the backup %s is protected: end that with 'gantry backup set --protected=no'",
+            name);
+    return (remove_beside(store, name, "") && remove_beside(store, name, ".notes") &&
+            remove_beside(store, name, ".log")) ||
+           refuse(error, "delete", name);
+}
+
+static gboolean dumps_protect(BackupStore *store, const char *name, gboolean on, GError **error)
+{
+    return find(store, name, error) && ((on ? write_beside(store, name, ".protected", "")
+                                            : remove_beside(store, name, ".protected")) ||
+                                        refuse(error, "change", name));
+}
+
+static gboolean dumps_set_notes(BackupStore *store, const char *name, const char *notes,
+                                GError **error)
+{
+    return find(store, name, error) &&
+           (write_beside(store, name, ".notes", notes) || refuse(error, "change", name));
+}
+
+int vzdump_store_open_file(BackupStore *store, const char *name, GError **error)
+{
+    struct stat status;
+    if (!find(store, name, error))
+        return -1;
+    int file = -1;
+    errno = EINVAL;
+    if (fstatat(directory_of(store), name, &status, 0) == 0 && S_ISREG(status.st_mode))
+        file = openat(directory_of(store), name, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+    if (file < 0)
+        (void)refuse(error, "open", name);
+    return file;
+}
+
+/* ---- the store ---- */
+
+static void entry_clear(gpointer data)
+{
+    g_free(((Entry *)data)->name);
+    g_free(((Entry *)data)->group);
+}
+
+static gint compare_entries(gconstpointer a, gconstpointer b)
+{
+    const Entry *one = a, *other = b;
+    int order = strcmp(one->group, other->group);
+    return order ? order : strcmp(other->name, one->name);
+}
+
+char *vzdump_store_add(BackupStore *store, GuestSource *source, const Job *job, guint64 *size,
+                       GError **error)
+{
+    const BackupInfo info = backup_info(backup_source_reader(source)->manifest);
+    struct stat status = {0};
+    gint64 time;
+    g_autofree char *group = NULL;
+    if (!backup_name_split(source->name, &group, &time, error))
+        return NULL;
+    g_autofree char *name = vzdump_name(group, time);
+    g_autofree char *path = g_build_filename(store->label, name, NULL);
+    g_autofree char *log =
+        g_strconcat(VZDUMP_LOG_GUEST, info.uuid ? info.uuid : WIRE_OR(info, native, ""), "\n",
+                    info.job ? VZDUMP_LOG_JOB : NULL, info.job, "\n", NULL);
+    if (!vzdump_export(source, path, log, job, error))
+        return NULL;
+    (void)stat(path, &status);
+    *size = (guint64)status.st_size;
+    GArray *entries = ((Dumps *)store)->entries;
+    g_array_append_val(entries, ((Entry){g_strdup(name), g_steal_pointer(&group), time}));
+    g_array_sort(entries, compare_entries);
+    return g_steal_pointer(&name);
+}
+
+static void dumps_close(BackupStore *store)
+{
+    (void)close(directory_of(store));
+    g_array_unref(((Dumps *)store)->entries);
+    g_free(store->label);
+    g_free(store);
+}
+
+BackupStore *vzdump_store_open(const char *directory, GError **error)
+{
+    static const BackupStoreOps operations = {.close = dumps_close,
+                                              .groups = dumps_groups,
+                                              .list = dumps_list,
+                                              .remove = dumps_remove,
+                                              .protect = dumps_protect,
+                                              .set_notes = dumps_set_notes};
+    int opened = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (opened < 0)
+        return wire_fail_null(
+            error,
+            errno == ENOENT || errno == ENOTDIR ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_UNAVAILABLE,
+            "the directory of archives %s can't be opened: %s", directory, g_strerror(errno));
+    Dumps *dumps = g_new(Dumps, 1);
+    *dumps = (Dumps){
+        {&operations, g_strdup(directory)}, opened, g_array_new(FALSE, FALSE, sizeof(Entry))};
+    g_array_set_clear_func(dumps->entries, entry_clear);
+    g_autoptr(GDir) listing = g_dir_open(directory, 0, NULL);
+    for (const char *name; listing && (name = g_dir_read_name(listing));) {
+        Entry entry;
+        if (!split(name, &entry.group, &entry.time))
+            continue;
+        entry.name = g_strdup(name);
+        g_array_append_val(dumps->entries, entry);
+    }
+    g_array_sort(dumps->entries, compare_entries);
+    return &dumps->base;
+}

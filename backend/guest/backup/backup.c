@@ -1,0 +1,97 @@
+#include "backend/guest/backup/backup.h"
+
+#include "backend/base/error.h"
+#include "backend/guest/spec/spec.h"
+#include "backend/wire/message.h"
+
+char *guest_backup_tree_name(guint place, const char *ending)
+{
+    return place ? g_strdup_printf("mp%u%s", place - 1, ending)
+                 : g_strconcat("root", ending, NULL);
+}
+
+gboolean guest_backup_kind(const char *group, GuestKind *kind, GError **error)
+{
+    g_autofree char *above = g_path_get_dirname(group), *type = g_path_get_basename(above);
+    return guest_kind_from_name(type, kind) ||
+           wire_fail(error, WIRE_ERROR_STATE,
+                     "the backups of %s are not of a VM or a container", group);
+}
+
+/* A container's root and cloud-init's seed are what the guest can't come back without. */
+static gboolean can_stay_out(const GuestDiskSpec *disk)
+{
+    return disk && disk->own && disk->name && !disk->seed && g_strcmp0(disk->path, "/") != 0;
+}
+
+void guest_backup_exclude(GuestBackup *backup, const GuestSpec *spec)
+{
+    const char *name;
+    size_t own = 0;
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        own += disk->own && !disk->seed;
+        if (backup->every_disk || !can_stay_out(disk) ||
+            !(disk->no_backup || wire_strings_contain(backup->exclude_disks, disk->name) ||
+              (disk->label && wire_strings_contain(backup->exclude_disks, disk->label))))
+            continue;
+        json_array_append_new(backup->excluded, wire_string(disk->name));
+        job_log(backup->job, "disk %s is left out, as %s", disk->name,
+                disk->no_backup ? "its setting says" : "asked");
+    }
+    if (own > 0 && json_array_size(backup->excluded) == own)
+        job_warn(backup->job, "all its disks are left out: the backup has only its definition");
+    /* A job's lists are for all its guests. */
+    const char *level = backup->info.job ? "" : JOB_WARNING;
+    for (gsize i = 0; (name = wire_strings_at(backup->exclude_disks, i)); i++)
+        if (!can_stay_out(guest_spec_disk(spec, name)))
+            job_log(backup->job, "%sit has no disk %s that can be left out", level, name);
+    if (json_array_size(backup->excluded))
+        backup->info.excluded_disks = wire_strings(backup->excluded);
+    if (backup->exclude_paths.count && spec->kind == GUEST_KIND_VM) {
+        job_log(backup->job, "%sno paths are left out: a VM's disks are backed up whole",
+                level);
+        return;
+    }
+    backup->info.excluded_paths = backup->exclude_paths;
+    for (gsize i = 0; (name = wire_strings_at(backup->exclude_paths, i)); i++)
+        job_log(backup->job, "paths that match %s are left out", name);
+}
+
+gboolean guest_backup_note(const GuestBackup *backup, json_t *extra, GError **error)
+{
+    json_object_update(extra, (json_t *)(gintptr)backup->note);
+    gboolean good = job_note(backup->job, extra, error);
+    json_decref(extra);
+    return good;
+}
+
+gboolean guest_backup_finish(GuestBackup *backup, GError **error)
+{
+    if (!packer_wait(backup->packer, error) || !backup->add_last(backup, error))
+        return FALSE;
+    backup->info.stored = (gint64)packer_stats(backup->packer).stored;
+    job_progress(backup->job, 99, "bringing the backup to the disk");
+    g_autoptr(json_t) unprotected = json_pack(
+        "{s:o,s:s*}", "gantry", backup_info_of_json(&backup->info), "notes", backup->notes);
+    return backup_writer_finish(backup->writer, unprotected, error);
+}
+
+BackupIndex *guest_backup_known(const GuestBackup *backup, const char *file)
+{
+    BackupSession *session = backup->writer->session;
+    if (backup->full || !backup->before || !backup_reader_has(backup->before, file))
+        return NULL;
+    g_autoptr(GError) error = NULL;
+    g_autoptr(BackupIndex) index = backup_reader_index(backup->before, file, &error);
+    if (!index) {
+        job_log(backup->job, "%s; everything is read", error->message);
+        return NULL;
+    }
+    for (guint i = 0; i < index->count; i++)
+        if (!session->store->ops->has_chunk(session, backup_index_digest(index, i))) {
+            job_log(backup->job, "a chunk of %s of the last backup is missing; all is read",
+                    file);
+            return NULL;
+        }
+    return g_steal_pointer(&index);
+}

@@ -1,0 +1,243 @@
+#include "backend/guest/backup/boot_test.h"
+
+#include "backend/base/error.h"
+#include "backend/base/text.h"
+#include "backend/guest/backup/backup.h"
+#include "backend/storage/tree/tree.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+enum { POLL_US = 250000, LINE_MAX_BYTES = 200, RESERVE_PART = 20, ID_LENGTH = 8 };
+static const guint64 RESERVE_MAX = G_GUINT64_CONSTANT(4) << 30;
+
+char *boot_test_path(const char *scratch)
+{
+    g_autofree char *uuid = g_uuid_string_random();
+    return g_strdup_printf("%s/." BOOT_TEST_PREFIX "%s", scratch, uuid);
+}
+
+static void boot_test_clear(BootTest *test)
+{
+    g_free(test->name);
+    g_free(test->uuid);
+    g_free(test->verdict.text);
+    g_string_free(test->line, TRUE);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(BootTest, boot_test_clear)
+
+/* A path that is not from boot_test_path() gives no UUID. */
+static BootTest test_at(const GuestSettings *settings, const char *path)
+{
+    g_autofree char *base = g_path_get_basename(path);
+    const char *uuid =
+        g_str_has_prefix(base, "." BOOT_TEST_PREFIX) ? base + strlen("." BOOT_TEST_PREFIX) : "";
+    return (BootTest){.settings = settings,
+                      .path = path,
+                      .name = g_strdup_printf(BOOT_TEST_PREFIX "%.*s", ID_LENGTH, uuid),
+                      .uuid = g_uuid_string_is_valid(uuid) ? g_strdup(uuid) : NULL,
+                      .line = g_string_new(NULL)};
+}
+
+/* ---- watching the copy ---- */
+
+void boot_test_decide(BootTest *test, gboolean passed, const char *what)
+{
+    const gint64 seconds = (g_get_monotonic_time() - test->started) / G_USEC_PER_SEC;
+    if (!test->verdict.text)
+        test->verdict =
+            (BootVerdict){passed, g_strdup_printf("%s after %d s", what, (int)seconds)};
+}
+
+/* "login: " or "HOST login: ", as getty asks. */
+static void take_byte(BootTest *test, char byte)
+{
+    GString *line = test->line;
+    if (byte == '\n' || byte == '\r' || byte == '\0') {
+        test->line_ended = TRUE;
+        return;
+    }
+    if (test->line_ended)
+        g_string_truncate(line, 0);
+    test->line_ended = FALSE;
+    if (line->len < LINE_MAX_BYTES)
+        g_string_append_c(line, byte);
+    if (byte == ' ' && g_str_has_suffix(line->str, "login: ") &&
+        g_regex_match_simple("^(?!Last )(\\S* )?login: $", line->str, G_REGEX_RAW, 0))
+        boot_test_decide(test, TRUE, "it showed a login prompt");
+}
+
+void boot_test_read(BootTest *test, int console)
+{
+    char bytes[1 << 16];
+    const ssize_t length = console < 0 ? 0 : read(console, bytes, sizeof bytes);
+    for (ssize_t i = 0; i < length; i++)
+        take_byte(test, bytes[i]);
+}
+
+gboolean boot_test_goes_on(BootTest *test)
+{
+    if (!test->started)
+        test->started = g_get_monotonic_time();
+    else if (!test->verdict.text)
+        g_usleep(POLL_US);
+    job_progress(test->job, -1, "waiting for the copy to boot");
+    if (g_get_monotonic_time() - test->started > (gint64)test->seconds * G_USEC_PER_SEC)
+        boot_test_decide(test, FALSE, "no agent and no login prompt");
+    return !test->verdict.text && job_continue(test->job, NULL);
+}
+
+/* ---- its job: ends before the scratch storage is full ---- */
+
+typedef struct {
+    BootTest *test;
+    const Job *job; /* the caller's */
+    gint full;      /* atomic */
+    guint volumes;
+    gboolean booting;
+} Run;
+
+/* Bytes that may still be taken. Guests that have their disks there need the rest. */
+static guint64 spare_space(const char *path)
+{
+    struct statvfs status;
+    if (statvfs(path, &status) != 0)
+        return G_MAXUINT64;
+    const guint64 available = (guint64)status.f_bavail * status.f_frsize;
+    const guint64 reserve =
+        MIN((guint64)status.f_blocks * status.f_frsize / RESERVE_PART, RESERVE_MAX);
+    return available - MIN(available, reserve);
+}
+
+static gboolean lacks_space(const BootTest *test, GError **error)
+{
+    g_autofree char *scratch = g_path_get_dirname(test->path);
+    return wire_fail_field(error, WIRE_ERROR_STORAGE, "scratch",
+                           "%s has too little free space for the copy: name another storage "
+                           "with --scratch",
+                           scratch);
+}
+
+static void on_progress(double percent, const char *doing, gpointer user)
+{
+    job_progress(((const Run *)user)->job, percent, doing);
+}
+
+/* What a restore warns of is no matter for a copy that is deleted. */
+static void on_log(const char *line, gpointer user)
+{
+    job_log(((const Run *)user)->job, "the copy: %s",
+            line + (g_str_has_prefix(line, JOB_WARNING) ? strlen(JOB_WARNING) : 0));
+}
+
+static gboolean on_cancelled(gpointer user)
+{
+    Run *run = user;
+    if (spare_space(run->test->path) == 0)
+        g_atomic_int_set(&run->full, TRUE);
+    return g_atomic_int_get(&run->full) || !job_continue(run->job, NULL);
+}
+
+/* ---- the restore ---- */
+
+static gboolean make_image(const char *path, guint64 size)
+{
+    const guint64 block = 4096;
+    int file = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    gboolean made =
+        file >= 0 && ftruncate(file, (off_t)((size + block - 1) / block * block)) == 0;
+    if (file >= 0)
+        (void)close(file);
+    return made;
+}
+
+/* Only the container's root gets to its files, some of which are setuid. */
+static gboolean make_tree(const BootTest *test, const char *path, const VolumeSpec *volume)
+{
+    return chown(test->path, 0, volume->gid) == 0 && chmod(test->path, 0710) == 0 &&
+           mkdir(path, 0755) == 0 && chown(path, volume->uid, volume->gid) == 0;
+}
+
+static gboolean make_volume(const GuestRestore *restore, const GuestDiskSpec *disk,
+                            VolumeSpec volume, StorageAddress *address, GError **error)
+{
+    Run *run = restore->user;
+    const gboolean tree = volume.format == STORAGE_TREE;
+    if (volume.reserve > spare_space(run->test->path))
+        return lacks_space(run->test, error);
+    g_autofree char *path = g_strdup_printf("%s/disk-%u", run->test->path, run->volumes++);
+    if (!(tree ? make_tree(run->test, path, &volume) : make_image(path, volume.size)))
+        return wire_fail(error, WIRE_ERROR_FAILED, "%s can't be made: %s", path,
+                         g_strerror(errno));
+    *address = (StorageAddress){STORAGE_AT_FILE, g_steal_pointer(&path), NULL,
+                                tree ? STORAGE_TREE : STORAGE_RAW};
+    return TRUE;
+}
+
+static gboolean boot(const GuestRestore *restore, const GuestSpec *spec, GError **error)
+{
+    Run *run = restore->user;
+    run->booting = TRUE;
+    return guest_driver_of(spec->kind)
+               ->saver->tester->boot(run->test, restore->source, spec, error) &&
+           (run->test->verdict.text || job_continue(restore->job, error));
+}
+
+static gboolean restore_and_boot(Run *run, GuestSource *source, GError **error)
+{
+    BootTest *test = run->test;
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(json_t) journal = json_object(), remarks = json_array();
+    const GuestRestore restore = {.settings = test->settings,
+                                  .source = source,
+                                  .native = test->uuid,
+                                  .name = test->name,
+                                  .make = make_volume,
+                                  .use = boot,
+                                  .user = run,
+                                  .journal = journal,
+                                  .remarks = remarks,
+                                  .job = test->job};
+    if (guest_restore(&restore, &failure))
+        return TRUE;
+    if (run->full)
+        return lacks_space(test, error);
+    const WireErrorCode code = wire_error_code(failure); /* of damaged and missing chunks */
+    if (run->booting || (code != WIRE_ERROR_PARSE && code != WIRE_ERROR_NOT_FOUND))
+        return wire_pass(error, &failure);
+    test->verdict.text = wire_text_clean(failure->message, -1, FALSE);
+    return TRUE;
+}
+
+gboolean boot_test_run(const GuestSettings *settings, GuestSource *source, const char *path,
+                       guint seconds, const Job *job, BootVerdict *verdict, GError **error)
+{
+    static const JobEvents events = {on_progress, on_log, on_cancelled, NULL};
+    g_auto(BootTest) test = test_at(settings, path);
+    Run run = {&test, job};
+    const Job watched = {&events, &run, job ? job->limit : NULL};
+    test.job = &watched;
+    test.seconds = seconds;
+    if (mkdir(path, 0700) != 0 || chmod(path, 0711) != 0)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", path,
+                         g_strerror(errno));
+    if (!restore_and_boot(&run, source, error))
+        return FALSE;
+    g_autofree char *line = wire_text_clean(test.line->str, -1, FALSE);
+    if (!test.verdict.passed && *line)
+        job_log(job, "the last line on the copy's console: %s", line);
+    *verdict = (BootVerdict){test.verdict.passed, g_steal_pointer(&test.verdict.text)};
+    return TRUE;
+}
+
+gboolean boot_test_remove(const GuestSettings *settings, GuestKind kind, const char *path,
+                          GError **error)
+{
+    g_auto(BootTest) test = test_at(settings, path);
+    return !test.uuid || (guest_driver_of(kind)->saver->tester->stop(&test, error) &&
+                          tree_remove(path, error));
+}

@@ -1,0 +1,70 @@
+#include "backend/guest/backup/guard.h"
+
+#include <sys/resource.h>
+
+enum { LOOK_US = 500000, LOOKS = 6 };
+
+struct GuestGuard {
+    gboolean (*is_due)(gpointer user);
+    void (*let_go)(gpointer user);
+    gpointer user;
+    GThread *thread;
+    GMutex mutex; /* over stopped */
+    GCond stopping;
+    gboolean stopped;
+    gboolean acted; /* the thread's own until it has ended */
+};
+
+/* Whether the guard is still needed after that time. */
+static gboolean rest(GuestGuard *guard)
+{
+    gint64 until = g_get_monotonic_time() + LOOK_US;
+    g_mutex_lock(&guard->mutex);
+    while (!guard->stopped && g_cond_wait_until(&guard->stopping, &guard->mutex, until))
+        ;
+    gboolean needed = !guard->stopped;
+    g_mutex_unlock(&guard->mutex);
+    return needed;
+}
+
+static gpointer run(gpointer data)
+{
+    GuestGuard *guard = data;
+    /* Of this thread alone: a guest waits for it, however nice the backup is. */
+    (void)setpriority(PRIO_PROCESS, 0, 0);
+    for (int due = 0; !guard->acted && rest(guard);) {
+        due = guard->is_due(guard->user) ? due + 1 : 0;
+        if (due < LOOKS)
+            continue;
+        guard->let_go(guard->user);
+        guard->acted = TRUE;
+    }
+    return NULL;
+}
+
+GuestGuard *guest_guard_start(gboolean (*is_due)(gpointer user), void (*let_go)(gpointer user),
+                              gpointer user)
+{
+    GuestGuard *guard = g_new0(GuestGuard, 1);
+    guard->is_due = is_due;
+    guard->let_go = let_go;
+    guard->user = user;
+    g_mutex_init(&guard->mutex);
+    g_cond_init(&guard->stopping);
+    guard->thread = g_thread_new("guard", run, guard);
+    return guard;
+}
+
+gboolean guest_guard_stop(GuestGuard *guard)
+{
+    g_mutex_lock(&guard->mutex);
+    guard->stopped = TRUE;
+    g_cond_signal(&guard->stopping);
+    g_mutex_unlock(&guard->mutex);
+    (void)g_thread_join(guard->thread);
+    gboolean acted = guard->acted;
+    g_mutex_clear(&guard->mutex);
+    g_cond_clear(&guard->stopping);
+    g_free(guard);
+    return acted;
+}

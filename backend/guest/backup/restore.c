@@ -1,0 +1,474 @@
+#include "backend/guest/backup/restore.h"
+
+#include "backend/base/error.h"
+#include "backend/guest/backup/backup.h"
+#include "backend/guest/spec/check.h"
+#include "backend/guest/spec/fields.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/image/copy.h"
+#include "backend/storage/image/server.h"
+#include "backend/wire/message.h"
+
+#include <unistd.h>
+
+/* A disk that comes back, and what it is written through. */
+typedef struct {
+    const GuestDiskSpec *saved; /* the source's */
+    GuestDiskSpec *disk;        /* the restored guest's */
+    StorageAddress address;
+    ImageServer server;
+    DiskWriter *writer;
+} Volume;
+
+typedef struct {
+    const GuestRestore *restore;
+    const GuestDriver *driver;
+    GuestSpec *spec; /* of the restored guest */
+    GArray *volumes;
+    GuestSourceRead read;
+} Restoring;
+
+gboolean guest_restore_is_partial(const GuestRestore *restore)
+{
+    return restore->over && restore->disks.count > 0;
+}
+
+/* ---- the definition ---- */
+
+static void drop_boot_entries(GuestSpec *spec)
+{
+    json_t *left = guest_spec_take_json(spec, json_array());
+    const char *name;
+    for (gsize i = 0; (name = wire_strings_at(spec->boot, i)); i++)
+        if (guest_spec_disk(spec, name) || guest_spec_nic(spec, guest_nic_index(name)))
+            json_array_append_new(left, json_string(name));
+    if (spec->boot.count)
+        spec->boot = wire_strings(left);
+}
+
+/* What the spec names of the place where it was means nothing here, so disks get an address at
+ * which nothing is, until their volumes are made. */
+static void detach_disks(const GuestRestore *restore, const GuestDriver *driver)
+{
+    GuestSource *source = restore->source;
+    GuestSpec *spec = source->spec;
+    guint count = 0;
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        g_autofree char *path =
+            g_strdup_printf("/nonexistent/%s-0-disk-%u", guest_kind_name(spec->kind), count++);
+        const StorageAddress nowhere = {STORAGE_AT_FILE, path, NULL, driver->volume_format};
+        if (disk->cdrom && disk->volume)
+            guest_source_change(source, "its CD drive is empty: it had %s", disk->volume);
+        guest_spec_set_address(spec, disk, disk->cdrom ? NULL : &nowhere);
+        disk->storage = disk->image = NULL;
+        if (disk->cdrom || guest_source_content(source, disk) ||
+            (disk->seed && restore->complete))
+            continue;
+        if (disk->seed)
+            guest_source_warn(
+                source, "it comes back without its cloud-init drive, which no such backup has");
+        else if (restore->imported)
+            guest_source_warn(
+                source,
+                "it comes back without its disk %s%s%s, which is not in %s: back it "
+                "up with backup=1, or import the guest from its host",
+                disk->label ? disk->label : disk->name, disk->path ? " at " : "",
+                disk->path ? disk->path : "", source->name);
+        else
+            guest_source_warn(source,
+                              "it comes back without its disk %s, which is not in the backup",
+                              disk->label ? disk->label : disk->name);
+        guest_spec_remove(spec, disk);
+    }
+}
+
+gboolean guest_restore_describe(const GuestRestore *restore, GError **error)
+{
+    GuestSource *source = restore->source;
+    GuestSpec *spec = source->spec;
+    const GuestDriver *driver = guest_driver_of(spec->kind);
+    detach_disks(restore, driver);
+    if (spec->kind == GUEST_KIND_CT && !spec->unprivileged)
+        (restore->imported ? guest_source_change : guest_source_warn)(
+            source,
+            "it is privileged: its root is the node's, so start it only if you trust %s",
+            restore->imported ? "where it comes from" : "the backup");
+    drop_boot_entries(spec);
+    spec->name = restore->name;
+    if (spec->genid) { /* which tells the system that it may have gone back in time */
+        spec->genid = guest_spec_take(spec, g_uuid_string_random());
+        guest_source_change(source, "it gets a new VM generation ID");
+    }
+    if (spec->onboot && !restore->imported)
+        guest_source_warn(
+            source,
+            "it does not start with the node until you run 'gantry guest set %s --onboot'",
+            restore->name);
+    GUEST_UNSET(spec, onboot);
+    guest_spec_complete(spec, NULL);
+    if (!guest_spec_check(spec, NULL, error))
+        return wire_fail_prefix(error, "the guest in %s can't be made: ", source->name);
+    spec->definition = guest_spec_take(spec, driver->saver->restorer->describe(restore, error));
+    return spec->definition != NULL;
+}
+
+/* Whoever can write to the storage may have put it there, so a person must trust it. */
+static gboolean check_trust(const GuestRestore *restore, const GuestRestorer *restorer,
+                            const char *definition, GError **error)
+{
+    g_autofree char *what = restore->trusted ? NULL : restorer->find_privilege(definition);
+    return !what ||
+           wire_fail_field(error, WIRE_ERROR_STATE, "trust",
+                           "the guest in %s reaches into this node, by '%.200s'. If you "
+                           "know that, restore it with --trust",
+                           restore->source->name, what);
+}
+
+/* A guest that takes another's place gets that one's, NIC by NIC. */
+static void choose_macs(const GuestRestore *restore, GuestSpec *spec, const GuestSpec *present)
+{
+    if (restore->same_macs && !present)
+        return;
+    for (GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
+        const GuestNicSpec *old = guest_spec_nic(present, nic->index);
+        if (nic->mac)
+            nic->mac =
+                guest_spec_take(spec, old && old->mac ? g_strdup(old->mac) : guest_mac_new());
+    }
+    if (!present && guest_spec_seed(spec) && !restore->complete)
+        job_warn(restore->job,
+                 "cloud-init knows its network cards by their old MACs, so it has no network "
+                 "until you "
+                 "give it an address of its own: gantry guest set %s --address=...",
+                 restore->name);
+}
+
+static gboolean is_connected_alike(const GuestNicSpec *one, const GuestNicSpec *other)
+{
+    return g_strcmp0(one->source, other->source) == 0 && one->vlan == other->vlan &&
+           g_strcmp0(one->trunks, other->trunks) == 0 && one->disconnect == other->disconnect &&
+           one->no_firewall == other->no_firewall;
+}
+
+static char *describe_connection(const GuestNicSpec *nic)
+{
+    if (!nic)
+        return g_strdup("absent");
+    GString *text = g_string_new(NULL);
+    g_string_printf(text, "on %s", nic->source ? nic->source : "no network");
+    if (nic->vlan)
+        g_string_append_printf(text, ", VLAN %d", (int)nic->vlan);
+    if (nic->trunks)
+        g_string_append_printf(text, ", trunks %s", nic->trunks);
+    if (nic->disconnect)
+        g_string_append(text, ", disconnected");
+    if (nic->no_firewall)
+        g_string_append(text, ", without firewall");
+    return g_string_free(text, FALSE);
+}
+
+void guest_warn_reconnected(const GuestDriver *driver, const GuestSettings *settings,
+                            const char *native, const GuestSpec *before, const Job *job)
+{
+    g_autoptr(GuestSpec) after = before ? driver->spec(settings, native, TRUE, NULL) : NULL;
+    for (const GuestNicSpec *nic = after ? after->nics : NULL; nic; nic = nic->next) {
+        const GuestNicSpec *old = guest_spec_nic(before, nic->index);
+        if (old && is_connected_alike(nic, old))
+            continue;
+        g_autofree char *now = describe_connection(nic), *was = describe_connection(old);
+        job_warn(
+            job,
+            "net%d of %s is %s again, as in the snapshot; it was %s. Change it with 'gantry "
+            "guest nic-set'",
+            (int)nic->index, after->name, now, was);
+    }
+}
+
+/* Restoring data must not move a guest out of its tenant's network or past its firewall. The
+ * NIC's model and addresses stay the backup's, since the restored system is set up for them. */
+static void keep_connection(const GuestRestore *restore, GuestNicSpec *nic,
+                            const GuestNicSpec *current)
+{
+    const char *was = nic->source ? nic->source : "no network";
+    if (!current) {
+        job_warn(restore->job, "%s gets the NIC net%d back from the backup, connected to %s",
+                 restore->name, (int)nic->index, was);
+        return;
+    }
+    if (g_strcmp0(nic->address, current->address) != 0 ||
+        g_strcmp0(nic->address6, current->address6) != 0)
+        job_warn(restore->job,
+                 "net%d of %s has the backup's IP configuration again: check it with 'gantry "
+                 "guest show %s'",
+                 (int)nic->index, restore->name, restore->name);
+    if (is_connected_alike(nic, current))
+        return;
+    json_array_append_new(restore->remarks,
+                          json_sprintf("net%d keeps its current connection; --old-network "
+                                       "restores the backup's, to %s",
+                                       (int)nic->index, was));
+#define KEEP(field) (nic->field = current->field, nic->given.field = current->given.field)
+    KEEP(connection);
+    KEEP(bridge);
+    KEEP(network);
+    KEEP(vlan);
+    KEEP(trunks);
+    KEEP(disconnect);
+    KEEP(no_firewall);
+#undef KEEP
+    nic->source = current->source;
+}
+
+/* ---- which disks ---- */
+
+static gboolean check_wanted(const Restoring *restoring, GError **error)
+{
+    const GuestSource *source = restoring->restore->source;
+    const char *wanted;
+    for (gsize i = 0; (wanted = wire_strings_at(restoring->restore->disks, i)); i++) {
+        const GuestDiskSpec *saved = guest_spec_disk(source->spec, wanted);
+        gboolean has = guest_source_content(source, saved) != NULL;
+        if (has && guest_spec_disk(restoring->spec, saved->name))
+            continue;
+        g_autoptr(GString) there = g_string_new(NULL);
+        for (saved = source->spec->disks; saved; saved = saved->next)
+            if (guest_source_content(source, saved))
+                g_string_append_printf(there, " %s", saved->name);
+        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "disks",
+                               "the %s has no disk %s; the backup has%s", has ? "VM" : "backup",
+                               wanted, there->str);
+    }
+    return TRUE;
+}
+
+static gboolean comes_back(const GuestRestore *restore, const GuestDiskSpec *saved)
+{
+    return guest_source_content(restore->source, saved) &&
+           (!restore->disks.count || wire_strings_contain(restore->disks, saved->name) ||
+            (saved->label && wire_strings_contain(restore->disks, saved->label)));
+}
+
+/* The restored guest must neither write to another's disk, nor fail to start for want of a CD.
+ */
+static void leave_out(const Restoring *restoring, GuestDiskSpec *disk)
+{
+    const Job *job = restoring->restore->job;
+    if (disk->own) {
+        job_warn(job, "it comes back without its disk %s", disk->name);
+        guest_spec_remove(restoring->spec, disk);
+    } else if (disk->cdrom && disk->address.path && access(disk->address.path, F_OK) != 0) {
+        job_log(job, "its drive %s is empty: %s is not on this node", disk->name, disk->source);
+        guest_spec_set_address(restoring->spec, disk, NULL);
+    } else if (disk->path) {
+        job_log(job, "%s is the node's directory %s, which no backup has", disk->path,
+                disk->source);
+    }
+}
+
+static void choose_disks(const Restoring *restoring)
+{
+    const GuestRestore *restore = restoring->restore;
+    for (GuestDiskSpec *disk = restoring->spec->disks; disk; disk = disk->next) {
+        const Volume volume = {guest_spec_disk(restore->source->spec, disk->name), disk};
+        if (comes_back(restore, volume.saved))
+            g_array_append_val(restoring->volumes, volume);
+        else if (disk->name && !guest_restore_is_partial(restore) &&
+                 !(disk->seed && restore->complete))
+            leave_out(restoring, disk);
+    }
+}
+
+/* ---- their volumes ---- */
+
+static gboolean resize(const GuestRestore *restore, const StorageAddress *address, guint64 size,
+                       GError **error)
+{
+    g_auto(StorageHandle) handle = {0};
+    return storage_handle_at(restore->settings->storages, address, &handle, error) &&
+           storage_driver_permits(handle.driver, address->format, STORAGE_CAN_RESIZE, FALSE,
+                                  error) &&
+           handle.driver->resize(&handle, size, error);
+}
+
+/* Where a storage has less free space than the disk's size, the data must fit. QEMU refuses to
+ * write past the page cache to a raw file that does not end at a block's end. */
+static gboolean make_image(const Restoring *restoring, Volume *volume, GError **error)
+{
+    const GuestRestore *restore = restoring->restore;
+    const guint64 block = 4096, saved = (guint64)volume->saved->size;
+    VolumeSpec wanted = {.format = volume->disk->seed ? STORAGE_RAW : STORAGE_QCOW2,
+                         .size = saved,
+                         .reserve = saved};
+    g_autoptr(GError) failure = NULL;
+    if (!restore->make(restore, volume->disk, wanted, &volume->address, &failure)) {
+        guint64 data = saved;
+        if (wire_error_code(failure) == WIRE_ERROR_STORAGE &&
+            !restore->source->ops->data_size(restore->source, volume->saved, &restoring->read,
+                                             &data, error))
+            return FALSE;
+        wanted.reserve = (data / CHUNK_SIZE + 1) * CHUNK_SIZE;
+        if (wanted.reserve >= saved)
+            return wire_pass(error, &failure);
+        if (!restore->make(restore, volume->disk, wanted, &volume->address, error))
+            return FALSE;
+    }
+    gboolean raw =
+        volume->address.kind == STORAGE_AT_FILE && volume->address.format == STORAGE_RAW;
+    guint64 size = raw ? (saved + block - 1) / block * block : saved;
+    if (size > saved)
+        job_log(restore->job, "disk %s is rounded up to a multiple of 4 KiB",
+                volume->disk->name);
+    return size == wanted.size || resize(restore, &volume->address, size, error);
+}
+
+/* from, to: its part of the job's progress, in percent. */
+static gboolean open_volume(const Restoring *restoring, Volume *volume, double from, double to,
+                            GError **error)
+{
+    const GuestRestore *restore = restoring->restore;
+    guint32 user = 0, group = 0;
+    (void)archive_id_map(&restoring->read.ids, ARCHIVE_TO_NODE, FALSE, &user);
+    (void)archive_id_map(&restoring->read.ids, ARCHIVE_TO_NODE, TRUE, &group);
+    const VolumeSpec tree = {.format = STORAGE_TREE, .uid = user, .gid = group};
+    if (restoring->driver->volume_format == STORAGE_TREE)
+        return restore->make(restore, volume->disk, tree, &volume->address, error);
+    if (!make_image(restoring, volume, error) ||
+        !image_server_start(&volume->server, &volume->address,
+                            storage_format_name(volume->address.format), FALSE, error))
+        return FALSE;
+    const DiskServer server = {volume->server.socket, "",           volume->disk->name,
+                               .job = restore->job,   .from = from, .to = to};
+    volume->writer = disk_writer_new(&server, volume->address.stale_block);
+    return TRUE;
+}
+
+/* After its files are there: they may take more space than they did, without compression or
+ * shared extents. */
+static void limit_tree(const GuestRestore *restore, const Volume *volume)
+{
+    const guint64 limit = (guint64)volume->saved->size;
+    g_autoptr(GError) failure = NULL;
+    if (!limit || resize(restore, &volume->address, limit, &failure))
+        return;
+    g_autofree char *size = g_format_size_full(limit, G_FORMAT_SIZE_IEC_UNITS);
+    job_warn(restore->job, "volume %s has lost its size limit of %s: %s", volume->disk->name,
+             size, failure->message);
+}
+
+/* Afterwards its content is on the disk. */
+static gboolean close_volume(const GuestRestore *restore, Volume *volume, GError **error)
+{
+    if (volume->writer)
+        return disk_writer_flush(volume->writer, error) &&
+               image_server_stop(&volume->server, error);
+    int problem = storage_copy_settle(volume->address.path);
+    if (problem)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be brought to the disk: %s",
+                         volume->address.path, g_strerror(problem));
+    limit_tree(restore, volume);
+    return TRUE;
+}
+
+static void volume_clear(gpointer data)
+{
+    Volume *volume = data;
+    disk_writer_free(volume->writer);
+    (void)image_server_stop(&volume->server, NULL);
+    storage_address_clear(&volume->address);
+}
+
+static gboolean restore_disks(Restoring *restoring, GError **error)
+{
+    const GuestRestore *restore = restoring->restore;
+    Volume *volumes = (Volume *)(void *)restoring->volumes->data;
+    const guint count = restoring->volumes->len;
+    g_autofree GuestSourceTarget *targets = g_new(GuestSourceTarget, count + 1);
+    double all = 1, done = 0;
+    for (guint i = 0; i < count; i++)
+        all += (double)volumes[i].saved->size;
+    for (guint i = 0; i < count; i++) {
+        const double from = done;
+        done += 98 * (double)volumes[i].saved->size / all;
+        if (!open_volume(restoring, &volumes[i], from, done, error))
+            return FALSE;
+        targets[i] = (GuestSourceTarget){volumes[i].saved, volumes[i].writer,
+                                         volumes[i].writer ? NULL : volumes[i].address.path,
+                                         volumes[i].writer ? volumes[i].server.socket : NULL};
+    }
+    GuestSourceRead read = restoring->read;
+    read.targets = targets;
+    read.count = count;
+    if (!restore->source->ops->read(restore->source, &read, error))
+        return FALSE;
+    for (guint i = 0; i < count; i++) {
+        if (!close_volume(restore, &volumes[i], error))
+            return FALSE;
+        guest_spec_set_address(restoring->spec, volumes[i].disk, &volumes[i].address);
+    }
+    return TRUE;
+}
+
+/* ---- the whole ---- */
+
+/* What the old disks are worth is for a person to say. */
+static void log_old_disks(const Job *job, const GuestSpec *present, const GuestSpec *spec)
+{
+    for (const GuestDiskSpec *old = present ? present->disks : NULL; old; old = old->next) {
+        const GuestDiskSpec *now = guest_spec_disk(spec, old->name);
+        if (old->own && old->source && (!now || g_strcmp0(now->source, old->source) != 0))
+            job_log(job, "the old disk %s stays in %s, unused: remove it when you are sure",
+                    old->name, old->source);
+    }
+}
+
+gboolean guest_restore(const GuestRestore *restore, GError **error)
+{
+    GuestSource *source = restore->source;
+    const GuestDriver *driver = guest_driver_of(source->spec->kind);
+    const GuestRestorer *restorer = driver->saver->restorer;
+    g_autoptr(GuestSpec) present = NULL;
+    if ((!restore->use && !restorer->check(restore, &present, error)) ||
+        (!source->spec->definition && !guest_restore_describe(restore, error)))
+        return FALSE;
+    const char *definition =
+        present && restore->disks.count ? present->definition : source->spec->definition;
+    g_autoptr(GuestSpec) saved = driver->read_spec(definition, error);
+    if (!saved || (!restore->use && !check_trust(restore, restorer, definition, error)))
+        return FALSE;
+    g_autoptr(GuestSpec) spec = guest_spec_copy(saved);
+    g_autoptr(GArray) volumes = g_array_new(FALSE, FALSE, sizeof(Volume));
+    g_array_set_clear_func(volumes, volume_clear);
+    Restoring restoring = {restore,
+                           driver,
+                           spec,
+                           volumes,
+                           {.ids = restorer->ids ? restorer->ids(definition) : (ArchiveIds){0},
+                            .salvage = restore->salvage,
+                            .trusted = restore->trusted,
+                            .job = restore->job,
+                            .shut_down = restore->shut_down}};
+    if (!check_wanted(&restoring, error))
+        return FALSE;
+    choose_disks(&restoring);
+    if (!restore_disks(&restoring, error) || !job_continue(restore->job, error))
+        return FALSE;
+    if (restore->use)
+        return restore->use(restore, spec, error);
+    /* A new volume may have the path that the saved one had, and is another all the same: of
+     * another format, and on no other image. */
+    for (guint i = 0; i < volumes->len; i++)
+        guest_spec_disk(saved, g_array_index(volumes, Volume, i).disk->name)->source = "";
+    choose_macs(restore, spec, present);
+    for (GuestNicSpec *nic = spec->nics; nic && present && !restore->old_network;
+         nic = nic->next)
+        keep_connection(restore, nic, guest_spec_nic(present, nic->index));
+    if ((restore->complete && !restore->complete(restore, spec, error)) ||
+        !restorer->define(restore, saved, spec, present, error))
+        return FALSE;
+    for (guint i = 0; i < source->changes->len; i++)
+        json_array_append_new(restore->remarks, wire_string(source->changes->pdata[i]));
+    for (guint i = 0; i < source->warnings->len; i++)
+        job_warn(restore->job, "%s", (char *)source->warnings->pdata[i]);
+    log_old_disks(restore->job, present, spec);
+    return TRUE;
+}

@@ -1,0 +1,455 @@
+/* Saving a VM: running ones through frozen.h, others from their images. */
+#include "backend/backup/disk.h"
+#include "backend/guest/backup/boot_test.h"
+#include "backend/guest/backup/guard.h"
+#include "backend/guest/backup/restore.h"
+#include "backend/guest/kvm/backup/frozen.h"
+#include "backend/guest/kvm/disk.h"
+#include "backend/guest/kvm/monitor.h"
+#include "backend/guest/kvm/observe/events.h"
+#include "backend/guest/kvm/spec/spec.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/image/server.h"
+#include "backend/wire/compat.h"
+#include "backend/wire/message.h"
+
+#include <libvirt/libvirt.h>
+#include <string.h>
+
+/* ---- names of disks ---- */
+
+/* As Proxmox names them: the bus and a number, from the letters of libvirt's target. */
+static char *archive_name(const char *target, const char *bus)
+{
+    static const struct {
+        const char *bus, *name;
+    } names[] = {{"virtio", "virtio"}, {"scsi", "scsi"}, {"sata", "sata"}, {"ide", "ide"}};
+    guint number = 0;
+    for (const char *letter = strlen(target) > 2 ? target + 2 : ""; g_ascii_islower(*letter);
+         letter++)
+        number = number * 26 + (guint)(*letter - 'a' + 1);
+    for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
+        if (g_strcmp0(bus, names[i].bus) == 0 && number > 0)
+            return g_strdup_printf("drive-%s%u" GUEST_BACKUP_IMAGE, names[i].name, number - 1);
+    return g_strdup_printf("drive-%s" GUEST_BACKUP_IMAGE, target);
+}
+
+/* {"vda": "drive-virtio0.img.fidx"} */
+static json_t *name_archives(const GuestSpec *spec)
+{
+    json_t *names = json_object();
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        g_autofree char *archive = disk->name ? archive_name(disk->name, disk->bus) : NULL;
+        if (archive)
+            json_object_set_new(names, disk->name, json_string(archive));
+    }
+    return names;
+}
+
+/* ---- what is no disk ---- */
+
+/* UEFI's variables, a TPM's state: small, and each is written as a whole. One that the VM has
+ * not made yet is no error. */
+static gboolean add_small(const GuestBackup *backup, const char *name, const char *path,
+                          GBytes **kept, GError **error)
+{
+    char *content = NULL;
+    g_autoptr(GError) failure = NULL;
+    gsize length;
+    if (!path || !g_file_test(path, G_FILE_TEST_EXISTS))
+        return TRUE;
+    if (!g_file_get_contents(path, &content, &length, &failure))
+        return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be read: %s", path,
+                         failure->message);
+    *kept = g_bytes_new_take(content, length);
+    return backup_writer_add_blob(backup->writer, name, content, length, error);
+}
+
+static gboolean add_beside(GuestBackup *backup, KvmDomain *domain, const KvmXml *xml,
+                           GError **error)
+{
+    g_autofree char *variables = kvm_xml_nvram(xml, virDomainGetName(domain));
+    g_autofree char *tpm = kvm_xml_tpm(xml);
+    return add_small(backup, GUEST_BACKUP_NVRAM, variables, &backup->nvram, error) &&
+           add_small(backup, GUEST_BACKUP_TPM, tpm, &backup->tpm, error);
+}
+
+/* 0.1.0 had no disks of the node, and backed up a block disk with snapshot='no' like any other.
+ * Such a disk stays in the backups: for them it counts as the VM's own. */
+static void keep_block_disks(const GuestBackup *backup, GuestSpec *spec)
+{
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        if (!disk->name || !disk->passthrough || disk->readonly || disk->mapping)
+            continue;
+        g_autofree char *archive = archive_name(disk->name, disk->bus);
+        disk->own = compat_keeps(COMPAT_BLOCK_BACKUPS) ||
+                    (backup->before && backup_reader_has(backup->before, archive));
+    }
+}
+
+static GuestSpec *add_definition(GuestBackup *backup, KvmDomain *domain, GError **error)
+{
+    char *text = virDomainGetXMLDesc(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE);
+    if (!text)
+        return kvm_domain_fail_null(error, domain, "the definition of ", "can't be read");
+    g_autoptr(KvmXml) xml = kvm_xml_parse(text, strlen(text), error);
+    GuestSpec *spec = xml &&
+                              backup_writer_add_blob(backup->writer, guest_saver_kvm.definition,
+                                                     text, strlen(text), error) &&
+                              add_beside(backup, domain, xml, error)
+                          ? kvm_spec_parse(text, error)
+                          : NULL;
+    free(text);
+    if (spec)
+        keep_block_disks(backup, spec);
+    for (const GuestDiskSpec *disk = spec ? spec->disks : NULL; disk; disk = disk->next)
+        if (disk->name && !disk->own && !disk->cdrom)
+            job_warn(backup->job, "disk %s is not in the backup: it is %s", disk->name,
+                     disk->passthrough ? "a disk of the node"
+                     : disk->readonly  ? "read-only"
+                                       : "a LUN that is passed through");
+    for (const GuestDeviceSpec *one = spec ? spec->devices : NULL; one; one = one->next)
+        if (one->source && g_strcmp0(one->kind, "directory") == 0)
+            job_warn(backup->job, "%s is not in the backup: it is the node's directory %s",
+                     one->name, one->source);
+    return spec;
+}
+
+/* ---- a running VM ---- */
+
+typedef struct {
+    GuestBackup *backup;
+    KvmFrozen frozen;
+    GPtrArray *before; /* of BackupIndex or NULL, one a disk */
+    guint64 done, all; /* bytes of disks */
+} Live;
+
+/* Only what changed is read where the list of changes, the size and the last backup's chunks
+ * fit together. */
+static void decide(Live *live, const json_t *archives)
+{
+    for (guint i = 0; i < live->frozen.disks->len; i++) {
+        KvmFrozenDisk *disk = live->frozen.disks->pdata[i];
+        BackupIndex *index =
+            guest_backup_known(live->backup, wire_get_string(archives, disk->target, ""));
+        if (index && index->size != disk->size)
+            disk->changes = FALSE;
+        disk->changes = disk->changes && index && index->chunk_size == live->backup->chunk_size;
+        job_log(live->backup->job, "%s: %s", disk->target,
+                disk->changes        ? "reads only what changed since the last backup"
+                : live->backup->full ? "reads everything"
+                : index && index->chunk_size != live->backup->chunk_size
+                    ? "reads everything, since the last backup has chunks of another size"
+                : index ? "reads everything, since QEMU has no list of what changed "
+                          "(the VM was off, moved, or its disk was resized)"
+                        : "reads everything: it has no earlier backup here");
+        g_ptr_array_add(live->before, index);
+        live->all += disk->size;
+    }
+}
+
+/* Fails when the scratch files have no room left, or somebody wants it to stop. */
+typedef struct {
+    const Live *live;
+    const Job *job;
+    GError *failure;
+} Watch;
+
+static void watch_progress(double percent, const char *doing, gpointer user)
+{
+    job_progress(((const Watch *)user)->job, percent, doing);
+}
+
+static void watch_log(const char *line, gpointer user)
+{
+    job_log(((const Watch *)user)->job, "%s", line);
+}
+
+static gboolean watch_cancelled(gpointer user)
+{
+    Watch *watch = user;
+    return watch->failure || !job_continue(watch->job, &watch->failure) ||
+           !kvm_frozen_goes_on(&watch->live->frozen, &watch->failure);
+}
+
+static gboolean save_disk(Live *live, guint place, const char *archive, GError **error)
+{
+    static const JobEvents events = {watch_progress, watch_log, watch_cancelled, NULL};
+    Watch watch = {.live = live, .job = live->backup->job};
+    const Job job = {&events, &watch, watch.job ? watch.job->limit : NULL};
+    const KvmFrozenDisk *disk = live->frozen.disks->pdata[place];
+    DiskStats stats;
+    DiskServer server = {.socket = live->frozen.socket,
+                         .name = disk->target,
+                         .what = disk->target,
+                         .chunk_size = live->backup->chunk_size,
+                         .job = &job,
+                         .from = 98.0 * (double)live->done / (double)live->all,
+                         .to = 98.0 * (double)(live->done + disk->size) / (double)live->all};
+    g_autoptr(GError) failure = NULL;
+    backup_writer_begin_index(live->backup->writer, archive);
+    g_autoptr(BackupIndex) index =
+        disk_save(&server, live->backup->packer, live->before->pdata[place],
+                  disk->changes ? live->frozen.before : NULL, &stats, &failure);
+    if (!index) {
+        g_propagate_error(error, watch.failure ? watch.failure : g_steal_pointer(&failure));
+        return FALSE;
+    }
+    live->done += disk->size;
+    live->backup->info.size += (gint64)stats.size;
+    live->backup->info.read += (gint64)stats.read;
+    return packer_wait(live->backup->packer, error) &&
+           backup_writer_add_index(live->backup->writer, archive, index, error);
+}
+
+static gboolean save_disks(Live *live, const json_t *archives, GError **error)
+{
+    for (guint i = 0; i < live->frozen.disks->len; i++) {
+        const KvmFrozenDisk *disk = live->frozen.disks->pdata[i];
+        if (!save_disk(live, i, wire_get_string(archives, disk->target, ""), error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* Whoever reads ends by himself when he hears of it; one whom the target's storage holds does
+ * not. */
+static gboolean has_to_end(gpointer user)
+{
+    const KvmFrozen *frozen = user;
+    return !job_continue(frozen->backup->job, NULL) || !kvm_frozen_goes_on(frozen, NULL);
+}
+
+static void let_go(gpointer user)
+{
+    KvmFrozen *frozen = user;
+    job_log(frozen->backup->job, "%s does not answer: the VM goes on without its backup",
+            frozen->backup->writer->session->store->label);
+    (void)kvm_frozen_end(frozen, FALSE, NULL);
+}
+
+static gboolean save_frozen(Live *live, const json_t *archives, GError **error)
+{
+    const GuestBackup *backup = live->backup;
+    if (!backup->on_pause(backup, TRUE, error) || !kvm_frozen_begin(&live->frozen, error))
+        return FALSE;
+    g_autoptr(GError) failure = NULL;
+    GuestGuard *guard = guest_guard_start(has_to_end, let_go, &live->frozen);
+    gboolean good = backup->on_pause(backup, FALSE, &failure) &&
+                    save_disks(live, archives, &failure) &&
+                    guest_backup_finish(live->backup, &failure);
+    gboolean ended = guest_guard_stop(guard);
+    /* Who reads from a server that was taken away can't say why it was. */
+    if (!good && (!ended || (job_continue(live->backup->job, error) &&
+                             kvm_frozen_goes_on(&live->frozen, error))))
+        g_propagate_error(error, g_steal_pointer(&failure));
+    return good;
+}
+
+static void index_release(gpointer index)
+{
+    backup_index_free(index);
+}
+
+static gboolean save_running(GuestBackup *backup, KvmDomain *domain, const json_t *archives,
+                             GError **error)
+{
+    g_autofree char *bitmap =
+        g_strdup_printf("gantry-%08x%08x", g_random_int(), g_random_int());
+    BackupInfo before = backup_info(backup->before ? backup->before->manifest : NULL);
+    Live live = {.backup = backup,
+                 .frozen = {.domain = domain,
+                            .backup = backup,
+                            .bitmap = bitmap,
+                            .before = before.bitmap,
+                            .reserve = kvm_frozen_reserve(backup->scratch)},
+                 .before = g_ptr_array_new_with_free_func(index_release)};
+    gboolean good = kvm_frozen_look(&live.frozen, error);
+    if (good) {
+        decide(&live, archives);
+        backup->info.bitmap = bitmap;
+        good = save_frozen(&live, archives, error);
+        good =
+            kvm_frozen_end(&live.frozen, good && !backup->alone, good ? error : NULL) && good;
+    }
+    kvm_frozen_clear(&live.frozen);
+    g_ptr_array_unref(live.before);
+    return good;
+}
+
+/* ---- disks that nobody writes to ---- */
+
+/* The path of a volume in one of libvirt's pools, or NULL. The caller frees it. */
+static char *find_in_pool(KvmConnection *connection, const GuestDiskSpec *disk)
+{
+    virStoragePoolPtr pool = virStoragePoolLookupByName(connection, disk->pool);
+    virStorageVolPtr volume = pool ? virStorageVolLookupByName(pool, disk->source) : NULL;
+    char *found = volume ? virStorageVolGetPath(volume) : NULL, *path = g_strdup(found);
+    free(found);
+    if (volume)
+        (void)virStorageVolFree(volume);
+    if (pool)
+        (void)virStoragePoolFree(pool);
+    return path;
+}
+
+static gboolean save_image(GuestBackup *backup, KvmConnection *connection,
+                           const GuestDiskSpec *disk, const char *archive, GError **error)
+{
+    ImageServer images = {0};
+    DiskStats stats;
+    g_auto(StorageAddress) address = storage_address_copy(&disk->address);
+    if (disk->pool && !address.path)
+        address.path = find_in_pool(connection, disk);
+    if (!address.path && !address.network)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "this node does not find the disk %s",
+                         disk->name);
+    g_autoptr(BackupIndex) before = guest_backup_known(backup, archive);
+    if (!image_server_start(&images, &address, disk->format ? disk->format : "raw", TRUE,
+                            error))
+        return FALSE;
+    DiskServer server = {.socket = images.socket,
+                         .name = "",
+                         .what = disk->name,
+                         .chunk_size = backup->chunk_size,
+                         .job = backup->job,
+                         .from = 0,
+                         .to = disk->seed ? 0 : 98};
+    backup_writer_begin_index(backup->writer, archive);
+    g_autoptr(BackupIndex) index =
+        disk_save(&server, backup->packer, before, NULL, &stats, error);
+    (void)image_server_stop(&images, NULL);
+    if (!index || !packer_wait(backup->packer, error))
+        return FALSE;
+    backup->info.size += (gint64)stats.size;
+    backup->info.read += (gint64)stats.read;
+    return backup_writer_add_index(backup->writer, archive, index, error);
+}
+
+/* Of a VM that runs these are cloud-init's seed, and disks that it has from its next start on.
+ */
+static gboolean save_resting(GuestBackup *backup, KvmConnection *connection, KvmDomain *domain,
+                             gboolean runs, const json_t *archives, GError **error)
+{
+    g_autoptr(KvmXml) xml = kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE, error);
+    g_autoptr(KvmXml) live = xml && runs ? kvm_domain_xml(domain, 0, error) : NULL;
+    if (!xml || (runs && !live) || !guest_backup_note(backup, json_object(), error))
+        return FALSE;
+    g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
+    keep_block_disks(backup, spec);
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        if (!disk->name || !disk->own ||
+            wire_strings_contain(backup->info.excluded_disks, disk->name) ||
+            (live && !disk->seed && kvm_disk_find(live, disk->name)))
+            continue;
+        if (!save_image(backup, connection, disk, wire_get_string(archives, disk->name, ""),
+                        error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+static int on_lifecycle(virConnectPtr connection, virDomainPtr domain, int event, int detail,
+                        void *started)
+{
+    if (event == VIR_DOMAIN_EVENT_STARTED)
+        g_atomic_int_set((gint *)started, 1);
+    return 0;
+}
+
+/* Nothing keeps QEMU from the disks while they are read. libvirt's events tell of a start even
+ * when the VM is off again in the end. The events get a connection of their own: libvirtd hangs
+ * up on one with an event loop when it is silent for 30 s, which must not end a running VM's
+ * backup. */
+static gboolean save_stopped(const GuestSettings *settings, const char *native,
+                             GuestBackup *backup, const json_t *archives, GError **error)
+{
+    (void)kvm_events_start();
+    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    g_autoptr(KvmDomain) domain =
+        connection ? kvm_domain_find(connection, native, error) : NULL;
+    if (!domain)
+        return FALSE;
+    gint started = 0;
+    int callback = virConnectDomainEventRegisterAny(
+        connection, domain, VIR_DOMAIN_EVENT_ID_LIFECYCLE,
+        VIR_DOMAIN_EVENT_CALLBACK((void (*)(void))on_lifecycle), &started, NULL);
+    int active = callback < 0 ? -1 : virDomainIsActive(domain);
+    gboolean good =
+        active != 0 || save_resting(backup, connection, domain, FALSE, archives, error);
+    if (good && active == 0)
+        active = virDomainIsActive(domain);
+    if (good && active < 0)
+        kvm_error_set(error, "libvirt can't tell whether the VM was off during its backup: "
+                             "take the backup again");
+    kvm_events_flush();
+    if (callback >= 0)
+        (void)virConnectDomainEventDeregisterAny(connection, callback);
+    kvm_events_flush();
+    if (!good || active < 0)
+        return FALSE;
+    if (!active && !g_atomic_int_get(&started))
+        return guest_backup_finish(backup, error);
+    return wire_fail(
+        error, WIRE_ERROR_STATE,
+        "the VM was started during its backup: take the backup again; it also works "
+        "while the VM runs");
+}
+
+static gboolean kvm_backup(const GuestSettings *settings, const char *native,
+                           GuestBackup *backup, GError **error)
+{
+    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    g_autoptr(KvmDomain) domain =
+        connection ? kvm_domain_find(connection, native, error) : NULL;
+    g_autoptr(GuestSpec) spec = domain ? add_definition(backup, domain, error) : NULL;
+    G_GNUC_UNUSED g_autoptr(GBytes) nvram = backup->nvram;
+    G_GNUC_UNUSED g_autoptr(GBytes) tpm = backup->tpm;
+    if (!spec)
+        return FALSE;
+    g_autoptr(json_t) archives = name_archives(spec);
+    guest_backup_exclude(backup, spec);
+    backup->definition = spec->definition;
+    backup->info.disks = archives;
+    if (virDomainIsActive(domain) != 1)
+        return save_stopped(settings, native, backup, archives, error);
+    return save_resting(backup, connection, domain, TRUE, archives, error) &&
+           save_running(backup, domain, archives, error);
+}
+
+static gboolean kvm_backup_recover(const GuestSettings *settings, const char *native,
+                                   const json_t *note, const Job *job, GError **error)
+{
+    g_autoptr(KvmConnection) connection = kvm_connect_patiently(settings->libvirt_uri, error);
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(KvmDomain) domain =
+        connection ? kvm_domain_find(connection, native, &failure) : NULL;
+    if (domain)
+        kvm_frozen_recover(domain, note, job);
+    return connection && (domain || wire_error_code(failure) == WIRE_ERROR_NOT_FOUND);
+}
+
+/* libvirt sends nothing to an agent that is still busy, so the thaw can't be queued. */
+static gboolean kvm_thaw(const GuestSettings *settings, const char *native, const Job *job,
+                         GError **error)
+{
+    job_progress(job, -1, "waiting for the guest's agent");
+    for (; job_continue(job, error); g_usleep(G_USEC_PER_SEC)) {
+        g_autoptr(KvmConnection) connection =
+            kvm_connect_patiently(settings->libvirt_uri, error);
+        g_autoptr(KvmDomain) domain =
+            connection ? kvm_domain_find(connection, native, error) : NULL;
+        if (!domain || kvm_agent_ensure_thawed(domain))
+            return domain != NULL;
+    }
+    return FALSE;
+}
+
+const GuestSaver guest_saver_kvm = {
+    .definition = "domain.xml.blob",
+    .thaw = kvm_thaw,
+    .save = kvm_backup,
+    .save_recover = kvm_backup_recover,
+    .restorer = &guest_restorer_kvm,
+    .tester = &guest_boot_tester_kvm,
+};

@@ -1,0 +1,214 @@
+/* A VM's boot test (guest/backup/boot_test.h): a transient domain, which libvirt destroys when
+ * the connection that has started it ends. */
+#include "backend/guest/backup/boot_test.h"
+
+#include "backend/base/proc.h"
+#include "backend/guest/file.h"
+#include "backend/guest/kvm/kvm.h"
+#include "backend/guest/kvm/spec/spec.h"
+#include "backend/storage/tree/tree.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libvirt/libvirt-qemu.h>
+#include <string.h>
+#include <unistd.h>
+
+#define TPM_STATES "/var/lib/libvirt/swtpm"
+
+enum { AGENT_SECONDS = 5 };
+
+/* ---- the definition ---- */
+
+/* Removes all child elements but those with these names, which have blanks around them. */
+static void keep_only(xmlNode *element, const char *names)
+{
+    xmlNode *next = element ? xmlFirstElementChild(element) : NULL;
+    while (next) {
+        xmlNode *child = next;
+        g_autofree char *name = g_strdup_printf(" %s ", (const char *)child->name);
+        next = xmlNextElementSibling(child);
+        if (child->ns || !strstr(names, name))
+            kvm_edit_drop(child);
+    }
+}
+
+/* The only element at the path: libvirt would also read a second one. */
+static xmlNode *only(xmlNode *parent, const char *name)
+{
+    xmlNode *first = kvm_edit_find(parent, name);
+    while (first && kvm_edit_next(first))
+        kvm_edit_drop(kvm_edit_next(first));
+    return first;
+}
+
+static void write_disks(xmlNode *devices, const GuestSpec *spec)
+{
+    for (xmlNode *next = kvm_edit_find(devices, "disk"); next;) {
+        xmlNode *element = next;
+        const GuestDiskSpec *disk =
+            guest_spec_disk(spec, kvm_xml_attribute(only(element, "target"), "dev"));
+        next = kvm_edit_next(element);
+        if (!disk || !disk->own || !disk->name) {
+            kvm_edit_drop(element);
+            continue;
+        }
+        keep_only(element, " target address alias boot readonly serial wwn blockio geometry ");
+        kvm_edit_attribute(element, "type", "file");
+        (void)kvm_edit_add(element, "driver", "name", "qemu", "type", "raw", "cache", "unsafe",
+                           NULL);
+        (void)kvm_edit_add(element, "source", "file", disk->source, NULL);
+    }
+}
+
+static void write_devices(xmlNode *devices, const GuestSpec *spec, const char *console)
+{
+    keep_only(devices, " disk controller video tpm ");
+    write_disks(devices, spec);
+    XML_EACH (video, devices, "video") {
+        keep_only(video, " model address ");
+        keep_only(only(video, "model"), "");
+    }
+    xmlNode *tpm = only(devices, "tpm"), *backend = only(tpm, "backend");
+    keep_only(backend, " encryption active_pcr_banks ");
+    if (g_strcmp0(kvm_xml_attribute(backend, "type"), "emulator") != 0)
+        kvm_edit_drop(tpm);
+    xmlNode *serial = kvm_edit_add(devices, "serial", "type", "file", NULL);
+    (void)kvm_edit_add(serial, "source", "path", console, NULL);
+    xmlNode *agent = kvm_edit_add(devices, "channel", "type", "unix", NULL);
+    (void)kvm_edit_add(agent, "target", "type", "virtio", "name", "org.qemu.guest_agent.0",
+                       NULL);
+    kvm_edit_text(devices, "rng[@model=virtio]/backend[@model=random]", "/dev/urandom");
+}
+
+/* libvirt makes the variables from their template if the file is not there. */
+static void write_firmware(xmlNode *os, const char *variables)
+{
+    keep_only(os, " type firmware loader nvram boot kernel initrd cmdline dtb ");
+    xmlNode *loader = only(os, "loader"), *nvram = only(os, "nvram");
+    if (kvm_xml_text(loader))
+        kvm_edit_attribute(loader, "readonly", "yes");
+    if (nvram) {
+        keep_only(nvram, "");
+        kvm_edit_attribute(nvram, "type", NULL);
+    }
+    if (nvram || g_strcmp0(kvm_xml_attribute(os, "firmware"), "efi") == 0 ||
+        g_strcmp0(kvm_xml_attribute(loader, "type"), "pflash") == 0)
+        kvm_edit_text(os, "nvram", "%s", variables);
+}
+
+static void write_definition(KvmXml *xml, const BootTest *test, const GuestSpec *spec,
+                             const char *variables, const char *console)
+{
+    xmlNode *domain = kvm_edit_root(xml);
+    keep_only(domain, " memory currentMemory vcpu iothreads os features cpu clock devices ");
+    kvm_edit_text(domain, "name", "%s", test->name);
+    kvm_edit_text(domain, "uuid", "%s", test->uuid);
+    kvm_edit_attribute(kvm_edit_element(domain, "vcpu"), "cpuset", NULL);
+    if (only(domain, "cpu"))
+        kvm_edit_remove(kvm_edit_find(domain, "cpu"), "numa", NULL, NULL);
+    (void)only(domain, "os");
+    (void)only(domain, "devices");
+    write_firmware(kvm_edit_element(domain, "os"), variables);
+    write_devices(kvm_edit_element(domain, "devices"), spec, console);
+}
+
+static gboolean write_state(const char *path, GBytes *content, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    if (!path || !content)
+        return TRUE;
+    g_autofree char *directory = g_path_get_dirname(path);
+    (void)guest_directories_make(directory); /* writing to it tells what is wrong */
+    return g_file_set_contents_full(path, g_bytes_get_data(content, NULL),
+                                    (gssize)g_bytes_get_size(content), G_FILE_SET_CONTENTS_NONE,
+                                    0600, &failure) ||
+           wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
+}
+
+/* ---- the copy ---- */
+
+/* The kernel would kill a real guest to make room for it. */
+static gboolean check_memory(const GuestSpec *spec, GError **error)
+{
+    static const char key[] = "MemAvailable:";
+    g_autofree char *text = proc_attribute_read(AT_FDCWD, "/proc/meminfo");
+    const char *line = text ? strstr(text, key) : NULL;
+    const gint64 available = line ? g_ascii_strtoll(line + strlen(key), NULL, 10) * 1024 : 0;
+    return !line || spec->memory <= available ||
+           wire_fail(error, WIRE_ERROR_LIMIT,
+                     "the copy needs %d MiB of memory, and this node has %d MiB free: test it "
+                     "on another node",
+                     (int)(spec->memory >> 20), (int)(available >> 20));
+}
+
+/* libvirtd logs an error for each command to an agent that is not connected. */
+static gboolean agent_answers(KvmDomain *domain)
+{
+    g_autoptr(KvmXml) xml = kvm_domain_xml(domain, 0, NULL);
+    if (!xml || !kvm_xml_brief(xml).agent)
+        return FALSE;
+    g_autofree char *answer =
+        virDomainQemuAgentCommand(domain, "{\"execute\":\"guest-ping\"}", AGENT_SECONDS, 0);
+    return answer != NULL;
+}
+
+static gboolean watch(BootTest *test, KvmDomain *domain, const char *path, GError **error)
+{
+    int console = open(path, O_RDONLY | O_CLOEXEC), active = 1;
+    while (active == 1 && boot_test_goes_on(test)) {
+        boot_test_read(test, console);
+        if (agent_answers(domain))
+            boot_test_decide(test, TRUE, "its agent answered");
+        active = virDomainIsActive(domain);
+    }
+    if (active == 0 || (active < 0 && virGetLastErrorCode() == VIR_ERR_NO_DOMAIN))
+        boot_test_decide(test, FALSE, "it powered off");
+    else if (active < 0 && !test->verdict.text)
+        kvm_error_set(error, "the copy can't be watched any more");
+    if (console >= 0)
+        (void)close(console);
+    return active == 1 || test->verdict.text;
+}
+
+static gboolean boot(BootTest *test, const GuestSource *source, const GuestSpec *spec,
+                     GError **error)
+{
+    g_autofree char *variables = g_build_filename(test->path, "nvram", NULL);
+    g_autofree char *console = g_build_filename(test->path, "console", NULL);
+    g_autoptr(KvmXml) xml = kvm_xml_parse(spec->definition, strlen(spec->definition), error);
+    if (!xml || !check_memory(spec, error))
+        return FALSE;
+    write_definition(xml, test, spec, variables, console);
+    g_autofree char *text = kvm_edit_print(xml), *tpm = kvm_xml_tpm(xml);
+    if (!write_state(variables, source->nvram, error) || !write_state(tpm, source->tpm, error))
+        return FALSE;
+    g_autoptr(KvmConnection) connection = kvm_connect(test->settings->libvirt_uri, error);
+    g_autoptr(KvmDomain) domain =
+        connection ? virDomainCreateXML(connection, text, VIR_DOMAIN_START_AUTODESTROY) : NULL;
+    if (connection && !domain)
+        kvm_error_set(error, "the copy can't be started");
+    if (!domain)
+        return FALSE;
+    job_log(test->job, "runs as %s, without network", test->name);
+    gboolean good = watch(test, domain, console, error);
+    (void)virDomainDestroy(domain);
+    return good;
+}
+
+/* A libvirtd that was restarted has forgotten whose domain it was. */
+static gboolean stop(const BootTest *test, GError **error)
+{
+    g_autoptr(KvmConnection) connection =
+        kvm_connect_patiently(test->settings->libvirt_uri, error);
+    if (!connection)
+        return FALSE;
+    g_autoptr(KvmDomain) domain = virDomainLookupByUUIDString(connection, test->uuid);
+    if (domain && virDomainDestroy(domain) != 0 && virDomainIsActive(domain) == 1)
+        return wire_fail(error, WIRE_ERROR_FAILED,
+                         "the copy can't be stopped: run 'virsh destroy %s'", test->name);
+    g_autofree char *tpm = g_build_filename(TPM_STATES, test->uuid, NULL);
+    return tree_remove(tpm, error);
+}
+
+const GuestBootTester guest_boot_tester_kvm = {boot, stop};

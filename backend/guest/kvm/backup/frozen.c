@@ -1,0 +1,574 @@
+#include "backend/guest/kvm/backup/frozen.h"
+
+#include "backend/base/error.h"
+#include "backend/guest/kvm/backup/nbd.h"
+#include "backend/guest/kvm/disk.h"
+#include "backend/guest/kvm/monitor.h"
+#include "backend/guest/kvm/spec/spec.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glib/gstdio.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+enum { QEMU_WITH_IOTHREADS = 10, CBW_SECONDS = 30, RESERVE_PART = 20 };
+
+/* Gives back the space of its scratch file, once QEMU has let go, too. */
+static void kvm_frozen_drop_scratch(KvmFrozenDisk *disk)
+{
+    if (disk->scratch >= 0)
+        (void)close(disk->scratch);
+    disk->scratch = -1;
+}
+
+static void disk_free(gpointer data)
+{
+    KvmFrozenDisk *disk = data;
+    kvm_frozen_drop_scratch(disk);
+    g_free(disk->target);
+    g_free(disk->device);
+    g_free(disk->node);
+    g_free(disk);
+}
+
+void kvm_frozen_clear(KvmFrozen *frozen)
+{
+    g_clear_pointer(&frozen->disks, g_ptr_array_unref);
+    g_clear_pointer(&frozen->socket, g_free);
+    g_clear_pointer(&frozen->place, g_free);
+}
+
+/* ---- which disks ---- */
+
+/* A list of changes must tell apart just the backup's chunks, or parts of one could not be
+ * read. */
+static gboolean can_be_trusted(const KvmFrozen *frozen, const json_t *inserted)
+{
+    const char *name = frozen->before;
+    JSON_EACH (bitmap, json_object_get(inserted, "dirty-bitmaps"))
+        if (name && g_strcmp0(wire_get_string(bitmap, "name", NULL), name) == 0)
+            return wire_get_boolean(bitmap, "recording", FALSE) &&
+                   !wire_get_boolean(bitmap, "inconsistent", FALSE) &&
+                   wire_get_integer(bitmap, "granularity", 0) == frozen->backup->chunk_size;
+    return FALSE;
+}
+
+static gboolean add_disk(KvmFrozen *frozen, const json_t *drives, KvmXml *xml,
+                         const char *target, GError **error)
+{
+    const char *alias = kvm_disk_alias(xml, target);
+    const json_t *drive = kvm_monitor_drive(drives, alias);
+    const json_t *inserted = json_object_get(drive, "inserted");
+    const char *node = wire_get_string(inserted, "node-name", NULL);
+    if (!target || !node)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "QEMU does not know the disk %s",
+                         target ? target : "without a name");
+    if (g_str_has_prefix(node, KVM_NODE_PREFIX))
+        return wire_fail(error, WIRE_ERROR_BUSY, "another backup reads the disk %s", target);
+    KvmFrozenDisk *disk = g_new0(KvmFrozenDisk, 1);
+    disk->target = g_strdup(target);
+    disk->device = g_strdup(wire_get_string(drive, "qdev", ""));
+    disk->node = g_strdup(node);
+    disk->size =
+        (guint64)wire_get_integer(json_object_get(inserted, "image"), "virtual-size", 0);
+    disk->changes = can_be_trusted(frozen, inserted);
+    disk->scratch = -1;
+    g_ptr_array_add(frozen->disks, disk);
+    return TRUE;
+}
+
+/* A disk's own, or its controller's. */
+static gboolean has_iothread(const xmlNode *devices)
+{
+    for (const xmlNode *at = devices ? devices->children : NULL; at; at = at->next)
+        if (kvm_xml_attribute(kvm_xml_child(at, "driver"), "iothread"))
+            return TRUE;
+    return FALSE;
+}
+
+/* QEMU 7.2 crashes when a disk with an iothread is read this way, and 10.0 does not; those
+ * between were not tried. */
+static gboolean survives(const KvmFrozen *frozen, const xmlNode *devices, GError **error)
+{
+    g_autoptr(json_t) version = kvm_monitor(frozen->domain, "query-version", NULL, -1, error);
+    if (!version)
+        return FALSE;
+    gint64 major = wire_get_integer(json_object_get(version, "qemu"), "major", 0);
+    if (major >= QEMU_WITH_IOTHREADS || !has_iothread(devices))
+        return TRUE;
+    return wire_fail(
+        error, WIRE_ERROR_UNAVAILABLE,
+        "QEMU %d can't save disks with an iothread while the VM runs: shut it down "
+        "for its backup, or take the iothreads out of its definition",
+        (int)major);
+}
+
+gboolean kvm_frozen_look(KvmFrozen *frozen, GError **error)
+{
+    g_autoptr(KvmXml) xml = kvm_domain_xml(frozen->domain, 0, error);
+    const xmlNode *devices = xml ? kvm_xml_child(kvm_xml_root(xml), "devices") : NULL;
+    if (!xml || !survives(frozen, devices, error))
+        return FALSE;
+    g_autoptr(json_t) drives = kvm_monitor(frozen->domain, "query-block", NULL, -1, error);
+    if (!drives)
+        return FALSE;
+    frozen->disks = g_ptr_array_new_with_free_func(disk_free);
+    g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (g_strcmp0(disk->device, "disk") == 0 && !disk->readonly &&
+            !(disk->name &&
+              wire_strings_contain(frozen->backup->info.excluded_disks, disk->name)) &&
+            !add_disk(frozen, drives, xml, disk->name, error))
+            return FALSE;
+    return TRUE;
+}
+
+/* ---- the scratch files ---- */
+
+/* "gantry-cbw-vda"; to be freed. */
+static char *kvm_frozen_node(const char *kind, const char *target)
+{
+    return g_strdup_printf(KVM_NODE_PREFIX "%s-%s", kind, target);
+}
+
+/* A file without a name: it is gone when QEMU and this process have let go. */
+static gboolean add_scratch(KvmFrozen *frozen, KvmFrozenDisk *disk, GError **error)
+{
+    disk->scratch = open(frozen->backup->scratch, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    if (disk->scratch < 0 || ftruncate(disk->scratch, (off_t)disk->size) != 0)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "no scratch file can be made in %s: %s",
+                         frozen->backup->scratch, g_strerror(errno));
+    g_autofree char *opaque = g_strdup_printf(KVM_NODE_PREFIX "%s", disk->target);
+    g_autoptr(json_t) set = kvm_monitor(
+        frozen->domain, "add-fd", json_pack("{s:s}", "opaque", opaque), disk->scratch, error);
+    if (!set)
+        return FALSE;
+    g_autofree char *node = kvm_frozen_node("scratch", disk->target);
+    g_autofree char *path =
+        g_strdup_printf("/dev/fdset/%d", (int)wire_get_integer(set, "fdset-id", 0));
+    return kvm_monitor_do(frozen->domain, "blockdev-add",
+                          json_pack("{s:s,s:s,s:s,s:s,s:{s:b,s:b}}", "driver", "file",
+                                    "node-name", node, "filename", path, "discard", "unmap",
+                                    "cache", "direct", 0, "no-flush", 1),
+                          error);
+}
+
+guint64 kvm_frozen_reserve(const char *scratch)
+{
+    struct statvfs status;
+    return statvfs(scratch, &status) == 0
+               ? (guint64)status.f_blocks * status.f_frsize / RESERVE_PART
+               : 0;
+}
+
+gboolean kvm_frozen_goes_on(const KvmFrozen *frozen, GError **error)
+{
+    struct statvfs status;
+    if (statvfs(frozen->backup->scratch, &status) != 0 ||
+        (guint64)status.f_bavail * status.f_frsize >= frozen->reserve)
+        return TRUE;
+    return wire_fail(
+        error, WIRE_ERROR_STORAGE,
+        "%s is nearly full, and what the VM changes during its backup is kept there: "
+        "make room, or take the backup at a quieter time",
+        frozen->backup->scratch);
+}
+
+/* ---- the moment ---- */
+
+static json_t *bitmap_action(const KvmFrozen *frozen, const char *type,
+                             const KvmFrozenDisk *disk, const char *name)
+{
+    json_t *data = json_pack("{s:s,s:s}", "node", disk->node, "name", name);
+    if (g_str_equal(type, "block-dirty-bitmap-add"))
+        json_object_set_new(data, "granularity", json_integer(frozen->backup->chunk_size));
+    return json_pack("{s:s,s:o}", "type", type, "data", data);
+}
+
+/* The node below a drive now; to be freed. */
+static char *drive_node(KvmDomain *domain, const char *device)
+{
+    g_autoptr(json_t) drives = kvm_monitor(domain, "query-block", NULL, -1, NULL);
+    JSON_EACH (drive, drives)
+        if (g_strcmp0(wire_get_string(drive, "qdev", NULL), device) == 0)
+            return g_strdup(
+                wire_get_string(json_object_get(drive, "inserted"), "node-name", NULL));
+    return NULL;
+}
+
+/* Puts a node below a drive, unless it is there: QEMU crashes when it is told so twice. */
+static gboolean kvm_frozen_set_drive(KvmDomain *domain, const char *device, const char *node,
+                                     GError **error)
+{
+    g_autofree char *present = drive_node(domain, device);
+    if (!present || g_str_equal(present, node))
+        return wire_fail(error, WIRE_ERROR_CONFLICT, "the disk was changed by somebody else");
+    return kvm_monitor_do(
+        domain, "qom-set",
+        json_pack("{s:s,s:s,s:s}", "path", device, "property", "drive", "value", node), error);
+}
+
+static gboolean insert_filter(const KvmFrozen *frozen, const KvmFrozenDisk *disk,
+                              GError **error)
+{
+    g_autofree char *filter = kvm_frozen_node("cbw", disk->target);
+    g_autofree char *scratch = kvm_frozen_node("scratch", disk->target);
+    json_t *actions = json_array();
+    json_array_append_new(
+        actions, bitmap_action(frozen, "block-dirty-bitmap-add", disk, frozen->bitmap));
+    gboolean narrows = disk->changes && !frozen->seamless;
+    if (narrows)
+        json_array_append_new(
+            actions, bitmap_action(frozen, "block-dirty-bitmap-disable", disk, frozen->before));
+    if (!kvm_monitor_do(frozen->domain, "transaction", json_pack("{s:o}", "actions", actions),
+                        error))
+        return FALSE;
+    json_t *options = json_pack("{s:s,s:s,s:s,s:s,s:s,s:i}", "driver", "copy-before-write",
+                                "node-name", filter, "file", disk->node, "target", scratch,
+                                "on-cbw-error", "break-snapshot", "cbw-timeout", CBW_SECONDS);
+    if (narrows)
+        json_object_set_new(options, "bitmap",
+                            json_pack("{s:s,s:s}", "node", disk->node, "name", frozen->before));
+    return kvm_monitor_do(frozen->domain, "blockdev-add", options, error) &&
+           kvm_frozen_set_drive(frozen->domain, disk->device, filter, error) &&
+           (narrows || !disk->changes ||
+            kvm_monitor_do(frozen->domain, "block-dirty-bitmap-disable",
+                           json_pack("{s:s,s:s}", "node", disk->node, "name", frozen->before),
+                           error));
+}
+
+static gboolean insert_all(const KvmFrozen *frozen, GError **error)
+{
+    for (guint i = 0; i < frozen->disks->len; i++)
+        if (!insert_filter(frozen, frozen->disks->pdata[i], error))
+            return FALSE;
+    return TRUE;
+}
+
+/* What ending it needs to know, as notes have it: a new object. */
+static json_t *kvm_frozen_describe(const KvmFrozen *frozen)
+{
+    json_t *disks = json_array();
+    for (guint i = 0; frozen->disks && i < frozen->disks->len; i++) {
+        const KvmFrozenDisk *disk = frozen->disks->pdata[i];
+        json_array_append_new(disks, json_pack("{s:s,s:s,s:s,s:b}", "target", disk->target,
+                                               "device", disk->device, "node", disk->node,
+                                               "changes", disk->changes));
+    }
+    return json_pack("{s:s,s:s,s:s,s:b,s:o}", "bitmap", frozen->bitmap, "before",
+                     frozen->before ? frozen->before : "", "place",
+                     frozen->place ? frozen->place : "", "paused", frozen->held, "disks",
+                     disks);
+}
+
+static gboolean keep_note(const KvmFrozen *frozen, GError **error)
+{
+    return guest_backup_note(frozen->backup,
+                             json_pack("{s:o}", "frozen", kvm_frozen_describe(frozen)), error);
+}
+
+/* The limit belongs to the domain, not to the call; libvirt's default is none. */
+static void limit_agent(KvmDomain *domain, int seconds)
+{
+    (void)virDomainAgentSetResponseTimeout(domain, seconds, 0);
+}
+
+KvmFreeze kvm_agent_freeze(KvmDomain *domain, guint seconds, const Job *job)
+{
+    gint64 deadline = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC;
+    job_progress(job, -1, "freezing the guest's file systems");
+    job_log(job, "asking the guest's agent to freeze its file systems");
+    limit_agent(domain, (int)seconds);
+    gboolean done = virDomainFSFreeze(domain, NULL, 0, 0) >= 0;
+    limit_agent(domain, VIR_DOMAIN_AGENT_RESPONSE_TIMEOUT_BLOCK);
+    if (done || g_get_monotonic_time() < deadline - G_USEC_PER_SEC / 10)
+        return done ? KVM_FREEZE_DONE : KVM_FREEZE_NONE;
+    job_warn(
+        job,
+        "the guest's agent did not freeze its file systems within %u s, so they are copied "
+        "as after a power cut: check its freeze hooks",
+        seconds);
+    return KVM_FREEZE_LATE;
+}
+
+gboolean kvm_agent_thaw(KvmDomain *domain)
+{
+    limit_agent(domain, KVM_FREEZE_SECONDS);
+    gboolean done = virDomainFSThaw(domain, NULL, 0, 0) >= 0;
+    limit_agent(domain, VIR_DOMAIN_AGENT_RESPONSE_TIMEOUT_BLOCK);
+    return done;
+}
+
+gboolean kvm_agent_ensure_thawed(KvmDomain *domain)
+{
+    if (kvm_agent_thaw(domain))
+        return TRUE;
+    g_autoptr(KvmXml) xml = kvm_domain_xml(domain, 0, NULL);
+    const xmlNode *devices = xml ? kvm_xml_child(kvm_xml_root(xml), "devices") : NULL;
+    XML_EACH (at, devices, "channel") {
+        const xmlNode *target = kvm_xml_child(at, "target");
+        if (g_strcmp0(kvm_xml_attribute(target, "name"), "org.qemu.guest_agent.0") == 0 &&
+            g_strcmp0(kvm_xml_attribute(target, "state"), "connected") == 0)
+            return FALSE;
+    }
+    return xml != NULL;
+}
+
+/* Whether the VM goes on, as far as libvirt can tell: it may have been killed just now. */
+static gboolean let_go(KvmDomain *domain, gboolean quiet)
+{
+    int state = 0, reason = 0;
+    (void)virDomainResume(domain);
+    gboolean thawed = !quiet || kvm_agent_thaw(domain);
+    return virDomainGetState(domain, &state, &reason, 0) == 0 && state != VIR_DOMAIN_PAUSED &&
+           thawed;
+}
+
+/* All disks at one moment, with the guest's file systems at rest where its agent can do
+ * that. The VM goes on whatever happens. */
+static gboolean freeze(KvmFrozen *frozen, GError **error)
+{
+    int state = 0, reason = 0;
+    (void)virDomainGetState(frozen->domain, &state, &reason, 0);
+    gboolean runs =
+        state == VIR_DOMAIN_RUNNING && (!frozen->seamless || frozen->disks->len > 1);
+    frozen->held = runs;
+    if (!keep_note(frozen, error))
+        return FALSE;
+    const GuestBackup *backup = frozen->backup;
+    KvmFreeze answer =
+        runs && backup->freeze_seconds
+            ? kvm_agent_freeze(frozen->domain, backup->freeze_seconds, backup->job)
+            : KVM_FREEZE_NONE;
+    gboolean quiet = answer == KVM_FREEZE_DONE;
+    gboolean good = !runs || virDomainSuspend(frozen->domain) == 0;
+    if (!good)
+        kvm_error_set(error, "the VM can't be paused for a moment");
+    good = good && insert_all(frozen, error);
+    frozen->held = runs && !let_go(frozen->domain, quiet);
+    if (frozen->held && good) {
+        kvm_error_set(error, "the VM was paused for a moment and can't be resumed");
+        good = FALSE;
+    }
+    if (answer == KVM_FREEZE_LATE || frozen->held)
+        backup->thaw_later(backup);
+    job_log(backup->job, quiet ? "the guest's file systems were at rest"
+                         : !backup->freeze_seconds
+                             ? "the guest was not frozen: its files are as after a power cut"
+                             : "the guest's agent did not answer: its files are as after a "
+                               "power cut");
+    return good && keep_note(frozen, error);
+}
+
+/* ---- the server ---- */
+
+static gboolean export_disk(const KvmFrozen *frozen, const KvmFrozenDisk *disk, GError **error)
+{
+    g_autofree char *filter = kvm_frozen_node("cbw", disk->target);
+    g_autofree char *view = kvm_frozen_node("snap", disk->target);
+    g_autofree char *id = g_strdup_printf(KVM_NODE_PREFIX "%s", disk->target);
+    json_t *options = json_pack("{s:s,s:s,s:s,s:s}", "type", "nbd", "id", id, "node-name", view,
+                                "name", disk->target);
+    if (disk->changes)
+        json_object_set_new(
+            options, "bitmaps",
+            json_pack("[{s:s,s:s}]", "node", disk->node, "name", frozen->before));
+    if (kvm_monitor_do(frozen->domain, "blockdev-add",
+                       json_pack("{s:s,s:s,s:s}", "driver", "snapshot-access", "node-name",
+                                 view, "file", filter),
+                       error))
+        return kvm_monitor_do(frozen->domain, "block-export-add", options, error);
+    json_decref(options);
+    return FALSE;
+}
+
+gboolean kvm_frozen_begin(KvmFrozen *frozen, GError **error)
+{
+    frozen->place = g_strdup("/run/gantry-backup-XXXXXX");
+    if (!g_mkdtemp(frozen->place)) {
+        wire_error_set(error, WIRE_ERROR_FAILED, "%s can't be made: %s", frozen->place,
+                       g_strerror(errno));
+        g_clear_pointer(&frozen->place, g_free);
+        return FALSE;
+    }
+    frozen->socket = g_build_filename(frozen->place, "nbd", NULL);
+    if (!keep_note(frozen, error))
+        return FALSE;
+    for (guint i = 0; i < frozen->disks->len; i++)
+        if (!add_scratch(frozen, frozen->disks->pdata[i], error))
+            return FALSE;
+    if (!freeze(frozen, error) || !kvm_nbd_start(frozen->domain, frozen->socket, error))
+        return FALSE;
+    for (guint i = 0; i < frozen->disks->len; i++)
+        if (!export_disk(frozen, frozen->disks->pdata[i], error))
+            return FALSE;
+    return TRUE;
+}
+
+/* ---- the end: each step asks QEMU first, so it can be taken at any point, and again ---- */
+
+enum { TRIES = 100, PAUSE_US = 50000, CONNECTIONS = 3 };
+
+/* Whether QEMU has a node of that name. */
+static gboolean has_node(KvmDomain *domain, const char *name)
+{
+    g_autoptr(json_t) nodes =
+        kvm_monitor(domain, "query-named-block-nodes", json_pack("{s:b}", "flat", 1), -1, NULL);
+    JSON_EACH (node, nodes)
+        if (g_strcmp0(wire_get_string(node, "node-name", NULL), name) == 0)
+            return TRUE;
+    return FALSE;
+}
+
+/* A reader's connection may hold it for a moment longer. */
+static void remove_node(KvmDomain *domain, const char *kind, const char *target, const Job *job)
+{
+    g_autofree char *name = kvm_frozen_node(kind, target);
+    g_autoptr(GError) error = NULL;
+    for (int i = 0; i < TRIES && has_node(domain, name); i++) {
+        g_clear_error(&error);
+        if (kvm_monitor_do(domain, "blockdev-del", json_pack("{s:s}", "node-name", name),
+                           &error))
+            return;
+        g_usleep(PAUSE_US);
+    }
+    if (error)
+        job_log(job, "%s", error->message);
+}
+
+static void remove_descriptors(KvmDomain *domain)
+{
+    g_autoptr(json_t) sets = kvm_monitor(domain, "query-fdsets", NULL, -1, NULL);
+    JSON_EACH (set, sets) {
+        JSON_EACH (file, json_object_get(set, "fds"))
+            if (g_str_has_prefix(wire_get_string(file, "opaque", ""), KVM_NODE_PREFIX))
+                (void)kvm_monitor_do(
+                    domain, "remove-fd",
+                    json_pack("{s:I}", "fdset-id",
+                              (json_int_t)wire_get_integer(set, "fdset-id", 0)),
+                    NULL);
+    }
+}
+
+static json_t *bitmap_words(const char *node, const char *name)
+{
+    return json_pack("{s:s,s:s}", "node", node, "name", name);
+}
+
+/* The old list gets what the new one has, and goes on alone. QEMU crashes when a transaction is
+ * to enable a bitmap that is not there, so a first merge shows that both are. */
+static void join_lists(KvmDomain *domain, const char *node, const char *before,
+                       const char *bitmap)
+{
+    g_autoptr(json_t) merge =
+        json_pack("{s:s,s:s,s:[s]}", "node", node, "target", before, "bitmaps", bitmap);
+    g_autoptr(json_t) actions = json_pack(
+        "[{s:s,s:o},{s:s,s:O},{s:s,s:o}]", "type", "block-dirty-bitmap-enable", "data",
+        bitmap_words(node, before), "type", "block-dirty-bitmap-merge", "data", merge, "type",
+        "block-dirty-bitmap-remove", "data", bitmap_words(node, bitmap));
+    if (!kvm_monitor_do(domain, "block-dirty-bitmap-merge", json_incref(merge), NULL) ||
+        !kvm_monitor_do(domain, "transaction", json_pack("{s:O}", "actions", actions), NULL))
+        (void)kvm_monitor_do(domain, "block-dirty-bitmap-remove", bitmap_words(node, bitmap),
+                             NULL);
+}
+
+static void end_disk(KvmDomain *domain, const json_t *disk, const char *before,
+                     const char *bitmap, gboolean good, const Job *job)
+{
+    const char *target = wire_get_string(disk, "target", "");
+    const char *device = wire_get_string(disk, "device", "");
+    const char *node = wire_get_string(disk, "node", "");
+    g_autofree char *filter = kvm_frozen_node("cbw", target);
+    g_autofree char *present = drive_node(domain, device);
+    g_autoptr(GError) error = NULL;
+    remove_node(domain, "snap", target, job);
+    if (g_strcmp0(present, filter) == 0 && !kvm_frozen_set_drive(domain, device, node, &error))
+        job_log(job, "%s: %s", target, error->message);
+    remove_node(domain, "cbw", target, job);
+    remove_node(domain, "scratch", target, job);
+    gboolean changes = wire_get_boolean(disk, "changes", FALSE);
+    if (good && *before)
+        (void)kvm_monitor_do(domain, "block-dirty-bitmap-remove", bitmap_words(node, before),
+                             NULL);
+    else if (!good && changes)
+        join_lists(domain, node, before, bitmap);
+    else if (!good)
+        (void)kvm_monitor_do(domain, "block-dirty-bitmap-remove", bitmap_words(node, bitmap),
+                             NULL);
+}
+
+static void resume(KvmDomain *domain, const Job *job)
+{
+    int state = 0, reason = 0;
+    if (virDomainGetState(domain, &state, &reason, 0) == 0 && state == VIR_DOMAIN_PAUSED &&
+        reason == VIR_DOMAIN_PAUSED_USER)
+        (void)virDomainResume(domain);
+    if (!kvm_agent_ensure_thawed(domain))
+        job_warn(job,
+                 "the guest's agent does not answer, and the guest may stay frozen: run "
+                 "'gantry backup thaw %s'",
+                 virDomainGetName(domain));
+}
+
+static void end_from(KvmDomain *domain, const json_t *frozen, gboolean good, const Job *job)
+{
+    const char *place = wire_get_string(frozen, "place", "");
+    if (virDomainIsActive(domain) == 1) {
+        kvm_nbd_stop(domain);
+        JSON_EACH (disk, json_object_get(frozen, "disks"))
+            end_disk(domain, disk, wire_get_string(frozen, "before", ""),
+                     wire_get_string(frozen, "bitmap", ""), good, job);
+        remove_descriptors(domain);
+        if (wire_get_boolean(frozen, "paused", FALSE))
+            resume(domain, job);
+    }
+    if (g_str_has_prefix(place, "/run/gantry-backup-")) {
+        g_autofree char *socket = g_build_filename(place, "nbd", NULL);
+        (void)g_unlink(socket);
+        (void)g_rmdir(place);
+    }
+}
+
+/* The same VM over a connection that works: when libvirtd was started anew while the disks were
+ * read, the old one is of no use. */
+static KvmDomain *reach(KvmDomain *domain, KvmConnection **connection, GError **error)
+{
+    char native[VIR_UUID_STRING_BUFLEN];
+    if (virDomainIsActive(domain) >= 0)
+        return virDomainRef(domain) == 0 ? domain : NULL;
+    char *uri = virConnectGetURI(virDomainGetConnect(domain));
+    *connection = kvm_connect_patiently(uri, error);
+    free(uri);
+    (void)virDomainGetUUIDString(domain, native);
+    return *connection ? kvm_domain_find(*connection, native, error) : NULL;
+}
+
+gboolean kvm_frozen_end(KvmFrozen *frozen, gboolean good, GError **error)
+{
+    g_autoptr(json_t) all = kvm_frozen_describe(frozen);
+    g_autoptr(GError) failure = NULL;
+    /* When libvirtd ends in the middle, the next one does the rest. */
+    for (int i = 0; i < CONNECTIONS; i++) {
+        g_autoptr(KvmConnection) connection = NULL;
+        g_autoptr(KvmDomain) domain = reach(frozen->domain, &connection, &failure);
+        if (domain)
+            end_from(domain, all, good, frozen->backup->job);
+        if (!domain || virDomainIsActive(domain) >= 0)
+            break;
+    }
+    for (guint i = 0; frozen->disks && i < frozen->disks->len; i++)
+        kvm_frozen_drop_scratch(frozen->disks->pdata[i]);
+    if (!failure || wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
+        return TRUE;
+    return wire_pass(error, &failure);
+}
+
+void kvm_frozen_recover(KvmDomain *domain, const json_t *note, const Job *job)
+{
+    const json_t *frozen = json_object_get(note, "frozen");
+    if (frozen)
+        end_from(domain, frozen, FALSE, job);
+}

@@ -1,0 +1,291 @@
+/* The end of a VM's restore (guest/backup/restore.h): its firmware's and its TPM's state under
+ * passing names, then its definition; then these files get their names.
+ *
+ * The journal gets {"uuid", "mark", "files": [{"from", "to", "kept"}]}. kept is the second name
+ * of what was there, and mark is a text that only the restored definition has. Where that
+ * definition is there, a crash is rolled forward; else the files, which nobody can know yet,
+ * are removed.
+ */
+#include "backend/guest/backup/restore.h"
+
+#include "backend/guest/file.h"
+#include "backend/guest/kvm/kvm.h"
+#include "backend/guest/kvm/spec/spec.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glib/gstdio.h>
+#include <libxml/xpath.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#define JOURNAL(X) X(STRING, uuid) X(STRING, mark) X(JSON, files)
+WIRE_STRUCT(Journal, journal_of, JOURNAL)
+
+#define STATE_FILE(X) X(STRING, from) X(STRING, to) X(STRING, kept)
+WIRE_STRUCT(StateFile, state_file, STATE_FILE)
+
+typedef struct {
+    const GuestRestore *restore;
+    KvmXml *xml;
+    char id[9];          /* part of the names of its files, which nobody else has */
+    json_t *files;       /* of the journal */
+    GBytes *contents[2]; /* of each */
+} Defining;
+
+/* ---- small files ---- */
+
+static void plan_file(Defining *defining, const char *name, GBytes *content, const char *path,
+                      gboolean replaces)
+{
+    g_autofree char *directory = g_path_get_dirname(path);
+    g_autofree char *from =
+        g_strdup_printf("%s/.gantry-restore-%s-%s", directory, defining->id, name);
+    g_autofree char *kept =
+        replaces ? g_strdup_printf("%s.before-%s", path, defining->id) : NULL;
+    defining->contents[json_array_size(defining->files)] = content;
+    json_array_append_new(
+        defining->files, state_file_json(&(StateFile){.from = from, .to = path, .kept = kept}));
+}
+
+/* The firmware's variables get a name of their own, since those of another VM of this name may
+ * be there; the definition says it. The TPM may have the keys of the disks: libvirt finds it by
+ * the VM's UUID. */
+static void plan_firmware(Defining *defining)
+{
+    const GuestSource *source = defining->restore->source;
+    xmlNode *os = kvm_edit_element(kvm_edit_root(defining->xml), "os");
+    const char *old = kvm_xml_text(kvm_xml_child(os, "nvram"));
+    g_autofree char *tpm = kvm_xml_tpm(defining->xml);
+    if (old || (source->nvram && g_strcmp0(kvm_xml_attribute(os, "firmware"), "efi") == 0)) {
+        g_autofree char *directory =
+            old ? g_path_get_dirname(old) : g_strdup("/var/lib/libvirt/qemu/nvram");
+        g_autofree char *path = g_strdup_printf("%s/%s_VARS-%s.fd", directory,
+                                                defining->restore->name, defining->id);
+        if (source->nvram)
+            plan_file(defining, "nvram", source->nvram, path, FALSE);
+        kvm_edit_text(os, "nvram", "%s", path);
+    }
+    if (tpm && source->tpm)
+        plan_file(defining, "tpm", source->tpm, tpm, TRUE);
+}
+
+static gboolean fill_files(const Defining *defining, GError **error)
+{
+    for (size_t i = 0; i < json_array_size(defining->files); i++) {
+        const char *path = state_file(json_array_get(defining->files, i)).from;
+        g_autofree char *directory = g_path_get_dirname(path);
+        g_autoptr(GError) failure = NULL;
+        (void)guest_directories_make(directory); /* writing to it tells what is wrong */
+        if (!g_file_set_contents_full(path, g_bytes_get_data(defining->contents[i], NULL),
+                                      (gssize)g_bytes_get_size(defining->contents[i]),
+                                      G_FILE_SET_CONTENTS_CONSISTENT, 0600, &failure))
+            return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", path,
+                             failure->message);
+    }
+    return TRUE;
+}
+
+/* Each gets its name, if it has not yet. The state of a TPM is the only file that takes the
+ * place of another. The old one gets a second name first: without its keys the old disks may be
+ * worth nothing. */
+static gboolean name_files(const json_t *files, GError **error)
+{
+    for (size_t i = 0; i < json_array_size(files); i++) {
+        const StateFile file = state_file(json_array_get(files, i));
+        if (!file.from || !file.to)
+            continue;
+        if (file.kept && access(file.from, F_OK) == 0 && link(file.to, file.kept) != 0 &&
+            errno != ENOENT && errno != EEXIST)
+            return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be kept as %s: %s", file.to,
+                             file.kept, g_strerror(errno));
+        if (renameat2(AT_FDCWD, file.from, AT_FDCWD, file.to,
+                      file.kept ? 0 : RENAME_NOREPLACE) != 0 &&
+            errno != ENOENT)
+            return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be renamed to %s: %s",
+                             file.from, file.to, g_strerror(errno));
+    }
+    return TRUE;
+}
+
+/* ---- the definition ---- */
+
+static gboolean may_replace(KvmDomain *domain, KvmXml *xml, GError **error)
+{
+    const char *name = virDomainGetName(domain);
+    if (virDomainIsActive(domain) == 1 || virDomainHasManagedSaveImage(domain, 0) == 1)
+        return wire_fail(error, WIRE_ERROR_STATE, "vm %s is not off: shut it down first", name);
+    if (virDomainSnapshotNum(domain, 0) > 0 ||
+        kvm_edit_find(kvm_edit_root(xml), "metadata/snapshots"))
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "vm %s has snapshots, which belong to its disks as they are: delete them "
+            "first, or restore the backup as a new VM",
+            name);
+    return TRUE;
+}
+
+static gboolean check(const GuestRestore *restore, GuestSpec **present, GError **error)
+{
+    g_autoptr(KvmConnection) connection = kvm_connect(restore->settings->libvirt_uri, error);
+    if (!connection)
+        return FALSE;
+    if (!restore->over) {
+        g_autoptr(KvmDomain) other = virDomainLookupByName(connection, restore->name);
+        return !other || wire_fail_field(error, WIRE_ERROR_CONFLICT, "name",
+                                         "there is a VM %s on this node: choose another name",
+                                         restore->name);
+    }
+    g_autoptr(KvmDomain) old = kvm_domain_find(connection, restore->native, error);
+    g_autoptr(KvmXml) xml =
+        old ? kvm_domain_xml(old, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, error)
+            : NULL;
+    g_autofree char *text = xml && may_replace(old, xml, error) ? kvm_edit_print(xml) : NULL;
+    return text && (*present = kvm_spec_parse(text, error));
+}
+
+/* Where a disk is that the VM did not have. */
+static const char *find_mark(const GuestSpec *saved, const GuestSpec *spec)
+{
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (disk->own && disk->name &&
+            g_strcmp0(disk->source, guest_spec_disk(saved, disk->name)->source) != 0)
+            return disk->source;
+    return NULL;
+}
+
+static gboolean define_xml(const Defining *defining, GError **error)
+{
+    g_autoptr(KvmConnection) connection =
+        kvm_connect(defining->restore->settings->libvirt_uri, error);
+    g_autofree char *text = kvm_edit_print(defining->xml);
+    g_autoptr(KvmDomain) domain = connection ? kvm_define(connection, text, 0) : NULL;
+    if (connection && !domain)
+        kvm_error_set(error, "the restored VM can't be defined");
+    return domain != NULL;
+}
+
+static gboolean define(const GuestRestore *restore, const GuestSpec *saved, GuestSpec *spec,
+                       const GuestSpec *present, GError **error)
+{
+    g_autoptr(KvmXml) xml = kvm_xml_parse(saved->definition, strlen(saved->definition), error);
+    g_autoptr(json_t) files = json_array();
+    g_autofree char *random = g_uuid_string_random();
+    Defining defining = {restore, xml, .files = files};
+    if (!xml)
+        return FALSE;
+    g_strlcpy(defining.id, random, sizeof defining.id);
+    spec->name = restore->name;
+    spec->uuid = restore->native;
+    kvm_spec_write(xml, saved, spec);
+    /* What must not be there twice. Its snapshots have stayed in the old disks. */
+    kvm_edit_remove(kvm_edit_find(kvm_edit_root(xml), "sysinfo/system"), "entry", "name",
+                    "uuid");
+    kvm_edit_drop(kvm_edit_find(kvm_edit_root(xml), "metadata/snapshots"));
+    if (!guest_restore_is_partial(restore))
+        plan_firmware(&defining);
+    const Journal journal = {
+        .uuid = restore->native, .mark = find_mark(saved, spec), .files = files};
+    (void)json_object_update_new(restore->journal, journal_of_json(&journal));
+    if (!job_note(restore->job, restore->journal, error) || !fill_files(&defining, error) ||
+        !define_xml(&defining, error) || !name_files(files, error))
+        return FALSE;
+    if (present && present->nvram && !guest_restore_is_partial(restore))
+        job_log(restore->job, "its old UEFI variables stay in %s", present->nvram);
+    return TRUE;
+}
+
+/* What in a definition has the node run something besides the system's QEMU, or lets the VM
+ * write to what is the node's; or NULL. */
+static char *find_privilege(const char *definition)
+{
+    static const char qemu[] = "^(/usr)?/(bin|libexec)/(qemu-system-\\w+|qemu-kvm|kvm)$";
+    static const struct {
+        const char *what, *path;
+    } ways[] = {
+        {"qemu:commandline",
+         "/*/*[local-name()='override'] | "
+         "(/*/*[local-name()='commandline'])[2] | "
+         "/*/*[local-name()='commandline']/*[local-name()!='arg' or position()>2]"},
+        {"a file for the firmware", "/*/sysinfo/entry[@file]"},
+        {"a script of a device",
+         "/*/devices/*/*[self::script or self::downscript or self::binary]"},
+        {"a second emulator", "(/*/devices/emulator)[2] | /*/devices[2]"},
+        {"seclabel", "/*/seclabel[@type!='dynamic' or baselabel]"},
+        {"filesystem", "/*/devices/filesystem"},
+        {"hostdev", "/*/devices/hostdev | /*/devices/interface[@type='hostdev']"},
+        {"a shared disk", "/*/devices/disk[shareable or @device='lun']"},
+        {"a disk of the node", "/*/devices/disk[@type='block' and @snapshot='no']"},
+        {"a device on a file", "/*/devices/*[not(self::disk)][@type='file' or @type='dev' or "
+                               "@type='pipe' or source/path]"},
+        {"a log file",
+         "/*/devices//log[contains(@file,'..') or not(starts-with(@file,'/var/log/'))]"},
+        {"nvram", "/*/os/nvram[contains(.,'..') or (text() and "
+                  "not(starts-with(.,'/var/lib/libvirt/')))]"},
+    };
+    g_autoptr(KvmXml) xml = kvm_xml_parse(definition, strlen(definition), NULL);
+    if (!xml)
+        return g_strdup("a definition that is no XML");
+    const char *found =
+        kvm_xml_text(kvm_xml_child(kvm_xml_child(kvm_xml_root(xml), "devices"), "emulator"));
+    if (found && g_regex_match_simple(qemu, found, 0, 0))
+        found = NULL;
+    xmlXPathContext *context = xmlXPathNewContext(xml);
+    for (size_t i = 0; !found && i < G_N_ELEMENTS(ways); i++) {
+        xmlXPathObject *answer = xmlXPathEval((const xmlChar *)ways[i].path, context);
+        if (!answer || xmlXPathCastToBoolean(answer))
+            found = ways[i].what;
+        xmlXPathFreeObject(answer);
+    }
+    xmlXPathFreeContext(context);
+    g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
+    /* The two words of smbios_uuid are harmless. */
+    if (!found && (spec->args ||
+                   (!spec->smbios_uuid && kvm_edit_find(kvm_edit_root(xml), "commandline"))))
+        found = "qemu:commandline";
+    return found || !spec->hookscript ? g_strdup(found)
+                                      : g_strconcat("hookscript: ", spec->hookscript, NULL);
+}
+
+/* Whether the definition is the restored one. */
+static gboolean is_defined(KvmDomain *domain, const char *mark)
+{
+    char *text = virDomainGetXMLDesc(domain, VIR_DOMAIN_XML_INACTIVE);
+    gboolean named = text && strstr(text, mark);
+    free(text);
+    return named;
+}
+
+static gboolean recover(const GuestSettings *settings, const json_t *note, const Job *job,
+                        GError **error)
+{
+    const Journal journal = journal_of(note);
+    if (!json_array_size(journal.files))
+        return TRUE;
+    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    g_autoptr(GError) failure = NULL;
+    if (!connection)
+        return FALSE;
+    g_autoptr(KvmDomain) domain =
+        kvm_domain_find(connection, WIRE_OR(journal, uuid, ""), &failure);
+    if (domain && is_defined(domain, WIRE_OR(journal, mark, "")))
+        return name_files(journal.files, error);
+    if (!domain && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
+        return wire_pass(error, &failure);
+    for (size_t i = 0; i < json_array_size(journal.files); i++) {
+        const char *from = state_file(json_array_get(journal.files, i)).from;
+        if (from && strstr(from, "/.gantry-restore-") && g_unlink(from) == 0)
+            job_log(job, "removed %s", from);
+    }
+    return TRUE;
+}
+
+const GuestRestorer guest_restorer_kvm = {
+    .check = check,
+    .describe = kvm_restore_describe,
+    .find_privilege = find_privilege,
+    .define = define,
+    .recover = recover,
+};

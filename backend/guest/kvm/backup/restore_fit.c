@@ -1,0 +1,157 @@
+/* The definition for a VM that comes from another hypervisor (guest/backup/restore.h): as close
+ * to what it had as this node's QEMU allows. */
+#include "backend/guest/backup/restore.h"
+
+#include "backend/guest/kvm/spec/cpu.h"
+#include "backend/guest/kvm/spec/spec.h"
+
+#include <string.h>
+
+#define USUAL_CPU "x86-64-v2-AES"
+
+/* Proxmox VE has net0 to net5 from this slot on. On q35 their bus is behind a bridge, and has
+ * the number 6, since four ports and another bridge come before it. */
+enum { PROXMOX_SLOT = 18, PROXMOX_NICS = 6, PROXMOX_PORTS = 4 };
+enum { PORTS_SLOT = 2, BRIDGE_SLOT = 3 }; /* libvirt puts all further ports behind these */
+
+static gboolean has_machine(KvmConnection *connection, const char *machine)
+{
+    g_autofree char *element = g_strconcat(">", machine, "</machine>", NULL);
+    char *abilities = virConnectGetCapabilities(connection);
+    const gboolean has = !abilities || strstr(abilities, element);
+    free(abilities);
+    return has;
+}
+
+static void fit_cpu(KvmConnection *connection, GuestSource *source)
+{
+    GuestSpec *spec = source->spec;
+    char *kvm = virConnectGetDomainCapabilities(connection, NULL, NULL, NULL, "kvm", 0);
+    if (!kvm && !spec->emulated) {
+        guest_source_change(
+            source, "the node has no KVM: the VM's processor is emulated, which is slow");
+        GUEST_SET(spec, emulated, true);
+    }
+    free(kvm);
+    if (kvm_cpu_resolve(connection, spec, NULL) &&
+        !(spec->emulated && g_strcmp0(spec->cpu, "host") == 0))
+        return;
+    guest_source_change(source, "this node has no CPU type %s for it: it gets " USUAL_CPU,
+                        spec->cpu);
+    spec->cpu = USUAL_CPU;
+}
+
+static void fit_board(KvmConnection *connection, GuestSource *source)
+{
+    GuestSpec *spec = source->spec;
+    if (spec->machine_type && !has_machine(connection, spec->machine_type)) {
+        guest_source_change(source,
+                            "this node's QEMU has no machine %s: it gets the newest version of "
+                            "that chipset",
+                            spec->machine_type);
+        GUEST_UNSET(spec, machine_type);
+    }
+    if (spec->secureboot && g_strcmp0(spec->machine, "q35") != 0) {
+        guest_source_warn(source,
+                          "Secure Boot is left out, since it needs the machine q35 here");
+        GUEST_SET(spec, secureboot, false);
+    }
+}
+
+/* ---- the places of NICs, after which Linux names them ---- */
+
+static xmlNode *add_address(xmlNode *device, int bus, int slot, int function)
+{
+    char texts[3][16];
+    const int numbers[] = {bus, slot, function};
+    for (size_t i = 0; i < G_N_ELEMENTS(numbers); i++)
+        g_snprintf(texts[i], sizeof texts[i], "0x%x", (unsigned)numbers[i]);
+    return kvm_edit_add(device, "address", "type", "pci", "domain", "0x0", "bus", texts[0],
+                        "slot", texts[1], "function", texts[2], NULL);
+}
+
+static xmlNode *add_bus(xmlNode *devices, int index, const char *model)
+{
+    g_autofree char *text = g_strdup_printf("%d", index);
+    return kvm_edit_add(devices, "controller", "type", "pci", "index", text, "model", model,
+                        NULL);
+}
+
+/* Returns the index of the NICs' bus. The VM keeps as many ports as it had. */
+static int add_bridges(xmlNode *devices)
+{
+    const int bus = PROXMOX_PORTS + 2;
+    int ports = 0;
+    XML_EACH (one, devices, "controller")
+        ports += g_strcmp0(kvm_xml_attribute(one, "model"), "pcie-root-port") == 0;
+    kvm_edit_remove(devices, "controller", "type", "pci");
+    (void)add_bus(devices, 0, "pcie-root");
+    for (int port = 0; port < PROXMOX_PORTS; port++)
+        kvm_edit_attribute(
+            add_address(add_bus(devices, port + 1, "pcie-root-port"), 0, PORTS_SLOT, port),
+            "multifunction", port ? NULL : "on");
+    (void)add_address(add_bus(devices, bus - 1, "dmi-to-pci-bridge"), 0, BRIDGE_SLOT, 0);
+    (void)add_address(add_bus(devices, bus, "pci-bridge"), bus - 1, 1, 0);
+    for (int port = 0; port < ports - PROXMOX_PORTS; port++)
+        kvm_edit_attribute(add_address(add_bus(devices, bus + 1 + port, "pcie-root-port"), 0,
+                                       BRIDGE_SLOT + 1 + port / 8, port % 8),
+                           "multifunction", port % 8 ? NULL : "on");
+    return bus;
+}
+
+static void place_nics(KvmXml *xml, GuestSource *source)
+{
+    const GuestSpec *spec = source->spec;
+    xmlNode *devices = kvm_edit_element(kvm_edit_root(xml), "devices");
+    const int bus = g_strcmp0(spec->machine, "q35") == 0 ? add_bridges(devices) : 0;
+    for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
+        xmlNode *element = kvm_edit_choose(devices, "interface", "mac", "address", nic->mac);
+        if (element && nic->index < PROXMOX_NICS)
+            (void)add_address(element, bus, PROXMOX_SLOT + (int)nic->index, 0);
+        else
+            guest_source_change(source,
+                                "net%d is in another PCI slot, so Linux gives it another name",
+                                (int)nic->index);
+    }
+}
+
+/* ---- a rehearsal ---- */
+
+/* libvirt checks a definition as it makes QEMU's command line of it, and keeps nothing. Better
+ * now than after hours of copying. Other errors are about the disks, which are not there yet,
+ * or about what the node may have by the time that the VM starts. */
+static gboolean rehearse(KvmConnection *connection, GuestSource *source, const char *text,
+                         GError **error)
+{
+    char *words = virConnectDomainXMLToNative(connection, "qemu-argv", text, 0);
+    const int code = words ? VIR_ERR_OK : virGetLastErrorCode();
+    free(words);
+    if (code == VIR_ERR_CPU_INCOMPATIBLE)
+        guest_source_change(source,
+                            "it can't start on this node with the CPU type %s; choose another "
+                            "with --set cpu=" USUAL_CPU " (%s)",
+                            source->spec->cpu, virGetLastErrorMessage());
+    return (code != VIR_ERR_CONFIG_UNSUPPORTED && code != VIR_ERR_XML_ERROR &&
+            code != VIR_ERR_XML_DETAIL && code != VIR_ERR_OPERATION_FAILED) ||
+           kvm_fail(error, "libvirt does not take such a VM");
+}
+
+char *kvm_restore_describe(const GuestRestore *restore, GError **error)
+{
+    GuestSource *source = restore->source;
+    g_autoptr(KvmConnection) connection = kvm_connect(restore->settings->libvirt_uri, error);
+    if (!connection)
+        return NULL;
+    fit_cpu(connection, source);
+    fit_board(connection, source);
+    g_autofree char *plain = kvm_spec_definition(restore->settings, source->spec, NULL, error);
+    g_autoptr(KvmXml) xml = plain ? kvm_xml_parse(plain, strlen(plain), error) : NULL;
+    if (!xml)
+        return NULL;
+    if (source->proxmox_slots && source->spec->nics)
+        place_nics(xml, source);
+    g_autofree char *text = kvm_edit_print(xml);
+    return !restore->imported || rehearse(connection, source, text, error)
+               ? g_steal_pointer(&text)
+               : NULL;
+}

@@ -1,0 +1,94 @@
+/* QEMU has a command for this only from 10.0 on. But each version activates a block node that
+ * it exports, so the drives are exported for a moment, read-only and to nobody. */
+#include "backend/guest/migration/activate.h"
+
+#include "backend/guest/kvm/backup/nbd.h"
+#include "backend/guest/kvm/migration/move.h"
+#include "backend/guest/kvm/monitor.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+static gboolean has_write(const json_t *edge)
+{
+    const json_t *permissions = json_object_get(edge, "perm");
+    for (size_t i = 0; i < json_array_size(permissions); i++)
+        if (g_strcmp0(json_string_value(json_array_get(permissions, i)), "write") == 0)
+            return TRUE;
+    return FALSE;
+}
+
+/* Whether a device may write to the block node of that name. */
+static gboolean is_writable(const json_t *graph, const char *name)
+{
+    const json_t *nodes = json_object_get(graph, "nodes"), *id = NULL;
+    const json_t *edges = json_object_get(graph, "edges");
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        if (g_str_equal(wire_get_string(json_array_get(nodes, i), "name", ""), name))
+            id = json_object_get(json_array_get(nodes, i), "id");
+    JSON_EACH (edge, edges)
+        if (json_equal(json_object_get(edge, "child"), id) && has_write(edge))
+            return TRUE;
+    return FALSE;
+}
+
+/* medium: a drive's "inserted"; NULL for an empty drive. */
+static gboolean activate_medium(KvmDomain *domain, const json_t *medium, GError **error)
+{
+    const char *node = wire_get_string(medium, "node-name", NULL);
+    if (!node)
+        return TRUE;
+    g_autofree char *id = g_strconcat(KVM_NODE_PREFIX, node, NULL);
+    if (!kvm_monitor_do(domain, "block-export-add",
+                        json_pack("{s:s,s:s,s:s}", "type", "nbd", "id", id, "node-name", node),
+                        error))
+        return FALSE;
+    /* Before 10.0 the export succeeds even if the activation has failed. */
+    g_autoptr(json_t) graph = kvm_monitor(domain, "x-debug-query-block-graph", NULL, -1, NULL);
+    return !graph || wire_get_boolean(medium, "ro", FALSE) || is_writable(graph, node) ||
+           wire_fail(error, WIRE_ERROR_STORAGE, "it can't open or lock %s for writing",
+                     wire_get_string(medium, "file", node));
+}
+
+/* CDs and the firmware's flash count too: a migration aborts at any inactive node. */
+static gboolean activate_drives(KvmDomain *domain, const char *socket, GError **error)
+{
+    g_autoptr(json_t) drives = kvm_monitor(domain, "query-block", NULL, -1, error);
+    kvm_nbd_stop(domain); /* of an attempt that was killed */
+    gboolean good = drives && kvm_nbd_start(domain, socket, error);
+    for (size_t i = 0; good && i < json_array_size(drives); i++)
+        good = activate_medium(domain, json_object_get(json_array_get(drives, i), "inserted"),
+                               error);
+    kvm_nbd_stop(domain);
+    return good;
+}
+
+static gboolean activate(const GuestSettings *settings, const char *native, GError **error)
+{
+    char place[] = "/run/gantry-activate-XXXXXX";
+    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    g_autoptr(KvmDomain) domain =
+        connection ? kvm_domain_find(connection, native, error) : NULL;
+    if (!domain)
+        return FALSE;
+    if (!g_mkdtemp(place))
+        return wire_fail(error, WIRE_ERROR_FAILED, "%s can't be made: %s", place,
+                         g_strerror(errno));
+    g_autofree char *socket = g_build_filename(place, "nbd", NULL);
+    kvm_move_reclaim_disks(domain);
+    gboolean good = activate_drives(domain, socket, error);
+    (void)unlink(socket);
+    (void)rmdir(place);
+    return good;
+}
+
+void guest_activate_disks(const GuestSettings *settings, const char *native, const Job *job)
+{
+    g_autoptr(GError) failure = NULL;
+    if (!activate(settings, native, &failure))
+        job_warn(job,
+                 "resume the VM before a resize, a snapshot, a backup or a migration, which "
+                 "could crash it now. QEMU has not taken over its disks: %s",
+                 failure->message);
+}

@@ -1,0 +1,225 @@
+#include "backend/guest/kvm/migration/move.h"
+
+#include "backend/guest/kvm/disk.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* ---- the definition at its new place ---- */
+
+/* A copied disk is one image without anything below it. A file that stays one keeps what else
+ * its <source> says. */
+static void repoint(xmlNode *disk, const MigrationDestination *to)
+{
+    xmlNode *source = kvm_edit_find(disk, "source");
+    if (to->address.kind != STORAGE_AT_FILE || !kvm_xml_attribute(source, "file")) {
+        const StorageAddress file = {.path = to->path, .format = to->address.format};
+        if (to->format) {
+            kvm_disk_replace_source(disk, to->address.path || to->address.network ? &to->address
+                                                                                  : &file);
+            return;
+        }
+        kvm_edit_drop(source);
+        source = kvm_edit_add(disk, "source", NULL);
+    }
+    kvm_edit_attribute(disk, "type", "file");
+    kvm_edit_attribute(source, "file", migration_destination_path(to));
+    if (to->format)
+        kvm_edit_attribute(kvm_edit_element(disk, "driver"), "type", to->format);
+    kvm_edit_remove(disk, "backingStore", NULL, NULL);
+    kvm_edit_remove(disk, "mirror", NULL, NULL);
+}
+
+static gboolean have_same_source(const xmlNode *one, const xmlNode *other)
+{
+    static const char *const keys[] = {"file", "dev", "name", "pool", "volume"};
+    for (size_t i = 0; i < G_N_ELEMENTS(keys); i++)
+        if (g_strcmp0(kvm_xml_attribute(kvm_xml_child(one, "source"), keys[i]),
+                      kvm_xml_attribute(kvm_xml_child(other, "source"), keys[i])) != 0)
+            return FALSE;
+    return TRUE;
+}
+
+/* element: the disk's in the present definition; NULL for a file of a snapshot. */
+static void repoint_snapshot(xmlNode *snapshot, const MigrationDisk *disk,
+                             const xmlNode *element, const MigrationDestination *to)
+{
+    static const char *const files[] = {"memory", "nvram"};
+    for (size_t i = 0; disk->of_snapshot && i < G_N_ELEMENTS(files); i++)
+        if (g_strcmp0(kvm_xml_attribute(snapshot, files[i]), disk->path) == 0)
+            kvm_edit_attribute(snapshot, files[i], to->path);
+    XML_EACH (then, element ? snapshot : NULL, "domain/devices/disk")
+        if (have_same_source(then, element))
+            repoint(then, to);
+}
+
+char *kvm_move_xml(const char *text, const MigrationOffer *offer,
+                   const MigrationVerdict *verdict, GError **error)
+{
+    g_autoptr(KvmXml) xml = kvm_xml_parse(text, strlen(text), error);
+    for (guint i = 0; xml && i < offer->disks->len; i++) {
+        const MigrationDisk *disk = offer->disks->pdata[i];
+        const MigrationDestination *to = migration_verdict_copy(verdict, disk->target);
+        xmlNode *element = kvm_disk_find(xml, disk->target);
+        XML_EACH (snapshot, to ? kvm_xml_root(xml) : NULL, "metadata/snapshots/snapshot")
+            repoint_snapshot(snapshot, disk, element, to);
+        if (to && kvm_xml_child(element, "source"))
+            repoint(element, to);
+    }
+    return xml ? kvm_edit_print(xml) : NULL;
+}
+
+char *kvm_host_uuid(KvmConnection *connection)
+{
+    char *text = virConnectGetCapabilities(connection);
+    g_autoptr(KvmXml) xml = kvm_xml_read(text);
+    free(text);
+    return g_strdup(kvm_xml_text(kvm_edit_find(kvm_edit_root(xml), "host/uuid")));
+}
+
+/* "+64055:+64055" of <secmodel><model>dac</model><baselabel>; without DAC it is root. */
+gboolean kvm_move_owner(KvmConnection *connection, uid_t *uid, gid_t *gid, GError **error)
+{
+    char *text = virConnectGetCapabilities(connection);
+    guint64 user = 0, group = 0;
+    if (!text)
+        return kvm_fail(error, "libvirt does not say who QEMU runs as");
+    const char *model = strstr(text, "<model>dac</model>");
+    const char *label = model ? strstr(model, "<baselabel") : NULL;
+    label = label ? strstr(label, ">+") : NULL;
+    if (label) {
+        char *rest = NULL;
+        user = g_ascii_strtoull(label + 2, &rest, 10);
+        group = g_str_has_prefix(rest, ":+") ? g_ascii_strtoull(rest + 2, NULL, 10) : user;
+    }
+    *uid = (uid_t)user;
+    *gid = (gid_t)group;
+    free(text);
+    return TRUE;
+}
+
+gboolean kvm_move_define(KvmConnection *connection, const char *xml, gboolean autostart,
+                         GError **error)
+{
+    g_autoptr(KvmDomain) domain = kvm_define(connection, xml, 0);
+    if (!domain)
+        return kvm_fail(error, "it can't be defined here");
+    if (autostart)
+        (void)virDomainSetAutostart(domain, 1);
+    return TRUE;
+}
+
+/* ---- where it is ---- */
+
+gboolean kvm_move_state(KvmConnection *connection, const char *native, GuestPresence *state,
+                        GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(KvmDomain) domain = kvm_domain_find(connection, native, &failure);
+    *state = (GuestPresence){0};
+    if (!domain) {
+        if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
+            return TRUE;
+        return wire_pass(error, &failure);
+    }
+    int now = VIR_DOMAIN_NOSTATE, reason = 0;
+    virDomainJobInfo job;
+    if (virDomainGetState(domain, &now, &reason, 0) < 0) {
+        if (virGetLastErrorCode() == VIR_ERR_NO_DOMAIN)
+            return TRUE;
+        return kvm_fail(error, "the state of the domain %s can't be read", native);
+    }
+    state->defined = TRUE;
+    state->active = now != VIR_DOMAIN_SHUTOFF && now != VIR_DOMAIN_CRASHED;
+    state->paused = now == VIR_DOMAIN_PAUSED;
+    /* While libvirt ends a domain that has migrated, it is paused still and tells of no job. */
+    state->working = state->active &&
+                     (virDomainGetJobInfo(domain, &job) < 0 || job.type != VIR_DOMAIN_JOB_NONE);
+    return TRUE;
+}
+
+void kvm_move_abort(KvmConnection *connection, const char *native)
+{
+    g_autoptr(KvmDomain) domain = kvm_domain_find(connection, native, NULL);
+    if (domain)
+        (void)virDomainAbortJob(domain);
+}
+
+/* Whether libvirt gives this disk to QEMU's user, and takes it back. */
+static gboolean is_relabelled(const xmlNode *disk)
+{
+    return !kvm_edit_choose(disk, "source/seclabel", "", "model", "dac") &&
+           !kvm_xml_child(disk, "readonly") && !kvm_xml_child(disk, "shareable");
+}
+
+static gboolean may_write(const struct stat *status, uid_t uid, gid_t gid)
+{
+    return uid == 0 || status->st_uid == uid || (status->st_mode & S_IWOTH) ||
+           (status->st_gid == gid && (status->st_mode & S_IWGRP));
+}
+
+void kvm_move_reclaim_disks(KvmDomain *domain)
+{
+    g_autoptr(KvmXml) xml = kvm_domain_xml(domain, 0, NULL);
+    const xmlNode *root = kvm_xml_root(xml);
+    const xmlNode *label = kvm_edit_choose(root, "seclabel", "", "model", "dac");
+    /* "+64055:+110" */
+    const char *owner = kvm_xml_text(kvm_xml_child(label, "imagelabel"));
+    g_auto(GStrv) ids = g_strsplit_set(owner ? owner : "", "+:", -1);
+    guint64 uid, gid;
+    if (g_strcmp0(kvm_xml_attribute(label, "relabel"), "yes") != 0 || g_strv_length(ids) != 4 ||
+        !kvm_xml_number(ids[1], &uid) || !kvm_xml_number(ids[3], &gid))
+        return;
+    XML_EACH (disk, root, "devices/disk") {
+        const char *file = kvm_xml_attribute(kvm_xml_child(disk, "source"), "file");
+        struct stat status;
+        if (file && is_relabelled(disk) && stat(file, &status) == 0 &&
+            !may_write(&status, (uid_t)uid, (gid_t)gid))
+            (void)!chown(file, (uid_t)uid, (gid_t)gid);
+    }
+}
+
+gboolean kvm_move_resume(KvmConnection *connection, const char *native, GError **error)
+{
+    g_autoptr(KvmDomain) domain = kvm_domain_find(connection, native, error);
+    if (!domain)
+        return FALSE;
+    kvm_move_reclaim_disks(domain);
+    if (virDomainResume(domain) == 0)
+        return TRUE;
+    int now = VIR_DOMAIN_NOSTATE;
+    if (virDomainGetState(domain, &now, NULL, 0) == 0 && now == VIR_DOMAIN_RUNNING)
+        return TRUE;
+    return kvm_domain_fail(error, domain, "", "can't be let go on");
+}
+
+gboolean kvm_move_remove(KvmConnection *connection, const char *native, GError **error)
+{
+    GuestPresence state;
+    if (!kvm_move_state(connection, native, &state, error))
+        return FALSE;
+    if (!state.defined)
+        return TRUE;
+    g_autoptr(KvmDomain) domain = kvm_domain_find(connection, native, error);
+    if (!domain)
+        return FALSE;
+    if (state.active && virDomainDestroy(domain) < 0 &&
+        virGetLastErrorCode() != VIR_ERR_NO_DOMAIN) {
+        kvm_end_error_set(error, domain, "can't be ended");
+        return FALSE;
+    }
+    if (virDomainUndefineFlags(domain, VIR_DOMAIN_UNDEFINE_KEEP_NVRAM |
+                                           VIR_DOMAIN_UNDEFINE_KEEP_TPM |
+                                           VIR_DOMAIN_UNDEFINE_CHECKPOINTS_METADATA |
+                                           VIR_DOMAIN_UNDEFINE_SNAPSHOTS_METADATA) < 0 &&
+        virGetLastErrorCode() != VIR_ERR_NO_DOMAIN) {
+        /* One that was never persistent went with its end. */
+        GuestPresence after;
+        if (kvm_move_state(connection, native, &after, NULL) && !after.defined)
+            return TRUE;
+        return kvm_domain_fail(error, domain, "the definition of ", "can't be removed");
+    }
+    return TRUE;
+}

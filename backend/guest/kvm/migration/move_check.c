@@ -1,0 +1,273 @@
+/* Whether a domain of another node could live here. Everything that stands in the way is
+ * said at once. */
+#include "backend/guest/kvm/migration/move.h"
+#include "backend/guest/kvm/spec/spec.h"
+#include "backend/storage/credentials.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+#include <unistd.h>
+
+typedef struct {
+    KvmConnection *connection;
+    const MigrationOffer *offer;
+    MigrationVerdict *verdict;
+    KvmXml *xml; /* the one that will run, else the saved one */
+} KvmMoveCheck;
+
+/* ---- versions ---- */
+
+/* 8.2 of 8002001. */
+static char *version_text(guint64 version)
+{
+    return g_strdup_printf("%u.%u", (guint)(version / 1000000), (guint)(version / 1000 % 1000));
+}
+
+static void check_version(const MigrationOffer *offer, const char *what, guint64 here,
+                          guint64 there, MigrationVerdict *verdict)
+{
+    if (!here || !there || there / 1000 >= here / 1000)
+        return;
+    g_autofree char *ours = version_text(here), *theirs = version_text(there);
+    migration_verdict_add(verdict, "update it there, or move it by restart",
+                          "%s there is %s, older than the %s that it runs with on %s", what,
+                          theirs, ours, offer->from);
+}
+
+void kvm_move_check_versions(const MigrationOffer *offer, guint64 libvirt, guint64 qemu,
+                             MigrationVerdict *verdict)
+{
+    if (offer->mode != MIGRATION_LIVE)
+        return;
+    check_version(offer, "libvirt", offer->libvirt, libvirt, verdict);
+    check_version(offer, "QEMU", offer->qemu, qemu, verdict);
+}
+
+static void check_versions(const KvmMoveCheck *check)
+{
+    unsigned long libvirt = 0, qemu = 0;
+    (void)virConnectGetLibVersion(check->connection, &libvirt);
+    (void)virConnectGetVersion(check->connection, &qemu);
+    kvm_move_check_versions(check->offer, libvirt, qemu, check->verdict);
+}
+
+/* Of cloned machines, and of boards whose maker wrote none. */
+static void check_host(const KvmMoveCheck *check)
+{
+    g_autofree char *own = kvm_host_uuid(check->connection);
+    if (check->offer->mode != MIGRATION_LIVE || !own || g_strcmp0(own, check->offer->host) != 0)
+        return;
+    migration_verdict_add(
+        check->verdict,
+        "set another there: host_uuid in /etc/libvirt/libvirtd.conf (of uuidgen), and "
+        "restart libvirtd; or move it by restart",
+        "libvirt takes both nodes for one host, as they have the same UUID (%s)", own);
+}
+
+/* ---- the machine ---- */
+
+gboolean kvm_move_capable(const char *capabilities, const char *name, const char *value)
+{
+    g_autoptr(KvmXml) xml = kvm_xml_read(capabilities);
+    XML_EACH (choice, kvm_edit_choose(kvm_xml_root(xml), "os/enum", "", "name", name), "value")
+        if (g_strcmp0(kvm_xml_text(choice), value) == 0)
+            return TRUE;
+    return FALSE;
+}
+
+static void check_file(const KvmMoveCheck *check, const xmlNode *parent, const char *element,
+                       const char *what)
+{
+    const char *path = kvm_xml_text(kvm_xml_child(parent, element));
+    if (path && *path == '/' && access(path, R_OK) != 0)
+        migration_verdict_add(check->verdict, "put the same file there", "%s, %s, is not there",
+                              what, path);
+}
+
+/* Firmware is a file that the definition names, or of a kind for which libvirt finds one when
+ * the domain starts; its variables come from a template where there are none yet. */
+static void check_firmware(const KvmMoveCheck *check, const xmlNode *os, const char *known)
+{
+    const char *kind = kvm_xml_attribute(os, "firmware");
+    const char *template = kvm_xml_attribute(kvm_xml_child(os, "nvram"), "template");
+    gboolean has_variables = migration_verdict_find(check->verdict, "nvram") != NULL;
+    check_file(check, os, "loader", "its firmware");
+    if (kind && known && !kvm_xml_child(os, "loader") &&
+        !kvm_move_capable(known, "firmware", kind))
+        migration_verdict_add(check->verdict, "install it there: apt install ovmf",
+                              "there is no firmware of the kind %s there", kind);
+    if (template && *template == '/' && !has_variables &&
+        check->offer->mode != MIGRATION_LIVE && access(template, R_OK) != 0)
+        migration_verdict_add(check->verdict, "install the same firmware there",
+                              "the template of its firmware's variables, %s, is not there",
+                              template);
+}
+
+static void check_machine(const KvmMoveCheck *check)
+{
+    const xmlNode *root = kvm_xml_root(check->xml), *os = kvm_xml_child(root, "os");
+    const xmlNode *type = kvm_xml_child(os, "type");
+    const xmlNode *devices = kvm_xml_child(root, "devices");
+    const char *emulator = kvm_xml_text(kvm_xml_child(devices, "emulator"));
+    const char *machine = kvm_xml_attribute(type, "machine");
+    const char *arch = kvm_xml_attribute(type, "arch");
+    const char *virtual = kvm_xml_attribute(root, "type");
+    char *known =
+        virConnectGetDomainCapabilities(check->connection, emulator, arch, machine, virtual, 0);
+    if (!known)
+        migration_verdict_add(
+            check->verdict, "update QEMU there, or give it an older machine type",
+            "QEMU there can't run it (machine %s, type %s): %s", machine ? machine : "?",
+            virtual ? virtual : "?", virGetLastErrorMessage());
+    check_file(check, os, "kernel", "its kernel");
+    check_file(check, os, "initrd", "its initial RAM disk");
+    check_firmware(check, os, known);
+    free(known);
+}
+
+/* libvirt compares a CPU as it would start it; what it can't compare it does not refuse. */
+static void check_cpu(const KvmMoveCheck *check)
+{
+    const xmlNode *root = kvm_xml_root(check->xml), *cpu = kvm_xml_child(root, "cpu");
+    const xmlNode *type = kvm_xml_child(kvm_xml_child(root, "os"), "type");
+    if (!cpu || check->offer->mode == MIGRATION_OFFLINE)
+        return;
+    xmlBuffer *buffer = xmlBufferCreate();
+    (void)xmlNodeDump(buffer, (xmlDoc *)(gintptr)check->xml, (xmlNode *)(gintptr)cpu, 0, 0);
+    int result = virConnectCompareHypervisorCPU(
+        check->connection,
+        kvm_xml_text(kvm_xml_child(kvm_xml_child(root, "devices"), "emulator")),
+        kvm_xml_attribute(type, "arch"), kvm_xml_attribute(type, "machine"),
+        kvm_xml_attribute(root, "type"), (const char *)xmlBufferContent(buffer),
+        VIR_CONNECT_COMPARE_CPU_FAIL_INCOMPATIBLE);
+    if (result < 0 && virGetLastErrorCode() == VIR_ERR_CPU_INCOMPATIBLE)
+        migration_verdict_add(
+            check->verdict,
+            check->offer->mode == MIGRATION_LIVE
+                ? "give it a CPU model that both nodes have, or move it by restart"
+                : "give it a CPU model that both nodes have",
+            "the CPU there lacks what it uses: %s", virGetLastErrorMessage());
+    xmlBufferFree(buffer);
+}
+
+/* versions, machine type, firmware, processor. */
+static void kvm_check_machine(const KvmMoveCheck *check)
+{
+    check_host(check);
+    check_versions(check);
+    check_machine(check);
+    check_cpu(check);
+}
+
+/* ---- disks ---- */
+
+/* QEMU gets the key of a Ceph disk from the libvirt of its own node. */
+static void check_secrets(const KvmMoveCheck *check)
+{
+    g_autoptr(GuestSpec) spec = kvm_spec_read(check->xml);
+    (void)storage_credentials_publish(check->connection, NULL);
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        const char *storage = wire_get_string(disk->address.network, "credential", NULL);
+        if (!storage || migration_verdict_copy(check->verdict, disk->name))
+            continue;
+        g_autofree char *usage = g_strconcat(STORAGE_CREDENTIAL_USAGE, storage, NULL);
+        virSecretPtr secret =
+            virSecretLookupByUsage(check->connection, VIR_SECRET_USAGE_TYPE_CEPH, usage);
+        if (secret)
+            (void)virSecretFree(secret);
+        else
+            migration_verdict_add(check->verdict, "see gantry storage ls for its state there",
+                                  "libvirt there has no key for the storage %s", storage);
+    }
+}
+
+/* ---- its memory ---- */
+
+static void check_memory(const KvmMoveCheck *check)
+{
+    unsigned long long free_bytes = 0;
+    g_autofree char *text = NULL;
+    const char *line;
+    if (!check->offer->memory)
+        return;
+    if (g_file_get_contents("/proc/meminfo", &text, NULL, NULL) &&
+        (line = strstr(text, "MemAvailable:")))
+        free_bytes = g_ascii_strtoull(line + strlen("MemAvailable:"), NULL, 10) * 1024;
+    if (!free_bytes || free_bytes >= check->offer->memory)
+        return;
+    g_autofree char *need = g_format_size_full(check->offer->memory, G_FORMAT_SIZE_IEC_UNITS);
+    g_autofree char *have = g_format_size_full(free_bytes, G_FORMAT_SIZE_IEC_UNITS);
+    migration_verdict_add(check->verdict, "stop or move others there first",
+                          "it needs %s of memory, and %s are free there", need, have);
+}
+
+/* ---- the network ---- */
+
+static void check_network(const KvmMoveCheck *check, const char *name)
+{
+    virNetworkPtr network = virNetworkLookupByName(check->connection, name);
+    int active = network ? virNetworkIsActive(network) : 0;
+    if (active != 1)
+        migration_verdict_add(check->verdict,
+                              network ? "start it: virsh net-start" : "define it there as here",
+                              network ? "the libvirt network %s is not started there"
+                                      : "there is no libvirt network %s there",
+                              name);
+    if (network)
+        (void)virNetworkFree(network);
+}
+
+static void check_networks(const KvmMoveCheck *check)
+{
+    const xmlNode *devices = kvm_xml_child(kvm_xml_root(check->xml), "devices");
+    XML_EACH (one, devices, "interface") {
+        const xmlNode *source = kvm_xml_child(one, "source");
+        const char *bridge = kvm_xml_attribute(source, "bridge");
+        const char *network = kvm_xml_attribute(source, "network");
+        const char *device = kvm_xml_attribute(source, "dev");
+        const char *link = bridge ? bridge : device;
+        g_autofree char *path = g_build_filename("/sys/class/net", link ? link : "", NULL);
+        if (network)
+            check_network(check, network);
+        else if (link && (strchr(link, '/') || !g_file_test(path, G_FILE_TEST_EXISTS)))
+            migration_verdict_add(check->verdict, "make it there, or connect it to another",
+                                  bridge ? "there is no bridge %s there"
+                                         : "there is no network link %s there",
+                                  link);
+    }
+}
+
+/* ---- who is there already ---- */
+
+static void check_names(const KvmMoveCheck *check)
+{
+    virDomainPtr same = virDomainLookupByUUIDString(check->connection, check->offer->native);
+    virDomainPtr named = virDomainLookupByName(check->connection, check->offer->name);
+    if (same)
+        migration_verdict_add(
+            check->verdict, "remove that definition, if it is a copy left over",
+            "libvirt there has a domain with its UUID (%s)", virDomainGetName(same));
+    else if (named)
+        migration_verdict_add(check->verdict, "rename one of the two",
+                              "libvirt there has another domain named %s", check->offer->name);
+    if (same)
+        (void)virDomainFree(same);
+    if (named)
+        (void)virDomainFree(named);
+}
+
+gboolean kvm_move_check(KvmConnection *connection, const MigrationOffer *offer,
+                        MigrationVerdict *verdict, GError **error)
+{
+    const char *text = offer->live ? offer->live : offer->definition;
+    g_autoptr(KvmXml) xml = kvm_xml_parse(text, strlen(text), error);
+    KvmMoveCheck check = {connection, offer, verdict, xml};
+    if (!xml)
+        return FALSE;
+    check_secrets(&check);
+    kvm_check_machine(&check);
+    check_memory(&check);
+    check_networks(&check);
+    check_names(&check);
+    return TRUE;
+}

@@ -1,0 +1,313 @@
+/* What there is of a domain, and what at its own node stands in the way of moving it. */
+#include "backend/guest/kvm/image.h"
+#include "backend/guest/kvm/migration/move.h"
+#include "backend/guest/kvm/needs.h"
+#include "backend/guest/kvm/snapshot/snapshots.h"
+#include "backend/guest/kvm/spec/spec.h"
+#include "backend/guest/passthrough.h"
+#include "backend/storage/handle.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+#include <sys/stat.h>
+
+typedef struct {
+    KvmConnection *connection;
+    KvmDomain *domain;
+    const MigrationOptions *options;
+    MigrationOffer *offer;
+    MigrationVerdict *verdict;
+    KvmXml *xml;     /* of what runs, else as saved */
+    GuestSpec *spec; /* of that */
+} Offering;
+
+static char *definition(KvmDomain *domain, unsigned flags, GError **error)
+{
+    char *text = virDomainGetXMLDesc(domain, flags);
+    char *copy = g_strdup(text);
+    if (!text)
+        kvm_domain_error_set(error, domain, "the definition of ", "can't be read");
+    free(text);
+    return copy;
+}
+
+static void add_sizes(const Offering *work, MigrationDisk *disk)
+{
+    virDomainBlockInfo info;
+    struct stat status;
+    if (!migration_disk_is_state(disk) &&
+        virDomainGetBlockInfo(work->domain, disk->target, &info, 0) == 0) {
+        disk->size = info.capacity;
+        disk->allocation = MIN(info.allocation, info.physical);
+    }
+    if (stat(disk->path, &status) == 0 && S_ISREG(status.st_mode)) {
+        disk->allocation = (guint64)status.st_blocks * 512;
+        if (!disk->size)
+            disk->size = (guint64)status.st_size;
+    }
+}
+
+/* The disk takes the address over. */
+static MigrationDisk *offer_disk(const Offering *work, const char *target,
+                                 StorageAddress address, const char *format)
+{
+    MigrationDisk *disk = migration_offer_add_disk(work->offer);
+    disk->target = g_strdup(target);
+    disk->address = address;
+    disk->path = g_strconcat(address.path ? "" : "/", storage_address_where(&address), NULL);
+    disk->format = g_strdup(format ? format : "raw");
+    return disk;
+}
+
+static void offer_state(const Offering *work, const char *target, const char *path,
+                        gboolean of_snapshot)
+{
+    if (!path || !g_file_test(path, G_FILE_TEST_EXISTS))
+        return;
+    MigrationDisk *disk =
+        offer_disk(work, target, (StorageAddress){.path = g_strdup(path)}, NULL);
+    disk->of_snapshot = of_snapshot;
+    add_sizes(work, disk);
+}
+
+static void look_at_disk(const Offering *work, const GuestDiskSpec *disk)
+{
+    g_auto(StorageAddress) address = kvm_disk_address(work->connection, disk);
+    gboolean medium = disk->cdrom || (disk->readonly && !disk->seed);
+    if (disk->passthrough)
+        return; /* look_at_devices() */
+    /* A node that can reach it has it. Only an image of Ceph can be a storage's volume. */
+    if (address.kind == STORAGE_AT_NETWORK &&
+        (!disk->own || !disk->source ||
+         g_strcmp0(wire_get_string(address.network, "protocol", NULL), "rbd") != 0))
+        return;
+    if (medium && !address.path)
+        return; /* an empty drive */
+    if (!disk->name || (!address.network && (!address.path || *address.path != '/')) ||
+        g_strcmp0(disk->type, "dir") == 0 || g_str_equal(disk->device, "lun") ||
+        (medium && address.kind == STORAGE_AT_BLOCK)) {
+        migration_verdict_add(work->verdict, "detach it, or use a volume of a storage",
+                              "disk %s is a device or directory of this node (type %s)",
+                              disk->name ? disk->name : "?", disk->type ? disk->type : "?");
+        return;
+    }
+    MigrationDisk *offered =
+        offer_disk(work, disk->name, storage_address_copy(&address), disk->format);
+    offered->readonly = medium;
+    offered->seed = disk->seed;
+    add_sizes(work, offered);
+    g_autofree char *below = NULL;
+    g_autofree char *backing =
+        address.path && !medium ? kvm_image_backing(address.path, disk->format, &below) : NULL;
+    offered->linked = backing != NULL;
+}
+
+/* Everything below <devices> that is of this node and no other. */
+static void look_at_devices(const Offering *work)
+{
+    static const struct {
+        const char *element, *what, *fix;
+        gboolean live_only;
+    } local[] = {
+        {"shmem", "it shares memory with programs of this node", "take the shmem device out",
+         TRUE},
+    };
+    const xmlNode *devices = kvm_xml_child(kvm_xml_root(work->xml), "devices");
+    for (size_t i = 0; i < G_N_ELEMENTS(local); i++)
+        if (kvm_xml_child(devices, local[i].element) &&
+            (!local[i].live_only || work->offer->mode == MIGRATION_LIVE))
+            migration_verdict_add(work->verdict, local[i].fix, "%s", local[i].what);
+    guest_passthrough_offer(work->spec, work->offer->mode == MIGRATION_LIVE, work->verdict);
+    XML_EACH (interface, devices, "interface")
+        if (g_strcmp0(kvm_xml_attribute(interface, "type"), "hostdev") == 0)
+            migration_verdict_add(work->verdict, "use a virtual network card",
+                                  "a network card of this node is passed through to it");
+}
+
+/* What goes along; libvirt does it itself when it moves a VM live. */
+static void look_beside(const Offering *work)
+{
+    g_autofree char *variables = kvm_xml_nvram(work->xml, work->offer->name);
+    g_autofree char *tpm = kvm_xml_tpm(work->xml);
+    const xmlNode *devices = kvm_xml_child(kvm_xml_root(work->xml), "devices");
+    if (kvm_xml_child(devices, "tpm") && !tpm)
+        migration_verdict_add(work->verdict, "give it an emulated one",
+                              "its TPM is a device or a program of this node");
+    if (work->offer->mode == MIGRATION_LIVE)
+        return;
+    offer_state(work, "nvram", variables, FALSE);
+    offer_state(work, "tpm", tpm, FALSE);
+}
+
+/* libvirt's AppArmor profile lets QEMU use the sockets of a migration only if their names end
+ * in the VM's. */
+static void look_at_profile(const Offering *work)
+{
+    const char *name = work->offer->name;
+    const xmlNode *label = kvm_xml_child(kvm_xml_root(work->xml), "seclabel");
+    while (label && !(g_strcmp0(kvm_xml_attribute(label, "model"), "apparmor") == 0 &&
+                      g_strcmp0(kvm_xml_attribute(label, "type"), "dynamic") == 0))
+        label = kvm_xml_next(label);
+    if (label && work->offer->mode == MIGRATION_LIVE &&
+        (strlen(name) > KVM_MOVE_NAME_MAX ||
+         name[strspn(name, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "._-")]))
+        migration_verdict_add(
+            work->verdict, "move it by restart, or rename it",
+            "under AppArmor a live migration needs a name of at most %d letters, "
+            "digits, '.', '-' and '_'",
+            KVM_MOVE_NAME_MAX);
+}
+
+/* A disk that was detached since a snapshot stays on this node. */
+static void look_at_snapshot(const Offering *work, const xmlNode *snapshot)
+{
+    const char *name = kvm_xml_attribute(snapshot, "name");
+    g_autoptr(KvmXml) xml = xmlNewDoc(BAD_CAST "1.0");
+    xmlNode *domain = (xmlNode *)(gintptr)kvm_xml_child(snapshot, "domain");
+    json_array_append_new(work->offer->snapshots, wire_string(name));
+    if (!domain || !work->offer->with_disks)
+        return;
+    (void)xmlDocSetRootElement(xml, xmlDocCopyNode(domain, xml, 1));
+    g_autoptr(GuestSpec) then = kvm_spec_read(xml);
+    for (const GuestDiskSpec *disk = then->disks; disk; disk = disk->next) {
+        const GuestDiskSpec *now = work->spec->disks;
+        while (now && g_strcmp0(now->source, disk->source) != 0)
+            now = now->next;
+        if (!now && disk->own && !disk->seed)
+            migration_verdict_add(work->verdict,
+                                  "delete that snapshot, or attach the disk again",
+                                  "its snapshot %s needs %s, which is no longer attached and "
+                                  "would stay behind",
+                                  name, disk->source);
+    }
+}
+
+/* The record of Gantry's own is in the definition. */
+static void look_at_snapshots(const Offering *work)
+{
+    const xmlNode *metadata = kvm_xml_child(kvm_xml_root(work->xml), "metadata");
+    XML_EACH (one, metadata, "snapshots/snapshot")
+        look_at_snapshot(work, one);
+    g_autoptr(GPtrArray) files = kvm_snapshot_files(work->domain);
+    for (guint i = 0; i < files->len; i++) {
+        g_autofree char *target = g_strdup_printf("saved%u", i);
+        offer_state(work, target, files->pdata[i], TRUE);
+    }
+}
+
+static void look_at_past(const Offering *work)
+{
+    int snapshots = virDomainSnapshotNum(work->domain, 0);
+    if (snapshots > 0)
+        migration_verdict_add(work->verdict, "delete them first",
+                              "it has %d snapshot%s, which libvirt does not move", snapshots,
+                              snapshots == 1 ? "" : "s");
+    if (virDomainHasManagedSaveImage(work->domain, 0) == 1)
+        migration_verdict_add(work->verdict, "start it, or discard what was saved",
+                              "its memory is saved on this node");
+    int checkpoints = virDomainListAllCheckpoints(work->domain, NULL, 0);
+    if (checkpoints > 0)
+        migration_verdict_add(work->verdict,
+                              "the next backup will be a full one: delete them first",
+                              "it has %d checkpoint%s of backups, which libvirt does not move",
+                              checkpoints, checkpoints == 1 ? "" : "s");
+}
+
+static gboolean choose_mode(const Offering *work, const GuestPresence *state, GError **error)
+{
+    MigrationOffer *offer = work->offer;
+    if (work->options->mode >= 0)
+        offer->mode = (MigrationMode)work->options->mode;
+    else
+        offer->mode = state->active ? MIGRATION_LIVE : MIGRATION_OFFLINE;
+    offer->paused = state->active && state->paused;
+    if (state->active != (offer->mode != MIGRATION_OFFLINE))
+        migration_verdict_add(work->verdict,
+                              state->active ? "shut it down, or move it live or by restart"
+                                            : "move it offline",
+                              state->active ? "it is running" : "it is not running");
+    if (!offer->persistent && offer->mode != MIGRATION_LIVE)
+        migration_verdict_add(work->verdict, "move it live, or define it",
+                              "it has no saved definition and would be gone when it stops");
+    return TRUE;
+}
+
+static void read_versions(const Offering *work)
+{
+    unsigned long libvirt = 0, qemu = 0;
+    if (virConnectGetLibVersion(work->connection, &libvirt) == 0)
+        work->offer->libvirt = libvirt;
+    if (virConnectGetVersion(work->connection, &qemu) == 0)
+        work->offer->qemu = qemu;
+    work->offer->host = kvm_host_uuid(work->connection);
+}
+
+static gboolean read_domain(Offering *work, GError **error)
+{
+    MigrationOffer *offer = work->offer;
+    char native[VIR_UUID_STRING_BUFLEN];
+    GuestPresence state;
+    int autostart = 0;
+    if (virDomainGetUUIDString(work->domain, native) < 0)
+        return kvm_fail(error, "the domain's UUID can't be read");
+    offer->native = g_strdup(native);
+    offer->name = g_strdup(virDomainGetName(work->domain));
+    offer->persistent = virDomainIsPersistent(work->domain) == 1;
+    if (offer->persistent && virDomainGetAutostart(work->domain, &autostart) == 0)
+        offer->autostart = autostart != 0;
+    if (!kvm_move_state(work->connection, native, &state, error) ||
+        !choose_mode(work, &state, error))
+        return FALSE;
+    unsigned secure = VIR_DOMAIN_XML_SECURE;
+    offer->definition = definition(
+        work->domain, secure | (offer->persistent ? VIR_DOMAIN_XML_INACTIVE : 0), error);
+    if (offer->mode == MIGRATION_LIVE)
+        offer->live = offer->definition && state.active
+                          ? definition(work->domain, secure | VIR_DOMAIN_XML_MIGRATABLE, error)
+                          : NULL;
+    work->xml = kvm_domain_xml(
+        work->domain,
+        state.active && offer->mode == MIGRATION_LIVE ? 0 : VIR_DOMAIN_XML_INACTIVE, error);
+    return offer->definition && work->xml;
+}
+
+MigrationOffer *kvm_move_offer(KvmConnection *connection, KvmDomain *domain,
+                               const MigrationOptions *options, MigrationVerdict *verdict,
+                               GError **error)
+{
+    g_autoptr(MigrationOffer) offer = migration_offer_new();
+    Offering work = {connection, domain, options, offer, verdict, NULL};
+    offer->kind = GUEST_KIND_VM;
+    offer->id = g_strdup(options->id);
+    offer->number = options->number;
+    offer->from = g_strdup(options->from);
+    offer->with_disks = options->with_disks;
+    offer->storage = g_strdup(options->storage);
+    if (!read_domain(&work, error))
+        return NULL;
+    guint64 memory;
+    g_autoptr(KvmXml) xml = work.xml;
+    if (offer->mode != MIGRATION_OFFLINE &&
+        kvm_xml_bytes(kvm_xml_child(kvm_xml_root(xml), "memory"), &memory))
+        offer->memory = memory;
+    g_autoptr(GuestSpec) spec = work.spec = kvm_spec_read(xml);
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        look_at_disk(&work, disk);
+    /* Only the disks that QEMU has open are copied. */
+    g_autoptr(GuestSpec) next = offer->mode == MIGRATION_LIVE && offer->persistent
+                                    ? kvm_spec_parse(offer->definition, NULL)
+                                    : NULL;
+    for (const GuestDiskSpec *disk = next ? next->disks : NULL; disk; disk = disk->next) {
+        const GuestDiskSpec *now = guest_spec_disk(spec, disk->name);
+        if (disk->own && !disk->seed && (!now || g_strcmp0(now->source, disk->source) != 0))
+            migration_verdict_add(verdict, "migrate it with --restart",
+                                  "its disk %s is pending until its next start", disk->name);
+    }
+    read_versions(&work);
+    look_beside(&work);
+    look_at_devices(&work);
+    look_at_profile(&work);
+    look_at_snapshots(&work);
+    look_at_past(&work);
+    return g_steal_pointer(&offer);
+}

@@ -1,0 +1,154 @@
+/* The face of move.h that the agent sees: each call has a connection of its own. */
+#include "backend/base/error.h"
+#include "backend/guest/kvm/migration/move.h"
+#include "backend/guest/kvm/observe/events.h"
+#include "backend/guest/kvm/observe/files.h"
+#include "backend/guest/kvm/spec/xml.h"
+#include "backend/guest/passthrough.h"
+
+#include <string.h>
+
+/* libvirt gives up a connection that is silent for so long: a busy host is, for a while. */
+enum { KEEPALIVE_INTERVAL = 5, KEEPALIVE_COUNT = 24 };
+
+static MigrationOffer *offer(const GuestSettings *settings, const char *native,
+                             const MigrationOptions *options, MigrationVerdict *verdict,
+                             GError **error)
+{
+    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    g_autoptr(KvmDomain) domain =
+        connection ? kvm_domain_find(connection, native, error) : NULL;
+    return domain ? kvm_move_offer(connection, domain, options, verdict, error) : NULL;
+}
+
+static gboolean check(const GuestSettings *settings, const MigrationOffer *offered,
+                      MigrationVerdict *verdict, GError **error)
+{
+    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    return connection && kvm_move_check(connection, offered, verdict, error);
+}
+
+static gboolean owner(const GuestSettings *settings, uid_t *uid, gid_t *gid, GError **error)
+{
+    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    return connection && kvm_move_owner(connection, uid, gid, error);
+}
+
+static gboolean live(const GuestSettings *settings, const GuestLiveMigration *move,
+                     MigrationStatistics *statistics, GError **error)
+{
+    if (!kvm_events_start())
+        return wire_fail(error, WIRE_ERROR_LIMIT, "libvirt's event loop can't be started");
+    g_autofree char *uri = g_strconcat("qemu+unix:///system?socket=", move->target, NULL);
+    g_autoptr(KvmConnection) source = kvm_connect(settings->libvirt_uri, error);
+    g_autoptr(KvmConnection) target = source ? kvm_connect(uri, error) : NULL;
+    g_autoptr(KvmDomain) domain =
+        target ? kvm_domain_find(source, move->offer->native, error) : NULL;
+    if (!domain)
+        return FALSE;
+    (void)virConnectSetKeepAlive(source, KEEPALIVE_INTERVAL, KEEPALIVE_COUNT);
+    (void)virConnectSetKeepAlive(target, KEEPALIVE_INTERVAL, KEEPALIVE_COUNT);
+    const KvmLiveMove all = {.source = source,
+                             .target = target,
+                             .domain = domain,
+                             .offer = move->offer,
+                             .verdict = move->verdict,
+                             .memory_socket = move->memory_socket,
+                             .disk_socket = move->disk_socket,
+                             .bandwidth = move->bandwidth,
+                             .job = move->job};
+    if (!kvm_move_live(&all, statistics, error))
+        return FALSE;
+    kvm_files_sync(settings->libvirt_uri);
+    return TRUE;
+}
+
+/* libvirt makes its definition there, but whether it starts with the node is not part of it. */
+static void complete(const GuestSettings *settings, const MigrationOffer *offered)
+{
+    g_autoptr(KvmConnection) connection = offered->autostart && offered->persistent
+                                              ? kvm_connect(settings->libvirt_uri, NULL)
+                                              : NULL;
+    g_autoptr(KvmDomain) domain =
+        connection ? kvm_domain_find(connection, offered->native, NULL) : NULL;
+    if (domain)
+        (void)virDomainSetAutostart(domain, 1);
+}
+
+static char *placed(const GuestSettings *settings, const MigrationOffer *offered,
+                    const MigrationVerdict *verdict, GError **error)
+{
+    return kvm_move_xml(offered->definition, offered, verdict, error);
+}
+
+static gboolean define(const GuestSettings *settings, const char *native,
+                       const char *definition, gboolean autostart, GError **error)
+{
+    GuestPresence presence;
+    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    if (!connection || !kvm_move_state(connection, native, &presence, error) ||
+        (!presence.defined && !kvm_move_define(connection, definition, autostart, error)))
+        return FALSE;
+    guest_passthrough_arrive(&guest_driver_kvm, settings, native);
+    kvm_files_sync(settings->libvirt_uri);
+    return TRUE;
+}
+
+static void state_files(const char *definition, GPtrArray *paths)
+{
+    g_autoptr(KvmXml) xml = kvm_xml_parse(definition, strlen(definition), NULL);
+    const char *name = xml ? kvm_xml_text(kvm_xml_child(kvm_xml_root(xml), "name")) : NULL;
+    char *variables = name ? kvm_xml_nvram(xml, name) : NULL;
+    char *tpm = name ? kvm_xml_tpm(xml) : NULL;
+    if (variables)
+        g_ptr_array_add(paths, variables);
+    if (tpm)
+        g_ptr_array_add(paths, tpm);
+}
+
+static gboolean look(const GuestSettings *settings, const char *native, GuestPresence *presence,
+                     GError **error)
+{
+    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    return connection && kvm_move_state(connection, native, presence, error);
+}
+
+static void give_up(const GuestSettings *settings, const char *native)
+{
+    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, NULL);
+    if (connection)
+        kvm_move_abort(connection, native);
+}
+
+static gboolean resume(const GuestSettings *settings, const char *native, GError **error)
+{
+    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    return connection && kvm_move_resume(connection, native, error);
+}
+
+static gboolean remove_here(const GuestSettings *settings, const char *native, const Job *job,
+                            GError **error)
+{
+    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    if (!connection || !kvm_move_remove(connection, native, error))
+        return FALSE;
+    /* Or it would be a guest here again after a loss of power, and elsewhere, too. */
+    kvm_files_sync(settings->libvirt_uri);
+    return TRUE;
+}
+
+const GuestMover guest_mover_kvm = {
+    .offer = offer,
+    .check = check,
+    .owner = owner,
+    .live = live,
+    .complete = complete,
+    .placed = placed,
+    .define = define,
+    .state_files = state_files,
+    .look = look,
+    .abort = give_up,
+    .resume = resume,
+    .remove = remove_here,
+    .take_back = define,
+};

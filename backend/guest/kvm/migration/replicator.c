@@ -1,0 +1,320 @@
+/* A VM for its replicas: running disks go through backup/frozen.h, as for a backup. */
+#include "backend/guest/migration/replicator.h"
+
+#include "backend/base/error.h"
+#include "backend/guest/kvm/backup/frozen.h"
+#include "backend/guest/kvm/backup/nbd.h"
+#include "backend/guest/kvm/disk.h"
+#include "backend/guest/kvm/monitor.h"
+#include "backend/guest/kvm/snapshot/snapshots.h"
+#include "backend/guest/kvm/spec/spec.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <glib/gstdio.h>
+#include <string.h>
+
+enum { GRANULARITY = 64 << 10 };
+
+typedef struct {
+    KvmConnection *connection;
+    KvmDomain *domain;
+} Vm;
+
+static void vm_clear(Vm *vm)
+{
+    g_clear_pointer(&vm->domain, kvm_domain_free);
+    g_clear_pointer(&vm->connection, kvm_disconnect);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Vm, vm_clear)
+
+static gboolean vm_open(Vm *vm, const GuestSettings *settings, const char *native,
+                        GError **error)
+{
+    vm->connection = kvm_connect(settings->libvirt_uri, error);
+    vm->domain = vm->connection ? kvm_domain_find(vm->connection, native, error) : NULL;
+    return vm->domain != NULL;
+}
+
+/* ---- all but its disks ---- */
+
+static void add_snapshots(const xmlNode *one, GuestDescription *description)
+{
+    static const char *const files[] = {"memory", "nvram"};
+    for (; one; one = kvm_xml_next(one)) {
+        g_autofree char *tag =
+            g_strconcat(KVM_SNAPSHOT_PREFIX, kvm_xml_attribute(one, "name"), NULL);
+        const char *created = kvm_xml_attribute(one, "created");
+        json_object_set_new(description->snapshots, tag, wire_string(created ? created : ""));
+        for (size_t i = 0; i < G_N_ELEMENTS(files); i++)
+            if (kvm_xml_attribute(one, files[i]))
+                g_ptr_array_add(description->files, g_strdup(kvm_xml_attribute(one, files[i])));
+    }
+}
+
+static gboolean describe(const GuestSettings *settings, const char *native,
+                         gboolean with_snapshots, GuestDescription *description, GError **error)
+{
+    g_auto(Vm) vm = {0};
+    int autostart = 0;
+    g_autoptr(KvmXml) xml =
+        vm_open(&vm, settings, native, error) && kvm_snapshots_let_start(vm.domain, error)
+            ? kvm_domain_xml(vm.domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, error)
+            : NULL;
+    if (!xml)
+        return FALSE;
+    if (!with_snapshots)
+        kvm_snapshots_strip(kvm_edit_root(xml));
+    (void)virDomainGetAutostart(vm.domain, &autostart);
+    *description = (GuestDescription){.definition = kvm_edit_print(xml),
+                                      .autostart = autostart != 0,
+                                      .snapshots = json_object(),
+                                      .files = g_ptr_array_new_with_free_func(g_free)};
+    guest_mover_kvm.state_files(description->definition, description->files);
+    add_snapshots(kvm_edit_find(kvm_edit_root(xml), "metadata/snapshots/snapshot"),
+                  description);
+    return TRUE;
+}
+
+static gboolean hold(const GuestSettings *settings, const char *native, const Job *job,
+                     gboolean (*still)(gpointer user, GError **error), gpointer user,
+                     GError **error)
+{
+    g_auto(Vm) vm = {0};
+    int state = 0;
+    g_autoptr(json_t) note = json_pack("{s:{s:b}}", "frozen", "paused", 1);
+    if (!vm_open(&vm, settings, native, error))
+        return FALSE;
+    if (virDomainGetState(vm.domain, &state, NULL, 0) == 0 && state != VIR_DOMAIN_RUNNING)
+        return still(user, error);
+    if (!job_note(job, note, error))
+        return FALSE;
+    if (virDomainSuspend(vm.domain) != 0)
+        return kvm_fail(error, "the VM can't be paused for a moment");
+    gboolean good = still(user, error);
+    if (virDomainResume(vm.domain) == 0)
+        return job_note(job, NULL, good ? error : NULL) && good;
+    if (good)
+        kvm_error_set(error, "the VM was paused for a moment and can't be resumed");
+    return FALSE;
+}
+
+/* ---- bitmaps ---- */
+
+/* Removes those of the family (may be NULL), but for the one to keep. Returns that one;
+ * borrowed, or NULL. */
+static const json_t *weed(KvmDomain *domain, const json_t *inserted, const char *family,
+                          const char *keep)
+{
+    const json_t *bitmaps = json_object_get(inserted, "dirty-bitmaps"), *kept = NULL;
+    for (size_t i = 0; i < json_array_size(bitmaps); i++) {
+        const char *name = wire_get_string(json_array_get(bitmaps, i), "name", "");
+        if (g_strcmp0(name, keep) == 0)
+            kept = json_array_get(bitmaps, i);
+        else if (family && g_str_has_prefix(name, family))
+            (void)kvm_monitor_do(domain, "block-dirty-bitmap-remove",
+                                 json_pack("{s:s,s:s}", "node",
+                                           wire_get_string(inserted, "node-name", ""), "name",
+                                           name),
+                                 NULL);
+    }
+    return kept;
+}
+
+static gboolean mark(const GuestSettings *settings, const char *native, const char *family,
+                     const char *bitmap, GError **error)
+{
+    g_auto(Vm) vm = {0};
+    if (!vm_open(&vm, settings, native, error))
+        return FALSE;
+    if (virDomainIsActive(vm.domain) == 0)
+        return TRUE;
+    g_autoptr(json_t) drives = kvm_monitor(vm.domain, "query-block", NULL, -1, error);
+    for (size_t i = 0; i < json_array_size(drives); i++) {
+        const json_t *inserted = json_object_get(json_array_get(drives, i), "inserted");
+        (void)weed(vm.domain, inserted, family, NULL);
+        if (bitmap && !wire_get_boolean(inserted, "ro", TRUE) &&
+            !kvm_monitor_do(vm.domain, "block-dirty-bitmap-add",
+                            json_pack("{s:s,s:s,s:i}", "node",
+                                      wire_get_string(inserted, "node-name", ""), "name",
+                                      bitmap, "granularity", GRANULARITY),
+                            error))
+            return FALSE;
+    }
+    return drives != NULL;
+}
+
+static const char *find_mark(KvmDomain *domain, WireStrings marks)
+{
+    g_autoptr(json_t) drives =
+        marks.count ? kvm_monitor(domain, "query-block", NULL, -1, NULL) : NULL;
+    const char *name;
+    for (gsize k = 0; (name = wire_strings_at(marks, k)); k++)
+        for (size_t i = 0; i < json_array_size(drives); i++)
+            if (weed(domain, json_object_get(json_array_get(drives, i), "inserted"), NULL,
+                     name))
+                return name;
+    return NULL;
+}
+
+/* By its source: the saved definition may give it another name from the next start on. */
+static GuestTrackedDisk *find_tracked(const GuestTracking *tracking, const GuestSpec *live,
+                                      const char *name)
+{
+    const GuestDiskSpec *now = guest_spec_disk(live, name);
+    for (guint i = 0; now && i < tracking->count; i++)
+        if (!tracking->disks[i].open && g_strcmp0(tracking->disks[i].source, now->source) == 0)
+            return &tracking->disks[i];
+    return NULL;
+}
+
+/* Leaves the frozen disks that are asked for, under those names. One answer of QEMU's tells of
+ * all, so that being clean is a moment, too. */
+static gboolean choose(KvmFrozen *frozen, const GuestTracking *tracking, gboolean *clean,
+                       GError **error)
+{
+    g_autoptr(KvmXml) xml = kvm_domain_xml(frozen->domain, 0, error);
+    g_autoptr(json_t) drives =
+        xml ? kvm_monitor(frozen->domain, "query-block", NULL, -1, error) : NULL;
+    if (!drives)
+        return FALSE;
+    g_autoptr(GuestSpec) live = kvm_spec_read(xml);
+    *clean = TRUE;
+    for (guint i = frozen->disks->len; i-- > 0;) {
+        KvmFrozenDisk *disk = frozen->disks->pdata[i];
+        GuestTrackedDisk *tracked = find_tracked(tracking, live, disk->target);
+        if (!tracked) {
+            g_ptr_array_remove_index(frozen->disks, i);
+            continue;
+        }
+        const json_t *drive = kvm_monitor_drive(drives, kvm_disk_alias(xml, disk->target));
+        disk->changes =
+            disk->changes && tracked->known && (!tracked->size || tracked->size == disk->size);
+        const json_t *before = weed(frozen->domain, json_object_get(drive, "inserted"),
+                                    tracking->family, disk->changes ? frozen->before : NULL);
+        tracked->open = TRUE;
+        tracked->size = disk->size;
+        tracked->tracked = disk->changes;
+        tracked->clean = disk->changes && wire_get_integer(before, "count", 1) == 0;
+        *clean = *clean && tracked->clean;
+        g_free(disk->target);
+        disk->target = g_strdup(tracked->name);
+    }
+    /* Else the moment is still to come, and the VM may write to any disk until then. */
+    for (guint i = 0; !*clean && tracking->bitmap && i < tracking->count; i++)
+        tracking->disks[i].clean = FALSE;
+    return TRUE;
+}
+
+/* The job of whoever reads. */
+typedef struct {
+    const KvmFrozen *frozen;
+    GError *failure;
+} Watch;
+
+static void watch_progress(double percent, const char *doing, gpointer user)
+{
+    job_progress(((const Watch *)user)->frozen->backup->job, percent, doing);
+}
+
+static void watch_log(const char *line, gpointer user)
+{
+    job_log(((const Watch *)user)->frozen->backup->job, "%s", line);
+}
+
+static gboolean watch_cancelled(gpointer user)
+{
+    Watch *watch = user;
+    if (!watch->failure && !kvm_frozen_goes_on(watch->frozen, NULL))
+        wire_error_set(&watch->failure, WIRE_ERROR_STORAGE,
+                       "%s is nearly full, and what the VM overwrites during a run is kept "
+                       "there: free some space",
+                       watch->frozen->backup->scratch);
+    return watch->failure || !job_continue(watch->frozen->backup->job, &watch->failure);
+}
+
+static gboolean read_frozen(KvmFrozen *frozen, const GuestTracking *tracking, GError **error)
+{
+    static const JobEvents events = {watch_progress, watch_log, watch_cancelled, NULL};
+    Watch watch = {frozen};
+    GError *failure = NULL;
+    gboolean good = kvm_frozen_begin(frozen, &failure) &&
+                    tracking->read(tracking, frozen->socket, &(Job){&events, &watch}, &failure);
+    if (!good)
+        g_propagate_error(error, g_error_copy(watch.failure ? watch.failure : failure));
+    g_clear_error(&failure);
+    g_clear_error(&watch.failure);
+    return kvm_frozen_end(frozen, good, good ? error : NULL) && !frozen->held &&
+           job_note(tracking->job, NULL, good ? error : NULL) && good;
+}
+
+/* The disks of a VM that has migrated need no filter. The note is for its NBD server, should
+ * the VM go on here after all. */
+static gboolean read_still(KvmFrozen *frozen, const GuestTracking *tracking, GError **error)
+{
+    char place[] = "/run/gantry-backup-XXXXXX";
+    if (!g_mkdtemp(place))
+        return wire_fail(error, WIRE_ERROR_FAILED, "%s can't be made: %s", place,
+                         g_strerror(errno));
+    g_autofree char *socket = g_build_filename(place, "nbd", NULL);
+    g_autoptr(json_t) note = json_pack("{s:{s:s}}", "frozen", "place", place);
+    gboolean good =
+        job_note(tracking->job, note, error) && kvm_nbd_start(frozen->domain, socket, error);
+    for (guint i = 0; good && i < frozen->disks->len; i++) {
+        const KvmFrozenDisk *disk = frozen->disks->pdata[i];
+        g_autofree char *id = g_strconcat(KVM_NODE_PREFIX, disk->target, NULL);
+        g_autoptr(json_t) bitmap =
+            json_pack("{s:s,s:s}", "node", disk->node, "name", frozen->before);
+        g_autoptr(json_t) options = json_pack("{s:s,s:s,s:s,s:s}", "type", "nbd", "id", id,
+                                              "node-name", disk->node, "name", disk->target);
+        if (disk->changes)
+            json_object_set_new(options, "bitmaps", json_pack("[O]", bitmap));
+        good = (!disk->changes || kvm_monitor_do(frozen->domain, "block-dirty-bitmap-disable",
+                                                 json_incref(bitmap), error)) &&
+               kvm_monitor_do(frozen->domain, "block-export-add", json_incref(options), error);
+    }
+    good = good && tracking->read(tracking, socket, tracking->job, error);
+    kvm_nbd_stop(frozen->domain);
+    (void)g_unlink(socket);
+    (void)g_rmdir(place);
+    return job_note(tracking->job, NULL, good ? error : NULL) && good;
+}
+
+/* No guest agent is asked to freeze, so there is nothing to thaw. */
+static void thaw_nothing(const GuestBackup *backup)
+{
+}
+
+static gboolean track(const GuestSettings *settings, const char *native,
+                      GuestTracking *tracking, GError **error)
+{
+    g_auto(Vm) vm = {0};
+    if (!vm_open(&vm, settings, native, error))
+        return FALSE;
+    if (tracking->bitmap && virDomainIsActive(vm.domain) == 0)
+        return tracking->read(tracking, NULL, tracking->job, error);
+    tracking->before = find_mark(vm.domain, tracking->marks);
+    g_autoptr(json_t) note = json_object();
+    const GuestBackup backup = {.chunk_size = GRANULARITY,
+                                .scratch = tracking->scratch,
+                                .thaw_later = thaw_nothing,
+                                .job = tracking->job,
+                                .note = note};
+    KvmFrozen frozen = {.domain = vm.domain,
+                        .backup = &backup,
+                        .bitmap = tracking->bitmap,
+                        .before = tracking->before,
+                        .reserve = kvm_frozen_reserve(tracking->scratch),
+                        .seamless = TRUE};
+    gboolean clean = FALSE;
+    gboolean good = kvm_frozen_look(&frozen, error) &&
+                    choose(&frozen, tracking, &clean, error) &&
+                    (clean              ? tracking->read(tracking, NULL, tracking->job, error)
+                     : tracking->bitmap ? read_frozen(&frozen, tracking, error)
+                                        : read_still(&frozen, tracking, error));
+    kvm_frozen_clear(&frozen);
+    return good;
+}
+
+const GuestReplicator guest_replicator_kvm = {
+    .describe = describe, .hold = hold, .track = track, .mark = mark};

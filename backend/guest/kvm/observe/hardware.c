@@ -1,0 +1,139 @@
+/* The hardware part of kvm_describe(): the spec in the words of guest.show, and what libvirt
+ * tells besides, such as the ports and terminals of a VM that runs. */
+#include "backend/guest/kvm/spec/spec.h"
+#include "backend/wire/message.h"
+
+/* Each leaves out what is not known. */
+static json_t *text_of(const char *text)
+{
+    return text && *text ? wire_string(text) : NULL;
+}
+
+static json_t *number_of(gint64 number)
+{
+    return number ? json_integer(number) : NULL;
+}
+
+static json_t *disk_of(const GuestDiskSpec *disk)
+{
+    json_t *chain = json_array();
+    for (const GuestDiskSpec *below = disk->backing; below; below = below->backing)
+        json_array_append_new(chain, json_pack("{s:o*,s:o*}", "source", text_of(below->source),
+                                               "format", text_of(below->format)));
+    const char *discard = disk->discard ? "unmap" : disk->given.discard ? "ignore" : NULL;
+    return json_pack("{s:s*,s:s*,s:s*,s:s*,s:s*,s:s*,s:s*,s:s*,s:o*,s:s*,s:o*,s:b,s:b,s:o}",
+                     "target", disk->name, "bus", disk->bus, "device", disk->device, "type",
+                     disk->type, "format", disk->format, "cache", disk->cache, "io", disk->aio,
+                     "discard", discard, "source", text_of(disk->source), "serial",
+                     disk->serial, "boot", number_of(disk->boot_order), "readonly",
+                     disk->readonly, "shareable", disk->shareable, "backing", chain);
+}
+
+static json_t *nic_of(const GuestNicSpec *nic)
+{
+    g_autofree char *mac = nic->mac ? g_ascii_strdown(nic->mac, -1) : NULL;
+    const char *link = nic->disconnect ? "down" : nic->given.disconnect ? "up" : NULL;
+    return json_pack("{s:s*,s:s*,s:s*,s:s*,s:s*,s:s*,s:o*,s:[]}", "type", nic->connection,
+                     "mac", mac, "model", nic->model, "source", nic->source, "target", nic->tap,
+                     "link", link, "boot", number_of(nic->boot_order), "addresses");
+}
+
+static json_t *spec_of(const GuestSpec *spec)
+{
+    gboolean efi = g_str_equal(spec->bios, "ovmf");
+    json_t *disks = json_array(), *nics = json_array(), *hostdevs = json_array();
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        json_array_append_new(disks, disk_of(disk));
+    for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
+        json_array_append_new(nics, nic_of(nic));
+    for (const GuestDeviceSpec *device = spec->devices; device; device = device->next)
+        if (g_strcmp0(device->kind, "directory") != 0)
+            json_array_append_new(hostdevs,
+                                  json_pack("{s:s*,s:s*,s:b}", "type", device->kind, "source",
+                                            device->source, "managed", device->managed));
+    return json_pack("{s:o*,s:o*,s:s*,s:s*,s:s,s:s*,s:o*,s:o,s:o,s:o}", "memory_max",
+                     number_of(spec->memory), "memory",
+                     number_of(spec->balloon ? spec->balloon : spec->memory), "arch",
+                     spec->arch, "machine", spec->machine_type, "firmware",
+                     efi ? "efi" : "bios", "nvram", spec->nvram, "secure_boot",
+                     efi ? json_boolean(spec->secureboot) : NULL, "disks", disks, "nics", nics,
+                     "hostdevs", hostdevs);
+}
+
+/* ---- what is no part of a spec ---- */
+
+/* Of two with one key the last that is there counts. */
+typedef struct {
+    const char *key, *path, *attribute; /* attribute NULL: the element's text */
+    gboolean is_number;
+} Fact;
+
+#define FACTS(...) ((const Fact[]){__VA_ARGS__, {NULL}})
+
+static const Fact *const of_domain = FACTS(
+    {"type", "", "type"}, {"title", "title"}, {"description", "description"},
+    {"vcpus_max", "vcpu", NULL, TRUE}, {"vcpus", "vcpu", NULL, TRUE},
+    {"vcpus", "vcpu", "current", TRUE}, {"cpu_mode", "cpu", "mode"}, {"cpu_model", "cpu/model"},
+    {"loader", "os/loader"}, {"emulator", "devices/emulator"});
+
+static const struct {
+    const char *key, *path;
+    enum { LIST, ALWAYS, IF_PRESENT } form;
+    const Fact *facts;
+} groups[] = {
+    {"topology", "cpu/topology", IF_PRESENT,
+     FACTS({"sockets", "", "sockets", TRUE}, {"dies", "", "dies", TRUE},
+           {"cores", "", "cores", TRUE}, {"threads", "", "threads", TRUE})},
+    {"balloon", "devices/memballoon", ALWAYS, FACTS({"model", "", "model"})},
+    {"tpm", "devices/tpm", IF_PRESENT,
+     FACTS({"model", "", "model"}, {"backend", "backend", "type"})},
+    {"graphics", "devices/graphics", LIST,
+     FACTS({"type", "", "type"}, {"listen", "", "listen"}, {"socket", "", "socket"},
+           {"port", "", "port", TRUE}, {"tls_port", "", "tlsPort", TRUE},
+           {"websocket", "", "websocket", TRUE})},
+    {"videos", "devices/video", LIST, FACTS({"model", "model", "type"})},
+    {"serials", "devices/serial", LIST,
+     FACTS({"type", "", "type"}, {"target", "target", "type"}, {"port", "target", "port", TRUE},
+           {"path", "source", "path"}, {"log", "log", "file"})},
+    {"channels", "devices/channel", LIST,
+     FACTS({"type", "", "type"}, {"name", "target", "name"}, {"state", "target", "state"})},
+    {"filesystems", "devices/filesystem", LIST,
+     FACTS({"source", "source", "name"}, {"source", "source", "dev"},
+           {"source", "source", "file"}, {"source", "source", "dir"},
+           {"target", "target", "dir"}, {"driver", "driver", "type"})},
+};
+
+static json_t *add_facts(json_t *object, xmlNode *node, const Fact *facts)
+{
+    for (const Fact *fact = facts; fact->key; fact++) {
+        const xmlNode *at = kvm_edit_find(node, fact->path);
+        const char *text =
+            fact->attribute ? kvm_xml_attribute(at, fact->attribute) : kvm_xml_text(at);
+        guint64 number;
+        if (!fact->is_number)
+            (void)json_object_set_new(object, fact->key, text_of(text));
+        else if (kvm_xml_number(text, &number) && number <= G_MAXINT64)
+            json_object_set_new(object, fact->key, json_integer((json_int_t)number));
+    }
+    return object;
+}
+
+json_t *kvm_xml_hardware(const KvmXml *xml)
+{
+    g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
+    xmlNode *domain = xmlDocGetRootElement(xml);
+    json_t *object = add_facts(spec_of(spec), domain, of_domain), *boot = json_array();
+    for (size_t i = 0; i < G_N_ELEMENTS(groups); i++) {
+        xmlNode *node = kvm_edit_find(domain, groups[i].path);
+        json_t *list = groups[i].form == LIST ? json_array() : NULL;
+        for (; list && node; node = kvm_edit_next(node))
+            json_array_append_new(list, add_facts(json_object(), node, groups[i].facts));
+        if (node || groups[i].form != IF_PRESENT)
+            json_object_set_new(object, groups[i].key,
+                                list ? list : add_facts(json_object(), node, groups[i].facts));
+    }
+    XML_EACH (kind, domain, "os/boot")
+        (void)json_array_append_new(boot, text_of(kvm_xml_attribute(kind, "dev")));
+    json_object_set_new(object, "boot", boot);
+    return object;
+}

@@ -1,0 +1,79 @@
+/* What the reader knows of each domain, and what it reports when that is no longer so. */
+#include "backend/guest/backup/boot_test.h"
+#include "backend/guest/kvm/observe/private.h"
+
+void kvm_known_remove(GuestObserver *observer, const char *native)
+{
+    if (g_hash_table_contains(observer->known, native)) {
+        guest_report_gone(observer->report, native);
+        kvm_finder_forget(observer->finder, native);
+        g_hash_table_remove(observer->known, native);
+    }
+}
+
+static gboolean has_addresses(const GuestSummary *summary)
+{
+    return summary->state == GUEST_STATE_RUNNING || summary->state == GUEST_STATE_PAUSED;
+}
+
+/* A guest that is paused answers nobody, so what it was known by stays. */
+static void find_addresses(GuestObserver *observer, virConnectPtr connection,
+                           const GuestSummary *summary)
+{
+    gboolean running = summary->state == GUEST_STATE_RUNNING;
+    if (!running && summary->addresses && summary->addresses[0])
+        kvm_finder_forget(observer->finder, summary->native);
+    else
+        kvm_finder_look(observer->finder, connection, summary->native, running, summary->agent);
+}
+
+void kvm_known_update(GuestObserver *observer, virConnectPtr connection, GuestSummary *summary,
+                      gboolean reconnected)
+{
+    if (!summary->persistent && g_str_has_prefix(summary->name, BOOT_TEST_PREFIX)) {
+        guest_summary_free(summary);
+        return;
+    }
+    const GuestSummary *old = g_hash_table_lookup(observer->known, summary->native);
+    /* The start is computed from two clocks: a second's difference is none. */
+    gboolean same_run = old && ABS(old->started - summary->started) <= 1;
+    if (same_run)
+        summary->started = old->started;
+    if (!has_addresses(summary)) {
+        kvm_finder_forget(observer->finder, summary->native);
+    } else {
+        if (same_run && has_addresses(old))
+            summary->addresses = g_strdupv(old->addresses);
+        if (!same_run || old->state != summary->state || old->agent != summary->agent ||
+            reconnected)
+            find_addresses(observer, connection, summary);
+    }
+    if (old && guest_summary_equal(old, summary)) {
+        guest_summary_free(summary);
+        return;
+    }
+    guest_report_changed(observer->report, summary);
+    g_hash_table_replace(observer->known, summary->native, summary);
+}
+
+void kvm_known_take_addresses(GuestObserver *observer, KvmNote *note)
+{
+    GuestSummary *known = g_hash_table_lookup(observer->known, note->native);
+    if (!known || !has_addresses(known) ||
+        (known->addresses ? g_strv_equal((const char *const *)known->addresses,
+                                         (const char *const *)note->addresses)
+                          : !note->addresses[0]))
+        return;
+    g_strfreev(known->addresses);
+    known->addresses = g_steal_pointer(&note->addresses);
+    guest_report_changed(observer->report, known);
+}
+
+void kvm_known_set_busy(GuestObserver *observer, const char *native, gint64 since)
+{
+    GuestSummary *known = g_hash_table_lookup(observer->known, native);
+    if (!known || known->busy_since == since)
+        return;
+    known->busy_since = since;
+    guest_report_changed(observer->report, known);
+}

@@ -1,0 +1,212 @@
+/* Reads domains in short-lived threads, so that one that libvirt has locked delays no other.
+ *
+ * Queries normally run one after the other on the main connection. When one is overdue, the
+ * next starts beside it on a connection of its own. A domain has one running query at most,
+ * which keeps its reports in order. */
+#include "backend/guest/kvm/observe/private.h"
+
+enum {
+    OVERDUE_AFTER = G_USEC_PER_SEC / 2,
+    BUSY_AFTER = 3 * G_USEC_PER_SEC,
+    RUNNING_MAX = 10, /* each blocks one of libvirtd's 20 workers */
+};
+
+struct KvmQuery {
+    char native[VIR_UUID_STRING_BUFLEN]; /* "": the list of domains */
+    gboolean look;
+    gboolean initial; /* it was queued while connecting */
+    gboolean busy;
+    gboolean exclusive; /* it opens a connection of its own */
+    gint64 started;     /* monotonic */
+
+    /* The thread's, until it has posted its note. */
+    GuestObserver *observer;
+    virConnectPtr connection;
+    GuestSummary *summary;
+    GPtrArray *natives;
+    gboolean gone;
+};
+
+void kvm_query_free(gpointer pointer)
+{
+    KvmQuery *query = pointer;
+    if (!query)
+        return;
+    guest_summary_free(query->summary);
+    g_clear_pointer(&query->natives, g_ptr_array_unref);
+    g_free(query);
+}
+
+/* ---- a query's thread ---- */
+
+static GPtrArray *list_domains(virConnectPtr connection)
+{
+    virDomainPtr *domains = NULL;
+    int count = virConnectListAllDomains(connection, &domains, 0);
+    GPtrArray *natives = count < 0 ? NULL : g_ptr_array_new_with_free_func(g_free);
+    for (int i = 0; i < count; i++) {
+        char native[VIR_UUID_STRING_BUFLEN];
+        if (virDomainGetUUIDString(domains[i], native) == 0)
+            g_ptr_array_add(natives, g_strdup(native));
+        kvm_domain_free(domains[i]);
+    }
+    free(domains);
+    return natives;
+}
+
+static void read_domain(KvmQuery *query, virConnectPtr connection)
+{
+    g_autoptr(GError) error = NULL;
+    g_autoptr(KvmDomain) domain = kvm_domain_find(connection, query->native, &error);
+    query->summary = domain ? kvm_summary_read(domain, &error) : NULL;
+    query->gone = g_error_matches(error, WIRE_ERROR, WIRE_ERROR_NOT_FOUND);
+}
+
+static gpointer run_query(gpointer pointer)
+{
+    KvmQuery *query = pointer;
+    GuestObserver *observer = query->observer;
+    KvmConnection *own = query->exclusive ? kvm_connect(observer->uri, NULL) : NULL;
+    virConnectPtr connection = own ? own : query->connection;
+    if (*query->native)
+        read_domain(query, connection);
+    else
+        query->natives = list_domains(connection);
+    kvm_disconnect(own);
+    kvm_disconnect(query->connection);
+    KvmNote *note = g_new0(KvmNote, 1);
+    note->kind = KVM_NOTE_QUERY;
+    note->query = query;
+    g_async_queue_push(observer->inbox, note);
+    kvm_observer_unref(observer);
+    return NULL;
+}
+
+/* ---- the reader's thread ---- */
+
+static gint compare_native(gconstpointer query, gconstpointer native)
+{
+    return g_strcmp0(((const KvmQuery *)query)->native, native);
+}
+
+void kvm_queries_add(GuestObserver *observer, const char *native, gboolean look)
+{
+    const GList *queued =
+        g_queue_find_custom(&observer->queued, native ? native : "", compare_native);
+    KvmQuery *query = queued ? queued->data : g_new0(KvmQuery, 1);
+    query->look |= look;
+    if (queued)
+        return;
+    g_strlcpy(query->native, native ? native : "", sizeof query->native);
+    query->initial = observer->connecting;
+    g_queue_push_tail(&observer->queued, query);
+}
+
+static gboolean may_start(const GuestObserver *observer, const KvmQuery *query, gint64 now)
+{
+    for (guint i = 0; i < observer->running->len; i++) {
+        const KvmQuery *other = observer->running->pdata[i];
+        if (now - other->started < OVERDUE_AFTER || compare_native(other, query->native) == 0)
+            return FALSE;
+    }
+    return observer->running->len < RUNNING_MAX;
+}
+
+static void start(GuestObserver *observer, virConnectPtr connection, KvmQuery *query)
+{
+    for (guint i = 0; i < observer->running->len; i++)
+        query->exclusive |= !((const KvmQuery *)observer->running->pdata[i])->exclusive;
+    query->started = g_get_monotonic_time();
+    query->observer = kvm_observer_ref(observer);
+    query->connection = connection;
+    (void)virConnectRef(connection);
+    g_ptr_array_add(observer->running, query);
+    g_thread_unref(g_thread_new("kvm-query", run_query, query));
+}
+
+/* A domain is busy only if the daemon has answered something else in the meantime. */
+static void report_busy(GuestObserver *observer, gint64 now)
+{
+    g_mutex_lock(&observer->lock);
+    gint64 answered = observer->answered;
+    g_mutex_unlock(&observer->lock);
+    for (guint i = 0; i < observer->running->len; i++) {
+        KvmQuery *query = observer->running->pdata[i];
+        if (query->busy || answered - query->started < BUSY_AFTER)
+            continue;
+        query->busy = TRUE;
+        kvm_known_set_busy(observer, query->native,
+                           (g_get_real_time() - (now - query->started)) / G_USEC_PER_SEC);
+    }
+}
+
+gint64 kvm_queries_run(GuestObserver *observer, virConnectPtr connection)
+{
+    gint64 now = g_get_monotonic_time();
+    report_busy(observer, now);
+    for (GList *link = observer->queued.head; link; link = link->next)
+        if (may_start(observer, link->data, now)) {
+            start(observer, connection, link->data);
+            g_queue_delete_link(&observer->queued, link);
+            break;
+        }
+    return observer->running->len > 0 ? now + OVERDUE_AFTER / 2 : 0;
+}
+
+/* Known domains are queried even if the list lacks them, which finds that they are gone. They
+ * come first, since a new domain may have taken the name of one. */
+static void query_all(GuestObserver *observer, GPtrArray *natives)
+{
+    GHashTableIter iterator;
+    gpointer native;
+    g_hash_table_iter_init(&iterator, observer->known);
+    while (g_hash_table_iter_next(&iterator, &native, NULL))
+        kvm_queries_add(observer, native, FALSE);
+    for (guint i = 0; i < natives->len; i++)
+        kvm_queries_add(observer, natives->pdata[i], FALSE);
+}
+
+gboolean kvm_queries_finish(GuestObserver *observer, virConnectPtr connection, KvmQuery *query)
+{
+    if (!g_ptr_array_remove(observer->running, query))
+        return TRUE; /* of an earlier connection */
+    if (!*query->native) {
+        if (query->natives)
+            query_all(observer, query->natives);
+        return query->natives != NULL;
+    }
+    /* After any other failure the domain stays as it was. If the connection broke, it is read
+     * again on the next one. */
+    if (query->summary)
+        kvm_known_update(observer, connection, g_steal_pointer(&query->summary),
+                         query->initial);
+    else if (query->gone)
+        kvm_known_remove(observer, query->native);
+    else
+        kvm_known_set_busy(observer, query->native, 0);
+    if (query->look && virConnectIsAlive(connection) == 1)
+        guest_report_looked(observer->report, query->native);
+    return TRUE;
+}
+
+gboolean kvm_queries_have_listed(const GuestObserver *observer)
+{
+    for (guint i = 0; i < observer->running->len; i++) {
+        const KvmQuery *query = observer->running->pdata[i];
+        if (!query->busy || !g_hash_table_contains(observer->known, query->native))
+            return FALSE;
+    }
+    for (const GList *link = observer->queued.head; link; link = link->next) {
+        const GuestSummary *known =
+            g_hash_table_lookup(observer->known, ((const KvmQuery *)link->data)->native);
+        if (!known || !known->busy_since)
+            return FALSE;
+    }
+    return TRUE;
+}
+
+void kvm_queries_cancel(GuestObserver *observer)
+{
+    g_queue_clear_full(&observer->queued, kvm_query_free);
+    g_ptr_array_set_size(observer->running, 0);
+}

@@ -1,0 +1,248 @@
+/* The live save of a VM's memory, for a snapshot with it.
+ *
+ * QEMU writes the memory into a pipe while the guest runs on, and stops just before the end
+ * (pause-before-switchover). The guest stands still from there for some tenths of a second: the
+ * disks are taken in that moment, the rest is written, and it goes on. libvirt does not know of
+ * this migration; the file that comes of it has the header of libvirt's own saved images, so
+ * virDomainRestoreFlags() brings it back. Its form: libvirt's src/qemu/qemu_saveimage.h. */
+#include "backend/guest/kvm/snapshot/snapshots.h"
+
+#include "backend/base/io.h"
+#include "backend/guest/kvm/monitor.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+enum {
+    PIECE = 1 << 20,
+    LOOK_EVERY = 20000, /* microseconds */
+    STILL = 300,        /* milliseconds that the guest may stand still for the last memory */
+    STILL_MAX = 60000,
+    PATIENT_ROUNDS = 5, /* of QEMU through changed memory, before it may stand still longer */
+    BANDWIDTH_SHIFT = 40,
+};
+
+typedef struct {
+    char magic[16];
+    guint32 version, xml_length, was_running, compressed, cookie, unused[14];
+} SaveHeader;
+
+/* ---- from the pipe into the file ---- */
+
+typedef struct {
+    int from, to;
+    int failure; /* errno; 0: all is written */
+} Copy;
+
+/* When the file can't take more, the pipe is closed: QEMU gives up, and the guest runs on. */
+static gpointer run_copy(gpointer data)
+{
+    Copy *copy = data;
+    g_autofree char *buffer = g_malloc(PIECE);
+    for (;;) {
+        ssize_t got = read(copy->from, buffer, PIECE);
+        if (got < 0 && errno == EINTR)
+            continue;
+        if (got == 0 || (got > 0 && io_write_all(copy->to, buffer, (size_t)got))) {
+            if (got > 0)
+                continue;
+            break;
+        }
+        copy->failure = errno ? errno : EIO;
+        break;
+    }
+    (void)close(copy->from);
+    return NULL;
+}
+
+static gboolean write_header(KvmDomain *domain, int file, GError **error)
+{
+    char *xml = virDomainGetXMLDesc(domain, VIR_DOMAIN_XML_SECURE | VIR_DOMAIN_XML_MIGRATABLE);
+    if (!xml)
+        return kvm_domain_fail(error, domain, "the definition of ", "can't be read");
+    SaveHeader header = {
+        .version = 2, .xml_length = (guint32)strlen(xml) + 1, .was_running = 1};
+    memcpy(header.magic, "LibvirtQemudSave", sizeof header.magic);
+    gboolean written = io_write_all(file, &header, sizeof header) &&
+                       io_write_all(file, xml, header.xml_length);
+    if (!written)
+        wire_error_set(error, WIRE_ERROR_STORAGE, "its memory can't be written: %s",
+                       g_strerror(errno));
+    free(xml);
+    return written;
+}
+
+/* ---- QEMU's side ---- */
+
+static gboolean set_parameters(KvmDomain *domain, gint64 bandwidth, gint64 still,
+                               GError **error)
+{
+    return kvm_monitor_do(domain, "migrate-set-parameters",
+                          json_pack("{s:I,s:I}", "max-bandwidth", (json_int_t)bandwidth,
+                                    "downtime-limit", (json_int_t)still),
+                          error);
+}
+
+static gboolean set_capability(KvmDomain *domain, gboolean on, GError **error)
+{
+    return kvm_monitor_do(domain, "migrate-set-capabilities",
+                          json_pack("{s:[{s:s,s:b}]}", "capabilities", "capability",
+                                    "pause-before-switchover", "state", on),
+                          error);
+}
+
+static void report(const KvmAct *act, const json_t *state)
+{
+    const json_t *ram = json_object_get(state, "ram");
+    gint64 total = wire_get_integer(ram, "total", 0);
+    gint64 left = wire_get_integer(ram, "remaining", 0);
+    if (total > 0)
+        job_progress(act->job, 100.0 * (double)(total - left) / (double)total,
+                     "writing its memory");
+}
+
+/* A guest that changes its memory faster than it can be written would never end: from the
+ * sixth round on it may stand still for twice as long each time. */
+static void be_less_patient(const KvmAct *act, const json_t *state, gint64 *round)
+{
+    gint64 now = wire_get_integer(json_object_get(state, "ram"), "dirty-sync-count", 0);
+    if (now <= MAX(*round, PATIENT_ROUNDS))
+        return;
+    *round = now;
+    gint64 still = (gint64)STILL << MIN(now - PATIENT_ROUNDS, 10);
+    (void)set_parameters(act->domain, G_GINT64_CONSTANT(1) << BANDWIDTH_SHIFT,
+                         MIN(still, STILL_MAX), NULL);
+}
+
+/* Until QEMU's migration has come so far. */
+static gboolean wait_for(const KvmAct *act, const char *wanted, gboolean may_stop,
+                         GError **error)
+{
+    for (gint64 round = 0;; g_usleep(LOOK_EVERY)) {
+        g_autoptr(json_t) state = kvm_monitor(act->domain, "query-migrate", NULL, -1, error);
+        const char *status = wire_get_string(state, "status", "none");
+        if (!state || (may_stop && !job_continue(act->job, error)))
+            return FALSE;
+        if (strcmp(status, wanted) == 0)
+            return TRUE;
+        if (strcmp(status, "failed") == 0 || strcmp(status, "cancelled") == 0)
+            return wire_fail(error, WIRE_ERROR_FAILED, "QEMU gave up writing its memory: %s",
+                             wire_get_string(state, "error-desc", "it gives no reason"));
+        report(act, state);
+        be_less_patient(act, state, &round);
+    }
+}
+
+/* Ends a migration that is not wanted any more, and sees to it that the guest runs. */
+static void let_go_on(KvmDomain *domain)
+{
+    for (int tries = 0; tries < 500; tries++, g_usleep(LOOK_EVERY)) {
+        g_autoptr(json_t) state = kvm_monitor(domain, "query-migrate", NULL, -1, NULL);
+        const char *status = wire_get_string(state, "status", "none");
+        if (!state || strcmp(status, "none") == 0 || strcmp(status, "completed") == 0 ||
+            strcmp(status, "failed") == 0 || strcmp(status, "cancelled") == 0)
+            break;
+        if (strcmp(status, "cancelling") != 0)
+            (void)kvm_monitor_do(domain, "migrate_cancel", NULL, NULL);
+    }
+    /* QEMU reports the end before it has left finish-migrate, and refuses to go on until then.
+     */
+    for (int tries = 0; tries < 500; tries++, g_usleep(LOOK_EVERY)) {
+        g_autoptr(json_t) now = kvm_monitor(domain, "query-status", NULL, -1, NULL);
+        const char *status = wire_get_string(now, "status", "running");
+        if ((strcmp(status, "finish-migrate") != 0 && strcmp(status, "postmigrate") != 0) ||
+            kvm_monitor_do(domain, "cont", NULL, NULL))
+            break;
+    }
+}
+
+void kvm_memory_recover(KvmDomain *domain, const Job *job)
+{
+    if (virDomainIsActive(domain) != 1)
+        return;
+    job_log(job, "the save of its memory is given up, and it runs on");
+    let_go_on(domain);
+    (void)set_capability(domain, FALSE, NULL);
+}
+
+/* QEMU writes into the pipe from now on. */
+static gboolean begin(const KvmAct *act, int into, GError **error)
+{
+    g_autoptr(json_t) given =
+        kvm_monitor(act->domain, "getfd", json_pack("{s:s}", "fdname", "gantry"), into, error);
+    return given && set_capability(act->domain, TRUE, error) &&
+           set_parameters(act->domain, G_GINT64_CONSTANT(1) << BANDWIDTH_SHIFT, STILL, error) &&
+           kvm_monitor_do(act->domain, "migrate", json_pack("{s:s}", "uri", "fd:gantry"),
+                          error);
+}
+
+static gboolean save(const KvmAct *act, KvmStill still, gpointer user, GError **error)
+{
+    if (!wait_for(act, "pre-switchover", TRUE, error) || !still(user, error) ||
+        !kvm_monitor_do(act->domain, "migrate-continue",
+                        json_pack("{s:s}", "state", "pre-switchover"), error))
+        return FALSE;
+    return wait_for(act, "completed", FALSE, error);
+}
+
+/* A guest whose disks have no room left stands still: the memory must not take it. */
+static gboolean has_room(const KvmAct *act, const char *path, GError **error)
+{
+    struct statvfs room;
+    g_autofree char *directory = g_path_get_dirname(path);
+    guint64 memory = (guint64)virDomainGetMaxMemory(act->domain) * 1024;
+    if (statvfs(directory, &room) < 0 || (guint64)room.f_bavail * room.f_frsize > memory)
+        return TRUE;
+    g_autofree char *need = g_format_size_full(memory, G_FORMAT_SIZE_IEC_UNITS);
+    return wire_fail(
+        error, WIRE_ERROR_STORAGE,
+        "the memory of vm %s may need %s in %s, which has less free: make room, or "
+        "take the snapshot without memory",
+        act->name, need, directory);
+}
+
+static gboolean save_into(const KvmAct *act, int file, KvmStill still, gpointer user,
+                          GError **error)
+{
+    int ends[2];
+    if (!write_header(act->domain, file, error))
+        return FALSE;
+    if (pipe2(ends, O_CLOEXEC) < 0)
+        return wire_fail(error, WIRE_ERROR_LIMIT, "no pipe for its memory: %s",
+                         g_strerror(errno));
+    (void)fcntl(ends[0], F_SETPIPE_SZ, PIECE);
+    Copy copy = {ends[0], file, 0};
+    gboolean begun = begin(act, ends[1], error);
+    (void)close(ends[1]);
+    GThread *thread = g_thread_new("kvm-memory", run_copy, &copy);
+    gboolean good = begun && save(act, still, user, error);
+    let_go_on(act->domain);
+    (void)kvm_monitor_do(act->domain, "closefd", json_pack("{s:s}", "fdname", "gantry"), NULL);
+    g_thread_join(thread);
+    (void)set_capability(act->domain, FALSE, NULL);
+    if (copy.failure)
+        g_clear_error(error); /* QEMU only knows that the pipe was closed */
+    if (copy.failure || (good && fsync(file) < 0))
+        return wire_fail(error, WIRE_ERROR_STORAGE, "its memory can't be written: %s",
+                         g_strerror(copy.failure ? copy.failure : errno));
+    return good;
+}
+
+gboolean kvm_memory_save(const KvmAct *act, const char *path, KvmStill still, gpointer user,
+                         GError **error)
+{
+    if (!has_room(act, path, error))
+        return FALSE;
+    int file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (file < 0)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", path,
+                         g_strerror(errno));
+    gboolean saved = save_into(act, file, still, user, error);
+    (void)close(file);
+    return saved;
+}

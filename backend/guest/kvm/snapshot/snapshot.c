@@ -1,0 +1,774 @@
+/* Taking, rolling back and deleting a VM's snapshots: see snapshots.h. */
+#include "backend/guest/kvm/snapshot/snapshots.h"
+
+#include "backend/guest/kvm/backup/frozen.h"
+#include "backend/guest/kvm/disk.h"
+#include "backend/guest/kvm/needs.h"
+#include "backend/guest/passthrough.h"
+#include "backend/storage/credentials.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/image/qcow2.h"
+#include "backend/storage/snapshot.h"
+#include "backend/storage/tool.h"
+#include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* runs: the VM ran, or is to run after a rollback. pauses: the task may have left it paused. */
+#define JOURNAL(X) X(STRING, name) X(STRING, snapshot) X(BOOLEAN, runs) X(BOOLEAN, pauses)
+WIRE_STRUCT(Journal, journal_from, JOURNAL)
+
+static const char *const state_files[] = {"memory", "nvram"};
+
+/* An act on one snapshot. */
+typedef struct {
+    const KvmAct *act;
+    const char *name;
+    char *tag; /* its name on the volumes */
+    KvmXml *record;
+    xmlNode *entry;   /* the snapshot's in the record; NULL: there is none */
+    GPtrArray *disks; /* of KvmSnapshotDisk */
+} Work;
+
+static void work_clear(Work *work)
+{
+    g_clear_pointer(&work->record, kvm_xml_free);
+    g_clear_pointer(&work->disks, g_ptr_array_unref);
+    g_free(work->tag);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Work, work_clear)
+
+static gboolean work_open(Work *work, const KvmAct *act, const char *name, GError **error)
+{
+    *work = (Work){.act = act,
+                   .name = name,
+                   .tag = g_strconcat(KVM_SNAPSHOT_PREFIX, name, NULL),
+                   .record = kvm_snapshots_load(act->domain, error)};
+    if (work->record)
+        work->entry = kvm_snapshot_find(work->record, name);
+    return work->record != NULL;
+}
+
+/* What the snapshot is in from now on, on disk. */
+static gboolean set_state(const Work *work, const char *state, GError **error)
+{
+    kvm_edit_attribute(work->entry, "state", state);
+    return kvm_snapshots_store(work->act->domain, work->record, error);
+}
+
+static gboolean is_in_state(const xmlNode *entry, const char *state)
+{
+    return g_strcmp0(kvm_xml_attribute(entry, "state"), state) == 0;
+}
+
+static gboolean write_journal(const Work *work, Journal journal, GError **error)
+{
+    journal.name = work->act->name;
+    journal.snapshot = work->name;
+    g_autoptr(json_t) json = journal_from_json(&journal);
+    return job_note(work->act->job, json, error);
+}
+
+static const char *file_of(const Work *work, const char *which)
+{
+    return kvm_xml_attribute(work->entry, which);
+}
+
+static gboolean copy_file(const char *from, const char *to, GError **error)
+{
+    g_autofree char *content = NULL;
+    gsize length = 0;
+    g_autoptr(GError) failure = NULL;
+    if (g_file_get_contents(from, &content, &length, &failure) &&
+        g_file_set_contents_full(to, content, (gssize)length,
+                                 G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
+                                 0600, &failure))
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "the firmware's variables can't be copied: %s",
+                     failure->message);
+}
+
+static const KvmSnapshotDisk *disk_at(const GPtrArray *disks, guint index)
+{
+    return disks->pdata[index];
+}
+
+/* The one of disks that has the same volume, or NULL. */
+static const KvmSnapshotDisk *find_disk(const GPtrArray *disks, const StorageAddress *address)
+{
+    for (guint i = 0; i < disks->len; i++)
+        if (g_strcmp0(storage_address_where(&disk_at(disks, i)->volume.address),
+                      storage_address_where(address)) == 0)
+            return disks->pdata[i];
+    return NULL;
+}
+
+/* The definition that it runs with; *live stays NULL when it is off. */
+static gboolean read_live(const KvmAct *act, KvmXml **live, GError **error)
+{
+    return virDomainIsActive(act->domain) != 1 ||
+           (*live = kvm_domain_xml(act->domain, 0, error)) != NULL;
+}
+
+/* The disks that the snapshot has. */
+static gboolean open_disks(Work *work, GError **error)
+{
+    g_autoptr(KvmXml) then = kvm_snapshot_definition(work->entry), live = NULL;
+    if (read_live(work->act, &live, error))
+        work->disks = kvm_snapshot_disks(work->act, then, live, error);
+    return work->disks != NULL;
+}
+
+/* ---- taking one ---- */
+
+static gboolean check_name(const Work *work, GError **error)
+{
+    const char *name = work->name;
+    size_t length = strlen(name);
+    const char *why = NULL;
+    if (!g_ascii_isalpha(*name) ||
+        name[strspn(name, G_CSET_a_2_z G_CSET_A_2_Z "0123456789-_.")])
+        why = "a name begins with a letter and has letters, digits, '-', '_' and '.'";
+    else if (length > 40)
+        why = "a name has 40 characters at the most";
+    else if (work->entry)
+        why = "there is one of that name already";
+    else if (xmlChildElementCount(kvm_edit_root(work->record)) >= KVM_SNAPSHOTS_MAX)
+        why = "it has too many; delete some first";
+    if (why)
+        wire_error_set_field(error, WIRE_ERROR_PARAMS, "name",
+                             "vm %s gets no snapshot '%s': %s", work->act->name, name, why);
+    return !why;
+}
+
+static gboolean check_disks(const Work *work, GError **error)
+{
+    for (guint i = 0; i < work->disks->len; i++) {
+        const KvmSnapshotDisk *disk = work->disks->pdata[i];
+        if (!storage_snapshot_check(&disk->volume, disk->alias != NULL, error))
+            return wire_fail_prefix(error, "vm %s can have no snapshots of its disk %s: ",
+                                    work->act->name, disk->target);
+        if (storage_snapshot_find(&disk->volume, work->tag, NULL))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
+                                   "vm %s gets no snapshot '%s': the volume of its disk %s has "
+                                   "one of that name already",
+                                   work->act->name, work->name, disk->target);
+    }
+    return work->disks->len ||
+           wire_fail(error, WIRE_ERROR_STATE,
+                     "vm %s can have no snapshots: it has no disk that it writes to",
+                     work->act->name);
+}
+
+/* A rollback restores the saved definition, so the snapshot is of that one's disks. A running
+ * VM may have others. */
+static gboolean check_live(const Work *work, const KvmXml *live, gboolean memory,
+                           GError **error)
+{
+    const KvmAct *act = work->act;
+    g_autoptr(GuestSpec) spec = live ? kvm_spec_read(live) : NULL;
+    for (const GuestDiskSpec *disk = spec ? spec->disks : NULL; disk; disk = disk->next) {
+        g_auto(StorageAddress) address = kvm_disk_address(act->connection, disk);
+        if (!disk->own || disk->seed || find_disk(work->disks, &address))
+            continue;
+        if (memory)
+            return wire_fail(
+                error, WIRE_ERROR_STATE,
+                "the memory of vm %s cannot be taken: its disk %s is not in its saved "
+                "definition. Restart the VM, or take the snapshot without memory",
+                act->name, disk->name);
+        job_warn(act->job,
+                 "the disk %s is not in the snapshot: the VM loses it at its next start",
+                 disk->name);
+    }
+    return TRUE;
+}
+
+/* Adds it to the record, as one that is being made. */
+static gboolean add_entry(Work *work, KvmXml *saved, const char *description, gboolean memory,
+                          GError **error)
+{
+    xmlNode *root = kvm_edit_root(work->record);
+    g_autofree char *nvram = kvm_xml_nvram(saved, work->act->name), *prefix = NULL;
+    const gboolean has[] = {memory, nvram && g_file_test(nvram, G_FILE_TEST_EXISTS)};
+    if ((has[0] || has[1]) &&
+        !(prefix = kvm_snapshot_state_prefix(work->act, work->disks, error)))
+        return FALSE;
+    g_autofree char *created =
+        g_strdup_printf("%" G_GINT64_FORMAT, g_get_real_time() / G_USEC_PER_SEC);
+    work->entry = kvm_edit_add(root, "snapshot", "name", work->name, "created", created,
+                               "parent", kvm_xml_attribute(root, "current"), NULL);
+    for (size_t i = 0; i < G_N_ELEMENTS(state_files); i++) {
+        g_autofree char *path =
+            has[i] ? g_strdup_printf("%s.%s.%s", prefix, work->name, state_files[i]) : NULL;
+        kvm_edit_attribute(work->entry, state_files[i], path);
+    }
+    if (description && *description)
+        kvm_edit_text(work->entry, "description", "%s", description);
+    xmlNode *domain = xmlDocCopyNode(kvm_edit_root(saved), work->record, 1);
+    kvm_snapshots_strip(domain);
+    (void)xmlAddChild(work->entry, domain);
+    return set_state(work, "making", error);
+}
+
+static gboolean copy_variables(const Work *work, GError **error)
+{
+    const char *copy = file_of(work, "nvram");
+    g_autoptr(KvmXml) xml = copy ? kvm_snapshot_definition(work->entry) : NULL;
+    g_autofree char *nvram = copy ? kvm_xml_nvram(xml, work->act->name) : NULL;
+    return !copy || copy_file(nvram, copy, error);
+}
+
+/* While the guest stands still, or is off. */
+static gboolean take_in_use(gpointer user, GError **error)
+{
+    const Work *work = user;
+    return kvm_snapshot_disks_take(work->act, work->disks, TRUE, work->tag, error) &&
+           copy_variables(work, error);
+}
+
+/* A storage takes one volume after the other, and knows nothing of what QEMU has cached. */
+static gboolean needs_pause(const Work *work)
+{
+    for (guint i = 0; i < work->disks->len; i++)
+        if (disk_at(work->disks, i)->alias &&
+            !kvm_snapshot_disk_is_qemus(work->disks->pdata[i]))
+            return TRUE;
+    return FALSE;
+}
+
+static guint count_in_use(const Work *work)
+{
+    guint count = 0;
+    for (guint i = 0; i < work->disks->len; i++)
+        count += disk_at(work->disks, i)->alias != NULL;
+    return count;
+}
+
+/* QEMU writes out its caches when it pauses. A single volume is of one moment by itself, so the
+ * VM need not wait for its storage. */
+static gboolean take_paused(Work *work, GError **error)
+{
+    const KvmAct *act = work->act;
+    gboolean waits = count_in_use(work) > 1;
+    gint64 began = g_get_monotonic_time();
+    if (virDomainSuspend(act->domain) < 0)
+        return kvm_fail(error, "vm %s can't be paused for its snapshot", act->name);
+    gboolean taken = waits ? take_in_use(work, error) : copy_variables(work, error);
+    if (virDomainResume(act->domain) < 0)
+        job_warn(act->job, "vm %s is still paused: run 'gantry guest resume %s'", act->name,
+                 act->name);
+    else
+        job_log(act->job, "it stood still for %" G_GINT64_FORMAT " ms",
+                (g_get_monotonic_time() - began) / 1000);
+    return taken &&
+           (waits || kvm_snapshot_disks_take(act, work->disks, TRUE, work->tag, error));
+}
+
+static gboolean take_at_rest(Work *work, gboolean pauses, GError **error)
+{
+    KvmDomain *domain = work->act->domain;
+    KvmFreeze answer = kvm_agent_freeze(domain, KVM_FREEZE_SECONDS, work->act->job);
+    gboolean quiet = answer == KVM_FREEZE_DONE;
+    gboolean taken = pauses ? take_paused(work, error) : take_in_use(work, error);
+    if (answer != KVM_FREEZE_NONE && !kvm_agent_thaw(domain))
+        job_warn(work->act->job, "the guest may be frozen: run 'gantry backup thaw %s'",
+                 virDomainGetName(domain));
+    if (taken)
+        job_log(work->act->job, quiet ? "the guest's file systems were at rest"
+                                      : "the guest's agent did not answer: its files are as "
+                                        "after a power cut");
+    return taken;
+}
+
+/* ---- deleting one, also one that was never whole ---- */
+
+/* Those that stood on it stand on what it stood on. */
+static void remove_entry(Work *work)
+{
+    xmlNode *root = kvm_edit_root(work->record);
+    const char *parent = kvm_xml_attribute(work->entry, "parent");
+    XML_EACH (other, root, "snapshot")
+        if (g_strcmp0(kvm_xml_attribute(other, "parent"), work->name) == 0)
+            kvm_edit_attribute(other, "parent", parent);
+    if (g_strcmp0(kvm_xml_attribute(root, "current"), work->name) == 0)
+        kvm_edit_attribute(root, "current", parent);
+    xmlUnlinkNode(work->entry);
+    xmlFreeNode(work->entry);
+    work->entry = NULL;
+}
+
+static gboolean release(Work *work, GError **error)
+{
+    const KvmAct *act = work->act;
+    for (guint i = 0; i < work->disks->len; i++) {
+        job_progress(act->job, 100.0 * i / work->disks->len, disk_at(work->disks, i)->target);
+        if (!kvm_snapshot_disk_release(act, work->disks->pdata[i], work->tag, error))
+            return FALSE;
+    }
+    for (size_t i = 0; i < G_N_ELEMENTS(state_files); i++)
+        if (file_of(work, state_files[i]))
+            (void)unlink(file_of(work, state_files[i]));
+    remove_entry(work);
+    return kvm_snapshots_store(act->domain, work->record, error);
+}
+
+gboolean kvm_act_snapshot(const KvmAct *act, GError **error)
+{
+    const GuestSnapshotParams params = guest_snapshot_params(act->params);
+    g_auto(Work) work = {0};
+    g_autoptr(KvmXml) saved = NULL, live = NULL;
+    GuestState state;
+    if (!work_open(&work, act, WIRE_OR(params, name, ""), error) || !check_name(&work, error) ||
+        !read_live(act, &live, error) || !kvm_state_read(act->domain, &state, NULL, error))
+        return FALSE;
+    gboolean memory = live && params.memory;
+    if (memory && state != GUEST_STATE_RUNNING)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "the memory of vm %s can't be taken while it is paused: resume it, or "
+                         "take the snapshot without memory",
+                         act->name);
+    if (!(saved = kvm_domain_xml(act->domain, VIR_DOMAIN_XML_INACTIVE, error)) ||
+        !(work.disks = kvm_snapshot_disks(act, saved, live, error)) ||
+        !check_disks(&work, error) || !check_live(&work, live, memory, error))
+        return FALSE;
+    g_autoptr(GuestSpec) spec = kvm_spec_read(live ? live : saved);
+    if (memory && !guest_passthrough_lets_save(spec, error))
+        return FALSE;
+    guest_passthrough_warn(spec, TRUE, "a rollback leaves what is there as it is", act->job);
+    const Journal journal = {.runs = live != NULL,
+                             .pauses =
+                                 !memory && state != GUEST_STATE_PAUSED && needs_pause(&work)};
+    if (!write_journal(&work, journal, error) ||
+        !add_entry(&work, saved, params.description, memory, error))
+        return FALSE;
+    gboolean taken =
+        kvm_snapshot_disks_take(act, work.disks, FALSE, work.tag, error) &&
+        (memory ? kvm_memory_save(act, file_of(&work, "memory"), take_in_use, &work, error)
+         : live ? take_at_rest(&work, journal.pauses, error)
+                : take_in_use(&work, error));
+    if (!taken) {
+        if (release(&work, NULL))
+            (void)job_note(act->job, NULL, NULL);
+        return FALSE;
+    }
+    kvm_edit_attribute(kvm_edit_root(work.record), "current", work.name);
+    return set_state(&work, "made", error) && job_note(act->job, NULL, error);
+}
+
+/* As work_open(), for one that must be there. */
+static gboolean work_open_known(Work *work, const KvmAct *act, const char *name, GError **error)
+{
+    return work_open(work, act, name, error) &&
+           (work->entry ||
+            wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "snapshot",
+                            "vm %s has no snapshot '%s'; 'gantry guest snapshots' lists them",
+                            act->name, name));
+}
+
+gboolean kvm_act_snapshot_set(const KvmAct *act, GError **error)
+{
+    const GuestSnapshotSetParams params = guest_snapshot_set_params(act->params);
+    g_auto(Work) work = {0};
+    if (!work_open_known(&work, act, WIRE_OR(params, snapshot, ""), error))
+        return FALSE;
+    kvm_edit_text(work.entry, "description", "%s", WIRE_OR(params, description, ""));
+    return kvm_snapshots_store(act->domain, work.record, error);
+}
+
+static gboolean delete_snapshot(const KvmAct *act, const char *name, GError **error)
+{
+    g_auto(Work) work = {0};
+    return work_open_known(&work, act, name, error) && open_disks(&work, error) &&
+           write_journal(&work, (Journal){0}, error) && set_state(&work, "deleting", error) &&
+           release(&work, error) && job_note(act->job, NULL, error);
+}
+
+gboolean kvm_act_snapshot_delete(const KvmAct *act, GError **error)
+{
+    const GuestSnapshotDeleteParams params = guest_snapshot_delete_params(act->params);
+    return delete_snapshot(act, WIRE_OR(params, snapshot, ""), error);
+}
+
+/* ---- back to one ---- */
+
+static gboolean check_entry(const Work *work, GError **error)
+{
+    const char *name =
+        kvm_xml_text(kvm_xml_child(kvm_xml_child(work->entry, "domain"), "name"));
+    if (!work->entry)
+        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "snapshot",
+                               "there is none of that name");
+    if (!is_in_state(work->entry, "made") && !is_in_state(work->entry, "rolling-back"))
+        return wire_fail_field(error, WIRE_ERROR_STATE, "snapshot",
+                               "it is not whole; delete it");
+    for (size_t i = 0; i < G_N_ELEMENTS(state_files); i++) {
+        const char *path = file_of(work, state_files[i]);
+        if (path && access(path, R_OK) != 0)
+            return wire_fail_field(error, WIRE_ERROR_STATE, "snapshot",
+                                   "its %s, %s, is gone, or on another node", state_files[i],
+                                   path);
+    }
+    return !file_of(work, "memory") || g_strcmp0(name, work->act->name) == 0 ||
+           wire_fail_field(
+               error, WIRE_ERROR_STATE, "snapshot",
+               "the VM was named %s then, and its memory knows that name: rename it "
+               "first",
+               name);
+}
+
+/* The VM's own snapshot with that name on a volume; NULL: it is somebody else's. */
+static const char *own_name(const Work *work, const char *tag)
+{
+    const char *name =
+        g_str_has_prefix(tag, KVM_SNAPSHOT_PREFIX) ? tag + strlen(KVM_SNAPSHOT_PREFIX) : NULL;
+    return name && kvm_snapshot_find(work->record, name) ? name : NULL;
+}
+
+/* Whether all volumes have it. newer gets the names of their snapshots that must go, and names
+ * the same as people know them, borrowed. */
+static gboolean check_volumes(const Work *work, GPtrArray *newer, GPtrArray *names,
+                              GError **error)
+{
+    for (guint i = 0; i < work->disks->len; i++) {
+        const KvmSnapshotDisk *disk = work->disks->pdata[i];
+        g_autoptr(GError) failure = NULL;
+        if (storage_rollback_discards(&disk->volume, work->tag, newer, &failure))
+            continue;
+        return wire_fail_field(error,
+                               failure->code == WIRE_ERROR_NOT_FOUND ? WIRE_ERROR_STATE
+                                                                     : wire_error_code(failure),
+                               "snapshot", "its disk %s: %s", disk->target, failure->message);
+    }
+    for (guint i = 0; i < newer->len; i++) {
+        const char *own = own_name(work, newer->pdata[i]);
+        g_ptr_array_add(names, own ? (gpointer)(gintptr)own : newer->pdata[i]);
+    }
+    return TRUE;
+}
+
+/* The VM's own goes as a whole, from its other disks too. */
+static gboolean discard(const Work *work, const char *tag, GError **error)
+{
+    const char *name = own_name(work, tag);
+    for (guint i = 0; !name && i < work->disks->len; i++) {
+        const StorageHandle *volume = &disk_at(work->disks, i)->volume;
+        g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
+        if (!storage_rollback_discards(volume, work->tag, newer, error) ||
+            (g_ptr_array_find_with_equal_func(newer, tag, g_str_equal, NULL) &&
+             !volume->driver->snapshot_release(volume, tag, error)))
+            return FALSE;
+    }
+    g_auto(Work) other = {.act = work->act, .name = name, .tag = g_strdup(tag)};
+    other.record = work->record;
+    other.entry = name ? kvm_snapshot_find(work->record, name) : NULL;
+    gboolean gone = !name || (open_disks(&other, error) &&
+                              set_state(&other, "deleting", error) && release(&other, error));
+    other.record = NULL;
+    if (gone && !g_str_has_prefix(tag, STORAGE_REPLICA_SNAPSHOT))
+        job_warn(work->act->job, "the newer snapshot '%s' is deleted", name ? name : tag);
+    return gone;
+}
+
+static gboolean put_disks_back(const Work *work, const GPtrArray *newer, GError **error)
+{
+    for (guint i = 0; i < newer->len; i++)
+        if (!discard(work, newer->pdata[i], error))
+            return FALSE;
+    for (guint i = 0; i < work->disks->len; i++) {
+        const KvmSnapshotDisk *disk = work->disks->pdata[i];
+        job_progress(work->act->job, 100.0 * i / work->disks->len, disk->target);
+        if (!storage_roll_back(&disk->volume, work->tag, work->act->job, error))
+            return FALSE;
+        job_log(work->act->job, "%s is as it was", disk->target);
+    }
+    return TRUE;
+}
+
+/* The definition of then, with the name and the record of now. */
+static gboolean put_definition_back(const Work *work, GError **error)
+{
+    const KvmAct *act = work->act;
+    g_autoptr(KvmXml) now =
+        kvm_domain_xml(act->domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, error);
+    g_autoptr(KvmXml) then = kvm_snapshot_definition(work->entry);
+    if (!now)
+        return FALSE;
+    xmlNode *domain = kvm_edit_root(then);
+    kvm_edit_text(domain, "name", "%s", act->name);
+    kvm_definition_keep(then, now);
+    g_autofree char *text = kvm_edit_print(then);
+    g_autoptr(KvmDomain) defined = kvm_define(act->connection, text, 0);
+    if (!defined)
+        kvm_error_set(error, "libvirt does not take the old definition of vm %s", act->name);
+    return defined != NULL;
+}
+
+void kvm_checkpoints_forget(KvmDomain *domain)
+{
+    virDomainCheckpointPtr *checkpoints = NULL;
+    int count = virDomainListAllCheckpoints(domain, &checkpoints, 0);
+    for (int i = 0; i < count; i++) {
+        (void)virDomainCheckpointDelete(checkpoints[i],
+                                        VIR_DOMAIN_CHECKPOINT_DELETE_METADATA_ONLY);
+        (void)virDomainCheckpointFree(checkpoints[i]);
+    }
+    free(checkpoints);
+}
+
+/* The definition in the memory file, with the disks where the record has them: a migration may
+ * have put them elsewhere since. NULL: they are where they were. The caller frees it. */
+static char *relocate_disks(const Work *work, const char *memory)
+{
+    g_autofree char *text = virDomainSaveImageGetXMLDesc(work->act->connection, memory,
+                                                         VIR_DOMAIN_SAVE_IMAGE_XML_SECURE);
+    g_autoptr(KvmXml) xml = text ? kvm_xml_parse(text, strlen(text), NULL) : NULL;
+    g_autoptr(KvmXml) then = kvm_snapshot_definition(work->entry);
+    g_autoptr(GuestSpec) saved = xml ? kvm_spec_read(xml) : NULL, record = kvm_spec_read(then);
+    gboolean moved = FALSE;
+    for (const GuestDiskSpec *disk = record->disks; disk; disk = disk->next) {
+        const GuestDiskSpec *old = guest_spec_disk(saved, disk->name);
+        if (!disk->own || disk->pool || !old || g_strcmp0(old->source, disk->source) == 0)
+            continue;
+        kvm_disk_replace_source(kvm_disk_find(xml, old->name), &disk->address);
+        moved = TRUE;
+    }
+    return moved ? kvm_edit_print(xml) : NULL;
+}
+
+static gboolean let_run(const Work *work, gboolean runs, GError **error)
+{
+    const KvmAct *act = work->act;
+    const char *memory = file_of(work, "memory");
+    if (!memory && !runs)
+        return TRUE;
+    g_autofree char *xml = memory ? relocate_disks(work, memory) : NULL;
+    (void)storage_credentials_publish(act->connection, NULL);
+    if (memory
+            ? virDomainRestoreFlags(act->connection, memory, xml, VIR_DOMAIN_SAVE_RUNNING) == 0
+            : virDomainCreate(act->domain) == 0)
+        return TRUE;
+    return kvm_fail(error, "vm %s is as it was, but can't be started", act->name);
+}
+
+/* Each step may be done again. */
+static gboolean put_back(const Work *work, const GPtrArray *newer, gboolean runs,
+                         GError **error)
+{
+    const KvmAct *act = work->act;
+    const char *copy = file_of(work, "nvram");
+    if (virDomainIsActive(act->domain) == 1 && virDomainDestroy(act->domain) < 0) {
+        kvm_end_error_set(error, act->domain, "can't be stopped");
+        return FALSE;
+    }
+    (void)virDomainManagedSaveRemove(act->domain, 0);
+    if (!put_disks_back(work, newer, error) || !put_definition_back(work, error))
+        return FALSE;
+    g_autoptr(KvmXml) then = kvm_snapshot_definition(work->entry);
+    g_autofree char *nvram = copy ? kvm_xml_nvram(then, act->name) : NULL;
+    if (copy && !copy_file(copy, nvram, error))
+        return FALSE;
+    kvm_checkpoints_forget(act->domain);
+    gboolean started = let_run(work, runs, error);
+    /* An earlier rollback that was given up is made good by this one. */
+    XML_EACH (one, kvm_edit_root(work->record), "snapshot")
+        if (is_in_state(one, "rolling-back"))
+            kvm_edit_attribute(one, "state", "made");
+    kvm_edit_attribute(kvm_edit_root(work->record), "current", work->name);
+    return set_state(work, "made", started ? error : NULL) &&
+           job_note(act->job, NULL, started ? error : NULL) && started;
+}
+
+/* Whoever stands on one of its disks would find another one below. */
+static gboolean is_alone(const Work *work, GError **error)
+{
+    g_autoptr(GPtrArray) paths = g_ptr_array_new_with_free_func(g_free);
+    for (guint i = 0; i < work->disks->len; i++)
+        g_ptr_array_add(paths,
+                        storage_address_needed(&disk_at(work->disks, i)->volume.address));
+    const GuestNeedsQuestion question = {
+        .paths = paths, .kind = GUEST_KIND_VM, .native = work->act->native};
+    return guest_needs_allow(work->act->settings, &question, error);
+}
+
+/* Adds the disks that the VM writes to by one of its definitions: their names by where they
+ * are. */
+static gboolean add_attached(const KvmAct *act, unsigned flags, GHashTable *names,
+                             GError **error)
+{
+    g_autoptr(KvmXml) xml = kvm_domain_xml(act->domain, flags, error);
+    g_autoptr(GuestSpec) spec = xml ? kvm_spec_read(xml) : NULL;
+    for (const GuestDiskSpec *disk = spec ? spec->disks : NULL; disk; disk = disk->next) {
+        g_auto(StorageAddress) address = kvm_disk_address(act->connection, disk);
+        if (disk->own && !disk->seed && storage_address_where(&address))
+            g_hash_table_insert(names, g_strdup(storage_address_where(&address)),
+                                g_strdup(disk->name));
+    }
+    return xml != NULL;
+}
+
+/* Who detaches a disk is told that it is kept. A rollback that has begun must end, though.
+ * dropped gets the disks that the VM will lose. */
+static gboolean compare_disks(const Work *work, GHashTable *dropped, GError **error)
+{
+    if (!add_attached(work->act, 0, dropped, error) ||
+        !add_attached(work->act, VIR_DOMAIN_XML_INACTIVE, dropped, error))
+        return FALSE;
+    for (guint i = 0; i < work->disks->len; i++) {
+        const char *where = storage_address_where(&disk_at(work->disks, i)->volume.address);
+        if (!g_hash_table_remove(dropped, where) && is_in_state(work->entry, "made"))
+            return wire_fail(
+                error, WIRE_ERROR_STATE,
+                "that would overwrite the detached volume %s; attach it again first", where);
+    }
+    return TRUE;
+}
+
+/* What a rollback costs beside the guest's newer data. */
+typedef struct {
+    GPtrArray *newer, *names; /* see check_volumes() */
+    json_t *warnings;
+} Plan;
+
+static void plan_clear(Plan *plan)
+{
+    g_clear_pointer(&plan->newer, g_ptr_array_unref);
+    g_clear_pointer(&plan->names, g_ptr_array_unref);
+    json_decref(plan->warnings);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Plan, plan_clear)
+
+static gboolean make_plan(Work *work, Plan *plan, GError **error)
+{
+    g_autoptr(GHashTable) dropped =
+        g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
+    GHashTableIter iterator;
+    gpointer where, name;
+    *plan = (Plan){g_ptr_array_new_with_free_func(g_free), g_ptr_array_new(), json_array()};
+    if (!check_entry(work, error) || !open_disks(work, error) ||
+        !check_volumes(work, plan->newer, plan->names, error) || !is_alone(work, error) ||
+        !compare_disks(work, dropped, error))
+        return FALSE;
+    g_hash_table_iter_init(&iterator, dropped);
+    while (g_hash_table_iter_next(&iterator, &where, &name)) {
+        g_autofree char *text = g_strdup_printf(
+            "%s is not in the snapshot '%s': its volume %s is detached and kept",
+            (const char *)name, work->name, (const char *)where);
+        json_array_append_new(plan->warnings, wire_string(text));
+    }
+    return TRUE;
+}
+
+json_t *kvm_rollback_plan(const KvmAct *act, const char *snapshot, GError **error)
+{
+    g_auto(Work) work = {0};
+    g_auto(Plan) plan = {0};
+    if (work_open(&work, act, snapshot, error) && make_plan(&work, &plan, error))
+        return json_pack("{s:o,s:O}", "discards", storage_rollback_list(plan.names), "warnings",
+                         plan.warnings);
+    return wire_fail_prefix_null(error, "vm %s can't go back to '%s': ", act->name, snapshot);
+}
+
+/* Everything that can be known before is found out before. */
+static gboolean roll_back(const KvmAct *act, const GuestRollbackParams *params, GError **error)
+{
+    g_auto(Work) work = {0};
+    g_auto(Plan) plan = {0};
+    gboolean runs = virDomainIsActive(act->domain) == 1 || params->start;
+    if (!work_open(&work, act, params->snapshot ? params->snapshot : "", error))
+        return FALSE;
+    if (!make_plan(&work, &plan, error) ||
+        !storage_rollback_confirm(plan.names, params->discard_newer, error))
+        return wire_fail_prefix(error, "vm %s can't go back to '%s': ", act->name, work.name);
+    if (!write_journal(&work, (Journal){.runs = runs}, error) ||
+        !set_state(&work, "rolling-back", error))
+        return FALSE;
+    for (size_t i = 0; i < json_array_size(plan.warnings); i++)
+        job_warn(act->job, "%s", json_string_value(json_array_get(plan.warnings, i)));
+    return put_back(&work, plan.newer, runs, error);
+}
+
+gboolean kvm_act_rollback(const KvmAct *act, GError **error)
+{
+    const GuestRollbackParams params = guest_rollback_params(act->params);
+    return roll_back(act, &params, error);
+}
+
+/* ---- after a crash ---- */
+
+/* QEMU that died within a transaction may leave images with wrong counts, which further writes
+ * would make worse. */
+static gboolean repair(const Work *work, GError **error)
+{
+    for (guint i = 0; i < work->disks->len; i++) {
+        const KvmSnapshotDisk *disk = work->disks->pdata[i];
+        const StorageAddress *address = &disk->volume.address;
+        if (!disk->alias && address->format == STORAGE_QCOW2 && address->path &&
+            !qcow2_repair(address->path, work->act->job, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+static gboolean undo_taking(const KvmAct *act, const Journal *journal, char **outcome,
+                            GError **error)
+{
+    g_auto(Work) work = {0};
+    if (!work_open(&work, act, journal->snapshot, error))
+        return FALSE;
+    if (is_in_state(work.entry, "made")) {
+        *outcome = g_strdup_printf("vm %s has the snapshot '%s'", act->name, work.name);
+        return TRUE;
+    }
+    kvm_memory_recover(act->domain, act->job);
+    if (journal->pauses)
+        (void)virDomainResume(act->domain); /* refused when it runs */
+    (void)virDomainFSThaw(act->domain, NULL, 0, 0);
+    if (work.entry &&
+        (!open_disks(&work, error) || !repair(&work, error) || !release(&work, error)))
+        return FALSE;
+    *outcome = g_strdup_printf("vm %s did not get the snapshot '%s', and nothing is left of it",
+                               act->name, work.name);
+    return TRUE;
+}
+
+/* A recovery that failed is tried again when the agent starts, maybe weeks later. By then
+ * another task may have ended the work, and the guest have written what must not be lost. */
+static gboolean is_under_way(const KvmAct *act, const char *name)
+{
+    g_auto(Work) work = {0};
+    return !work_open(&work, act, name, NULL) ||
+           is_in_state(work.entry,
+                       act->act == GUEST_ACT_ROLLBACK ? "rolling-back" : "deleting");
+}
+
+gboolean kvm_snapshot_recover(const KvmAct *act, char **outcome, GError **error)
+{
+    Journal journal = journal_from(act->params);
+    const char *name = journal.snapshot = WIRE_OR(journal, snapshot, "");
+    gboolean good = TRUE;
+    if (!act->domain) {
+        *outcome = g_strdup_printf("vm %s has gone", act->name);
+    } else if (act->act == GUEST_ACT_SNAPSHOT) {
+        good = undo_taking(act, &journal, outcome, error);
+    } else if (!is_under_way(act, name)) {
+        *outcome = g_strdup_printf("nothing of vm %s or of '%s' is half done", act->name, name);
+    } else if (act->act == GUEST_ACT_ROLLBACK) {
+        /* It has a journal only when the user has agreed to what it discards. */
+        const GuestRollbackParams again = {
+            .snapshot = name, .start = journal.runs, .discard_newer = true};
+        good = roll_back(act, &again, error);
+        *outcome = g_strdup_printf("vm %s is back at '%s'", act->name, name);
+    } else {
+        g_autoptr(GError) failure = NULL;
+        good = delete_snapshot(act, name, &failure) ||
+               g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND);
+        if (!good)
+            g_propagate_error(error, g_steal_pointer(&failure));
+        *outcome = g_strdup_printf("the snapshot '%s' of vm %s is deleted", name, act->name);
+    }
+    return good && job_note(act->job, NULL, error);
+}

@@ -1,0 +1,353 @@
+#include "backend/guest/kvm/snapshot/snapshots.h"
+
+#include "backend/guest/kvm/disk.h"
+#include "backend/guest/kvm/monitor.h"
+#include "backend/guest/kvm/needs.h"
+#include "backend/storage/drivers/files.h"
+#include "backend/storage/handle.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+#define URI "urn:gantry:snapshots:1"
+
+/* ---- the record ---- */
+
+KvmXml *kvm_snapshots_load(KvmDomain *domain, GError **error)
+{
+    char *text = virDomainGetMetadata(domain, VIR_DOMAIN_METADATA_ELEMENT, URI,
+                                      VIR_DOMAIN_AFFECT_CONFIG);
+    if (!text && virGetLastErrorCode() == VIR_ERR_NO_DOMAIN_METADATA)
+        return kvm_xml_read("<snapshots/>");
+    if (!text)
+        return kvm_domain_fail_null(error, domain, "the snapshots of ", "can't be read");
+    KvmXml *record = kvm_xml_read(text);
+    free(text);
+    if (!record)
+        wire_error_set(
+            error, WIRE_ERROR_PARSE,
+            "the record of the snapshots of vm %s, which stands in its definition as "
+            "metadata, can't be read",
+            virDomainGetName(domain));
+    return record;
+}
+
+gboolean kvm_snapshots_store(KvmDomain *domain, KvmXml *record, GError **error)
+{
+    gboolean any = kvm_edit_find(kvm_edit_root(record), "snapshot") != NULL;
+    unsigned flags = VIR_DOMAIN_AFFECT_CONFIG;
+    if (virDomainIsActive(domain) == 1)
+        flags |= VIR_DOMAIN_AFFECT_LIVE;
+    xmlBuffer *buffer = xmlBufferCreate();
+    (void)xmlNodeDump(buffer, record, kvm_edit_root(record), 0, 0);
+    int stored = virDomainSetMetadata(domain, VIR_DOMAIN_METADATA_ELEMENT,
+                                      any ? (const char *)xmlBufferContent(buffer) : NULL,
+                                      "gantry", URI, flags);
+    xmlBufferFree(buffer);
+    if (stored == 0)
+        return TRUE;
+    return kvm_domain_fail(error, domain, "the record of the snapshots of ",
+                           "can't be written");
+}
+
+xmlNode *kvm_snapshot_find(KvmXml *record, const char *name)
+{
+    return kvm_edit_choose(kvm_xml_root(record), "snapshot", "", "name", name);
+}
+
+void kvm_snapshots_describe(KvmDomain *domain, json_t *list)
+{
+    g_autoptr(KvmXml) record = kvm_snapshots_load(domain, NULL);
+    const xmlNode *root = kvm_xml_root(record);
+    const char *current = kvm_xml_attribute(root, "current");
+    XML_EACH (one, root, "snapshot") {
+        const char *name = kvm_xml_attribute(one, "name");
+        const char *state = kvm_xml_attribute(one, "state");
+        json_t *object = json_object();
+        guint64 created;
+        wire_set_text(object, "name", name);
+        wire_set_text(object, "parent", kvm_xml_attribute(one, "parent"));
+        wire_set_text(object, "description", kvm_xml_text(kvm_xml_child(one, "description")));
+        wire_set_text(object, "state",
+                      g_strcmp0(state, "made") != 0      ? state
+                      : kvm_xml_attribute(one, "memory") ? "with memory"
+                                                         : "disks");
+        if (kvm_xml_number(kvm_xml_attribute(one, "created"), &created) &&
+            created <= G_MAXINT64)
+            json_object_set_new(object, "created", json_integer((json_int_t)created));
+        json_object_set_new(object, "current", json_boolean(g_strcmp0(name, current) == 0));
+        json_array_append_new(list, object);
+    }
+}
+
+GPtrArray *kvm_snapshot_files(KvmDomain *domain)
+{
+    static const char *const keys[] = {"memory", "nvram"};
+    GPtrArray *files = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(KvmXml) record = kvm_snapshots_load(domain, NULL);
+    XML_EACH (one, kvm_xml_root(record), "snapshot")
+        for (size_t i = 0; i < G_N_ELEMENTS(keys); i++)
+            if (kvm_xml_attribute(one, keys[i]))
+                g_ptr_array_add(files, g_strdup(kvm_xml_attribute(one, keys[i])));
+    return files;
+}
+
+gboolean kvm_snapshots_let_start(KvmDomain *domain, GError **error)
+{
+    g_autoptr(KvmXml) record = kvm_snapshots_load(domain, NULL);
+    const xmlNode *one =
+        kvm_edit_choose(kvm_xml_root(record), "snapshot", "", "state", "rolling-back");
+    return !one ||
+           wire_fail(error, WIRE_ERROR_STATE,
+                     "vm %s cannot start: its rollback to '%s' is not finished, so its "
+                     "disks may be half old and half new. Roll it back again, or delete "
+                     "that snapshot to start it as it is",
+                     virDomainGetName(domain), kvm_xml_attribute(one, "name"));
+}
+
+/* ---- the definition as it was ---- */
+
+KvmXml *kvm_snapshot_definition(xmlNode *entry)
+{
+    KvmXml *xml = xmlNewDoc((const xmlChar *)"1.0");
+    (void)xmlDocSetRootElement(xml, xmlDocCopyNode(kvm_edit_find(entry, "domain"), xml, 1));
+    return xml;
+}
+
+void kvm_snapshots_strip(xmlNode *domain)
+{
+    xmlNode *metadata = kvm_edit_find(domain, "metadata");
+    if (!metadata)
+        return;
+    kvm_edit_remove(metadata, "snapshots", NULL, NULL);
+    if (!xmlFirstElementChild(metadata))
+        kvm_edit_remove(domain, "metadata", NULL, NULL);
+}
+
+/* Passwords are not in the record, which all may read who may look at the VM. A definition that
+ * brings a password of its own keeps that one. */
+static void keep_passwords(xmlNode *domain, const KvmXml *now)
+{
+    static const char *const keys[] = {"passwd", "passwdValidTo"};
+    XML_EACH (old, domain, "devices/graphics") {
+        const xmlNode *new = kvm_edit_choose(kvm_xml_root(now), "devices/graphics", "", "type",
+                                             kvm_xml_attribute(old, "type"));
+        for (size_t i = 0; i < G_N_ELEMENTS(keys); i++)
+            if (kvm_xml_attribute(new, keys[i]) && !kvm_xml_attribute(old, keys[i]))
+                kvm_edit_attribute(old, keys[i], kvm_xml_attribute(new, keys[i]));
+    }
+}
+
+void kvm_definition_keep(KvmXml *xml, const KvmXml *now)
+{
+    xmlNode *domain = kvm_edit_root(xml);
+    const xmlNode *record =
+        kvm_xml_child(kvm_xml_child(kvm_xml_root(now), "metadata"), "snapshots");
+    keep_passwords(domain, now);
+    kvm_snapshots_strip(domain);
+    if (!record)
+        return;
+    (void)xmlAddChild(kvm_edit_element(domain, "metadata"),
+                      xmlDocCopyNode((xmlNode *)(gintptr)record, xml, 1));
+    (void)xmlReconciliateNs(xml, domain);
+}
+
+static gboolean is_at(KvmConnection *connection, const GuestDiskSpec *disk, const char *where)
+{
+    g_auto(StorageAddress) address = kvm_disk_address(connection, disk);
+    return where && g_strcmp0(storage_address_where(&address), where) == 0;
+}
+
+gboolean kvm_snapshots_repoint(KvmConnection *connection, KvmXml *xml, const char *where,
+                               const StorageAddress *to)
+{
+    gboolean found = FALSE;
+    XML_EACH (entry, kvm_edit_root(xml), "metadata/snapshots/snapshot") {
+        g_autoptr(KvmXml) then = kvm_snapshot_definition(entry);
+        g_autoptr(GuestSpec) spec = kvm_spec_read(then);
+        const GuestDiskSpec *disk = spec->disks;
+        while (disk && !is_at(connection, disk, where))
+            disk = disk->next;
+        found |= disk && disk->own && !disk->seed;
+        if (!disk || !to)
+            continue;
+        kvm_disk_replace_source(kvm_disk_find(then, disk->name), to);
+        xmlNode *old = kvm_edit_find(entry, "domain");
+        (void)xmlReplaceNode(old, xmlDocCopyNode(kvm_edit_root(then), xml, 1));
+        xmlFreeNode(old);
+    }
+    return found;
+}
+
+/* ---- disks ---- */
+
+static void disk_free(gpointer data)
+{
+    KvmSnapshotDisk *disk = data;
+    g_free(disk->target);
+    storage_handle_clear(&disk->volume);
+    g_free(disk->alias);
+    g_free(disk);
+}
+
+/* It may run with that volume under another name. */
+static char *alias_of(KvmXml *live, const GuestDiskSpec *disk)
+{
+    g_autoptr(GuestSpec) spec = live ? kvm_spec_read(live) : NULL;
+    for (const GuestDiskSpec *one = spec ? spec->disks : NULL; one; one = one->next)
+        if (g_strcmp0(one->source, disk->source) == 0 && g_strcmp0(one->pool, disk->pool) == 0)
+            return g_strdup(kvm_disk_alias(live, one->name));
+    return NULL;
+}
+
+GPtrArray *kvm_snapshot_disks(const KvmAct *act, const KvmXml *xml, KvmXml *live,
+                              GError **error)
+{
+    g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
+    g_autoptr(GPtrArray) disks = g_ptr_array_new_with_free_func(disk_free);
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        if (!disk->own || disk->seed)
+            continue;
+        g_auto(StorageAddress) address = kvm_disk_address(act->connection, disk);
+        if (!storage_address_where(&address))
+            return wire_fail_null(
+                error, WIRE_ERROR_STATE,
+                "this node does not find the disk %s of vm %s: is its pool active?", disk->name,
+                act->name);
+        KvmSnapshotDisk *one = g_new0(KvmSnapshotDisk, 1);
+        *one = (KvmSnapshotDisk){.target = g_strdup(disk->name), .alias = alias_of(live, disk)};
+        g_ptr_array_add(disks, one);
+        if (!storage_handle_at(act->settings->storages, &address, &one->volume, error))
+            return NULL;
+    }
+    return g_steal_pointer(&disks);
+}
+
+gboolean kvm_snapshot_disk_is_qemus(const KvmSnapshotDisk *disk)
+{
+    return disk->alias && disk->volume.address.format == STORAGE_QCOW2;
+}
+
+/* The arguments that name the disk's snapshot to QEMU; its node is another after each start. */
+static json_t *qemu_snapshot(const KvmAct *act, const KvmSnapshotDisk *disk, const char *tag,
+                             GError **error)
+{
+    g_autoptr(json_t) drives = kvm_monitor(act->domain, "query-block", NULL, -1, error);
+    const char *node = wire_get_string(
+        json_object_get(kvm_monitor_drive(drives, disk->alias), "inserted"), "node-name", NULL);
+    if (drives && !node)
+        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "QEMU does not know the disk %s",
+                       disk->target);
+    return node ? json_pack("{s:s,s:o}", "device", node, "name", wire_string(tag)) : NULL;
+}
+
+typedef struct {
+    KvmSnapshotDisk *disk;
+    gboolean in_use; /* which call of kvm_snapshot_disks_take() it is */
+    const char *tag;
+    const Job *job;
+} Taking;
+
+/* Frees its argument, and returns a GError or NULL. */
+static gpointer take_by_storage(gpointer user)
+{
+    g_autofree Taking *taking = user;
+    KvmSnapshotDisk *disk = taking->disk;
+    const StorageHandle *volume = &disk->volume;
+    const StorageDriver *driver = volume->driver;
+    GError *error = NULL;
+    if (disk->alias && driver->snapshot_prepare)
+        (void)(taking->in_use
+                   ? driver->snapshot_finish(volume, taking->tag, disk->prepared, &error)
+                   : driver->snapshot_prepare(volume, taking->tag, &disk->prepared, &error));
+    else if ((disk->alias != NULL) == taking->in_use)
+        (void)driver->snapshot(volume, taking->tag, taking->job, &error);
+    return error;
+}
+
+static gboolean take_by_qemu(const KvmAct *act, const GPtrArray *disks, const char *tag,
+                             GError **error)
+{
+    g_autoptr(json_t) actions = json_array();
+    for (guint i = 0; i < disks->len; i++) {
+        if (!kvm_snapshot_disk_is_qemus(disks->pdata[i]))
+            continue;
+        json_t *data = qemu_snapshot(act, disks->pdata[i], tag, error);
+        if (!data)
+            return FALSE;
+        json_array_append_new(
+            actions,
+            json_pack("{s:s,s:o}", "type", "blockdev-snapshot-internal-sync", "data", data));
+    }
+    return !json_array_size(actions) ||
+           kvm_monitor_do(act->domain, "transaction", json_pack("{s:O}", "actions", actions),
+                          error);
+}
+
+/* All at once: the VM may be standing still. */
+gboolean kvm_snapshot_disks_take(const KvmAct *act, const GPtrArray *disks, gboolean in_use,
+                                 const char *tag, GError **error)
+{
+    g_autoptr(GPtrArray) threads = g_ptr_array_new();
+    for (guint i = 0; i < disks->len; i++) {
+        const Taking taking = {disks->pdata[i], in_use, tag, act->job};
+        if (!kvm_snapshot_disk_is_qemus(taking.disk))
+            g_ptr_array_add(threads, g_thread_new("snapshot", take_by_storage,
+                                                  g_memdup2(&taking, sizeof taking)));
+    }
+    gboolean good = !in_use || take_by_qemu(act, disks, tag, error);
+    for (guint i = 0; i < threads->len; i++) {
+        GError *failure = g_thread_join(threads->pdata[i]);
+        if (!failure)
+            continue;
+        g_propagate_error(good ? error : NULL, failure);
+        good = FALSE;
+    }
+    return good;
+}
+
+gboolean kvm_snapshot_disk_release(const KvmAct *act, const KvmSnapshotDisk *disk,
+                                   const char *tag, GError **error)
+{
+    const StorageHandle *volume = &disk->volume;
+    if (!kvm_snapshot_disk_is_qemus(disk))
+        return volume->driver->snapshot_release(volume, tag, error);
+    g_autoptr(GPtrArray) names = volume->driver->snapshots(volume, error);
+    if (!names || !g_ptr_array_find_with_equal_func(names, tag, g_str_equal, NULL))
+        return names != NULL;
+    json_t *arguments = qemu_snapshot(act, disk, tag, error);
+    return arguments && kvm_monitor_do(act->domain, "blockdev-snapshot-delete-internal-sync",
+                                       arguments, error);
+}
+
+char *kvm_snapshot_state_prefix(const KvmAct *act, const GPtrArray *disks, GError **error)
+{
+    const StorageHandle *volume = NULL;
+    StoragePlace place;
+    for (guint i = 0; i < disks->len; i++) {
+        volume = &((const KvmSnapshotDisk *)disks->pdata[i])->volume;
+        /* On btrfs that is beside the subvolume, which a rollback replaces. */
+        if (volume->address.kind == STORAGE_AT_FILE)
+            return volume->adhoc ? g_strdup(volume->address.path)
+                                 : volume->driver->where(&volume->place, volume->volume,
+                                                         volume->address.format);
+    }
+    gboolean shared = volume && volume->driver->shared;
+    const StorageDriver *driver = storage_files_choose(act->settings->storages, shared, &place);
+    if (!driver || !volume)
+        return wire_fail_null(
+            error, WIRE_ERROR_STATE,
+            "vm %s gets no snapshot: its memory and UEFI variables are files, "
+            "and this node has no dir, btrfs or nfs storage for images",
+            act->name);
+    if (shared && !storage_place_is_shared(driver, &place))
+        job_warn(act->job,
+                 "the snapshot's memory and UEFI variables are in storage %s, which only this "
+                 "node has: no shared storage holds files",
+                 place.name);
+    g_autofree char *name = g_strdup_printf("images/%s.%s", volume->volume, volume->place.name);
+    g_autofree char *path = storage_files_where(&place, name, STORAGE_RAW);
+    return storage_files_make_parent(path, &(VolumeSpec){.format = STORAGE_RAW}, error)
+               ? g_steal_pointer(&path)
+               : NULL;
+}

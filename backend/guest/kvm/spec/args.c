@@ -1,0 +1,189 @@
+/* What QEMU is told past libvirt: the fields `args` and `smbios_uuid`. See spec.h.
+ *
+ * The words go into <qemu:commandline>, some of them adapted, and the text as it was given into
+ * the metadata. That text counts as long as it still leads to these words. */
+#include "backend/guest/kvm/spec/row.h"
+
+#include "backend/guest/spec/words.h"
+
+#include <string.h>
+
+#define QEMU_URI    "http://libvirt.org/schemas/domain/qemu/1.0"
+#define ARGS_URI    "urn:gantry:args:1"
+#define UUID_OPTION "type=1,uuid="
+#define FW_CFG      "sysinfo[@type=fwcfg]"
+
+/* libvirt fills the root bus from below, and keeps the slots above for the chipset. */
+enum { SLOT_FIRST = 0x19, SLOT_LAST = 0x10 };
+
+typedef struct {
+    GPtrArray *words; /* ended by NULL */
+    GPtrArray *files; /* of fw_cfg: name, path, name, path ... */
+    int slot;
+} Plan;
+
+static void plan_clear(Plan *plan)
+{
+    g_ptr_array_unref(plan->words);
+    g_ptr_array_unref(plan->files);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Plan, plan_clear)
+
+/* QEMU is not root here, and AppArmor lets it open only the files that libvirt knows of. */
+static gboolean plan_file(Plan *plan, const char *value)
+{
+    g_auto(GStrv) parts = g_regex_split_simple(
+        "^(?:name=)?(opt/(?!ovmf/|org\\.qemu/)[^,]+),file=(/[^,]+)$", value, G_REGEX_RAW, 0);
+    if (g_strv_length(parts) < 3)
+        return FALSE;
+    g_ptr_array_add(plan->files, g_strdup(parts[1]));
+    g_ptr_array_add(plan->files, g_strdup(parts[2]));
+    return TRUE;
+}
+
+/* libvirt gives its devices as JSON, and QEMU makes those after all others. So one of these
+ * would take the first slot from libvirt's, or find no USB controller. One without options can
+ * be JSON too; QEMU alone knows the types of options. */
+static char *plan_device(Plan *plan, const char *value)
+{
+    static const char pci[] =
+        "^(driver=)?([\\w-]+-pci|virtio-(9p|balloon|blk|gpu|keyboard|mouse|net|rng|scsi|serial|"
+        "tablet|vga)|e1000e?|rtl8139|vmxnet3|(ich9-)?intel-hda|AC97|ES1370|nvme|ivshmem-\\w+|"
+        "(qemu|nec-usb)-xhci|usb-ehci|(ich9-)?ahci|VGA|qxl(-vga)?|pvscsi|megasas|lsi53c895a|"
+        "i6300esb|pcie-root-port|pci-bridge|pci-serial),(?!(.*,)?(addr|bus)=)";
+    if (g_regex_match_simple("^[\\w.-]+$", value, G_REGEX_RAW, 0))
+        return g_strdup_printf("{\"driver\":\"%s\"}", value);
+    return plan->slot >= SLOT_LAST && g_regex_match_simple(pci, value, G_REGEX_RAW, 0)
+               ? g_strdup_printf("%s,addr=0x%x", value, plan->slot--)
+               : g_strdup(value);
+}
+
+/* args may be NULL. */
+static Plan make_plan(const char *args)
+{
+    Plan plan = {g_ptr_array_new_with_free_func(g_free), g_ptr_array_new_with_free_func(g_free),
+                 SLOT_FIRST};
+    g_auto(GStrv) words = guest_words_split(args ? args : "");
+    for (char **word = words; word && *word; word++) {
+        if (word[1] && g_str_equal(*word, "-fw_cfg") && plan_file(&plan, word[1])) {
+            word++;
+            continue;
+        }
+        g_ptr_array_add(plan.words, g_strdup(*word));
+        if (word[1] && g_str_equal(*word, "-device"))
+            g_ptr_array_add(plan.words, plan_device(&plan, *++word));
+    }
+    g_ptr_array_add(plan.words, NULL);
+    return plan;
+}
+
+static xmlNode *find_text(xmlNode *domain)
+{
+    XML_EACH (one, domain, "metadata/args")
+        if (one->ns && xmlStrEqual(one->ns->href, BAD_CAST ARGS_URI))
+            return one;
+    return NULL;
+}
+
+static gboolean is_uuid_option(char *const *words)
+{
+    return words[0] && words[1] && g_str_equal(words[0], "-smbios") &&
+           g_str_has_prefix(words[1], UUID_OPTION) &&
+           g_uuid_string_is_valid(words[1] + strlen(UUID_OPTION));
+}
+
+static gboolean has_words(const Plan *plan, char *const *words)
+{
+    return g_strv_equal((const char *const *)plan->words->pdata, (const char *const *)words);
+}
+
+void kvm_args_read(xmlNode *domain, GuestSpec *spec)
+{
+    g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+    XML_EACH (one, domain, "commandline/arg")
+        if (kvm_xml_attribute(one, "value"))
+            g_strv_builder_add(builder, kvm_xml_attribute(one, "value"));
+    g_auto(GStrv) all = g_strv_builder_end(builder);
+    char **words = all;
+    const char *given = kvm_xml_text(find_text(domain));
+    g_auto(Plan) plan = make_plan(given);
+    if (!has_words(&plan, words) && is_uuid_option(words)) {
+        spec->smbios_uuid = guest_spec_keep(spec, words[1] + strlen(UUID_OPTION));
+        words += 2;
+    }
+    if (has_words(&plan, words))
+        spec->args = guest_spec_keep(spec, given);
+    else if (*words)
+        spec->args = guest_spec_take(spec, guest_words_join(words));
+}
+
+static xmlNode *add_foreign(xmlNode *parent, const char *name, const char *uri,
+                            const char *prefix)
+{
+    xmlNode *element = kvm_edit_add(parent, name, NULL);
+    xmlNs *space = xmlSearchNsByHref(parent->doc, parent, BAD_CAST uri);
+    xmlSetNs(element, space ? space : xmlNewNs(element, BAD_CAST uri, BAD_CAST prefix));
+    return element;
+}
+
+xmlNode *kvm_args_add_element(xmlNode *domain, const char *name)
+{
+    return add_foreign(domain, name, QEMU_URI, "qemu");
+}
+
+static void drop_if_empty(xmlNode *element)
+{
+    if (!xmlFirstElementChild(element))
+        kvm_edit_drop(element);
+}
+
+static void write_files(xmlNode *domain, const Plan *old, const Plan *plan)
+{
+    for (guint i = 0; i < old->files->len; i += 2)
+        kvm_edit_remove(kvm_edit_find(domain, FW_CFG), "entry", "name", old->files->pdata[i]);
+    for (guint i = 0; i < plan->files->len; i += 2)
+        (void)kvm_edit_add(kvm_edit_element(domain, FW_CFG), "entry", "name",
+                           plan->files->pdata[i], "file", plan->files->pdata[i + 1], NULL);
+    drop_if_empty(kvm_edit_find(domain, FW_CFG));
+}
+
+/* libvirt knows a VM by its UUID and lets the firmware tell no other, but QEMU takes the last
+ * that it is given. */
+static void write_words(xmlNode *domain, const char *uuid, const Plan *plan)
+{
+    xmlNode *line = kvm_edit_find(domain, "commandline");
+    g_autofree char *option = g_strconcat(UUID_OPTION, uuid, NULL);
+    if (!line)
+        line = kvm_args_add_element(domain, "commandline");
+    kvm_edit_remove(line, "arg", NULL, NULL);
+    for (int i = 0; uuid && i < 2; i++)
+        (void)kvm_edit_add(line, "arg", "value", i ? option : "-smbios", NULL);
+    for (char **word = (char **)plan->words->pdata; *word; word++)
+        (void)kvm_edit_add(line, "arg", "value", *word, NULL);
+    /* The schema has the variables after the words. */
+    xmlNode *variable = xmlFirstElementChild(line);
+    for (; kvm_edit_find(line, "arg") && xmlStrEqual(variable->name, BAD_CAST "env");
+         variable = xmlFirstElementChild(line)) {
+        xmlUnlinkNode(variable);
+        (void)xmlAddChild(line, variable);
+    }
+    drop_if_empty(line);
+}
+
+void kvm_args_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
+{
+    /* A copy is another machine to the system inside too. */
+    gboolean is_copy = old->uuid && g_strcmp0(old->uuid, spec->uuid) != 0;
+    const char *uuid = is_copy ? NULL : spec->smbios_uuid;
+    if (g_strcmp0(old->args, spec->args) == 0 && g_strcmp0(old->smbios_uuid, uuid) == 0)
+        return;
+    g_auto(Plan) before = make_plan(kvm_xml_text(find_text(domain)));
+    g_auto(Plan) plan = make_plan(spec->args);
+    write_files(domain, &before, &plan);
+    write_words(domain, uuid, &plan);
+    kvm_edit_drop(find_text(domain));
+    if (spec->args)
+        xmlNodeAddContent(
+            add_foreign(kvm_edit_element(domain, "metadata"), "args", ARGS_URI, "given"),
+            BAD_CAST spec->args);
+}

@@ -1,0 +1,119 @@
+/* Reading a VM's spec, and writing a change into its saved definition. */
+#include "backend/guest/kvm/kvm.h"
+#include "backend/guest/kvm/spec/cpu.h"
+#include "backend/guest/kvm/spec/spec.h"
+
+GuestSpec *kvm_domain_spec(KvmDomain *domain, gboolean saved, GError **error)
+{
+    g_autofree char *text = virDomainGetXMLDesc(domain, saved ? VIR_DOMAIN_XML_INACTIVE : 0);
+    if (!text)
+        kvm_domain_error_set(error, domain, "the definition of ", "can't be read");
+    return text ? kvm_spec_parse(text, error) : NULL;
+}
+
+/* libvirt spells out the CPU of a running VM. For a migration it tells what was asked for, but
+ * of host-model only the node's model, with its vendor. */
+static void read_started_cpu(KvmDomain *domain, GuestSpec *spec, const GuestSpec *next)
+{
+    g_autoptr(KvmXml) xml = g_strcmp0(spec->cpu, next->cpu) != 0
+                                ? kvm_domain_xml(domain, VIR_DOMAIN_XML_MIGRATABLE, NULL)
+                                : NULL;
+    if (xml && g_strcmp0(next->cpu, "host-model") == 0 &&
+        kvm_edit_find(kvm_edit_root(xml), "cpu/vendor"))
+        spec->cpu = "host-model";
+    else if (xml && kvm_cpu_read(kvm_edit_root(xml)))
+        spec->cpu = guest_spec_keep(spec, kvm_cpu_read(kvm_edit_root(xml)));
+}
+
+/* What only the saved definition knows, and what libvirt fills in at a start, is no change. */
+static void align(GuestSpec *spec, const GuestSpec *next)
+{
+    spec->remembered = guest_spec_keep(spec, next->remembered);
+    spec->hookscript = guest_spec_keep(spec, next->hookscript);
+    if (spec->memory == next->memory) { /* the system inside decides how far it follows */
+        spec->balloon = next->balloon;
+        spec->given.balloon = next->given.balloon;
+    }
+    for (GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
+        const GuestNicSpec *same = guest_spec_nic_by_mac(next, nic->mac);
+        if (same)
+            nic->given.no_firewall = nic->no_firewall = same->no_firewall;
+        if (!same || !nic->network || g_strcmp0(nic->network, same->network) != 0)
+            continue;
+        nic->connection = guest_spec_keep(spec, same->connection);
+        GUEST_UNSET(nic, bridge);
+    }
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        const GuestDiskSpec *same = guest_spec_disk(next, disk->name);
+        disk->given.no_backup = disk->no_backup = same && same->no_backup;
+        if (same && g_strcmp0(same->source, disk->source) == 0)
+            disk->mapping = guest_spec_keep(spec, same->mapping);
+    }
+    for (GuestDeviceSpec *device = spec->devices; device; device = device->next) {
+        const GuestDeviceSpec *same = guest_spec_device(next, device->name);
+        if (!same || g_strcmp0(same->source, device->source) != 0)
+            continue;
+        device->mapping = guest_spec_keep(spec, same->mapping);
+        device->id = guest_spec_keep(spec, same->id);
+    }
+}
+
+GuestSpec *kvm_spec(const GuestSettings *settings, const char *native, gboolean saved,
+                    GError **error)
+{
+    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    g_autoptr(KvmDomain) domain =
+        connection ? kvm_domain_find(connection, native, error) : NULL;
+    GuestSpec *spec = domain ? kvm_domain_spec(domain, saved, error) : NULL;
+    int autostart = 0;
+    if (spec && virDomainGetAutostart(domain, &autostart) == 0)
+        GUEST_SET(spec, onboot, autostart != 0);
+    /* The aliases that keep a gap between NICs open are only in the saved definition. */
+    g_autoptr(GuestSpec) next = spec && !saved ? kvm_domain_spec(domain, TRUE, NULL) : NULL;
+    for (int index = GUEST_NICS_MAX - 1; next && index >= 0; index--) {
+        const GuestNicSpec *nic = guest_spec_nic(next, index);
+        GuestNicSpec *same = nic ? guest_spec_nic_by_mac(spec, nic->mac) : NULL;
+        if (same && !guest_spec_nic(spec, index))
+            same->index = index;
+    }
+    if (next) {
+        read_started_cpu(domain, spec, next);
+        align(spec, next);
+    }
+    return spec;
+}
+
+gboolean kvm_change(const GuestSettings *settings, const char *native, const GuestSpec *old,
+                    GuestSpec *spec, const Job *job, GError **error)
+{
+    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    g_autoptr(KvmDomain) domain =
+        connection ? kvm_domain_find(connection, native, error) : NULL;
+    g_autoptr(GuestSpec) now = domain ? kvm_domain_spec(domain, TRUE, error) : NULL;
+    g_autoptr(KvmXml) xml =
+        now ? kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, error)
+            : NULL;
+    if (!xml ||
+        (g_strcmp0(spec->cpu, old->cpu) != 0 && !kvm_cpu_resolve(connection, spec, error)))
+        return FALSE;
+    g_autoptr(GuestSpec) running =
+        virDomainIsActive(domain) == 1 ? kvm_domain_spec(domain, FALSE, NULL) : NULL;
+    kvm_spec_name_disks(spec, old, running);
+    if (virDomainIsPersistent(domain) != 1)
+        return TRUE;
+    if (!g_str_equal(now->definition, old->definition))
+        return wire_fail(
+            error, WIRE_ERROR_CONFLICT,
+            "somebody has changed vm %s just now: nothing of yours was done; try again",
+            old->name);
+    g_autofree char *before = kvm_edit_print(xml);
+    kvm_spec_write(xml, old, spec);
+    g_autofree char *text = kvm_edit_print(xml);
+    if (g_str_equal(text, before))
+        return TRUE;
+    g_autoptr(KvmDomain) defined = kvm_define(connection, text, VIR_DOMAIN_DEFINE_VALIDATE);
+    if (!defined)
+        kvm_error_set(error, "vm %s stays as it was, libvirt does not take the change",
+                      old->name);
+    return defined != NULL;
+}

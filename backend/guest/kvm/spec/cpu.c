@@ -1,0 +1,134 @@
+#include "backend/guest/kvm/spec/cpu.h"
+
+#include "backend/base/error.h"
+
+#include <string.h>
+#include <sys/utsname.h>
+
+#define BASE_MODEL "qemu64"
+
+/* Each level is the base model, its own features, and those of the levels before it. */
+static const struct {
+    const char *name;
+    const char *features[10];
+} levels[] = {
+    {"x86-64-v2", {"cx16", "lahf_lm", "popcnt", "pni", "sse4.1", "sse4.2", "ssse3"}},
+    {"x86-64-v2-AES", {"aes"}},
+    {"x86-64-v3", {"avx", "avx2", "bmi1", "bmi2", "f16c", "fma", "abm", "movbe", "xsave"}},
+    {"x86-64-v4", {"avx512f", "avx512bw", "avx512cd", "avx512dq", "avx512vl"}},
+};
+
+/* From 1; 0: it is no level. */
+static size_t level_number(const char *name)
+{
+    size_t number = G_N_ELEMENTS(levels);
+    while (number > 0 && strcmp(levels[number - 1].name, name) != 0)
+        number--;
+    return number;
+}
+
+gboolean kvm_cpu_resolve(KvmConnection *connection, GuestSpec *spec, GError **error)
+{
+    struct utsname node;
+    char **models = NULL;
+    if (!spec->cpu || level_number(spec->cpu) || uname(&node) < 0)
+        return TRUE;
+    int count = virConnectGetCPUModelNames(connection, node.machine, &models, 0);
+    g_autoptr(GPtrArray) types = g_ptr_array_new_with_free_func(free);
+    for (int i = 0; i < count; i++)
+        g_ptr_array_add(types, models[i]);
+    free(models);
+    g_ptr_array_add(types, strdup("host"));
+    g_ptr_array_add(types, strdup("host-model"));
+    for (size_t i = 0; i < G_N_ELEMENTS(levels); i++)
+        g_ptr_array_add(types, strdup(levels[i].name));
+    for (guint i = 0; i < types->len; i++)
+        if (g_ascii_strcasecmp(types->pdata[i], spec->cpu) == 0) {
+            spec->cpu = guest_spec_keep(spec, types->pdata[i]);
+            return TRUE;
+        }
+    /* For some architectures libvirt has no list, and takes any. */
+    return count <= 0 ||
+           wire_fail_field(
+               error, WIRE_ERROR_PARAMS, "cpu",
+               "there is no CPU type '%s': take x86-64-v2-AES, x86-64-v3, host, or a model "
+               "from 'virsh cpu-models %s'",
+               spec->cpu, node.machine);
+}
+
+static gboolean has_base_model(const xmlNode *cpu)
+{
+    return g_strcmp0(kvm_xml_text(kvm_xml_child(cpu, "model")), BASE_MODEL) == 0;
+}
+
+/* libvirt's qemu64 has AMD's svm, and with check='partial' a start compares that with the node.
+ * Under KVM the guest does not get svm from this model anyway. */
+gboolean kvm_cpu_repair(xmlNode *domain)
+{
+    xmlNode *cpu = kvm_edit_find(domain, "cpu");
+    if (!has_base_model(cpu) || kvm_edit_choose(cpu, "feature", "", "name", "svm") ||
+        g_strcmp0(kvm_xml_attribute(cpu, "check"), "partial") != 0)
+        return FALSE;
+    (void)kvm_edit_add(cpu, "feature", "policy", "disable", "name", "svm", NULL);
+    return TRUE;
+}
+
+void kvm_cpu_fit(xmlNode *domain)
+{
+    gboolean emulated = g_strcmp0(kvm_xml_attribute(domain, "type"), "qemu") == 0;
+    if (g_strcmp0(kvm_cpu_read(domain), "host") == 0)
+        kvm_edit_attribute(kvm_edit_find(domain, "cpu"), "mode",
+                           emulated ? "maximum" : "host-passthrough");
+}
+
+void kvm_cpu_put(xmlNode *domain, const char *type)
+{
+    xmlNode *cpu = kvm_edit_element(domain, "cpu");
+    gboolean host = strcmp(type, "host") == 0, host_model = strcmp(type, "host-model") == 0;
+    static const char *const parts[] = {"model", "vendor", "feature", "maxphysaddr", "cache"};
+    for (size_t i = 0; i < G_N_ELEMENTS(parts); i++)
+        kvm_edit_remove(cpu, parts[i], NULL, NULL);
+    kvm_edit_attribute(cpu, "mode",
+                       host         ? "host-passthrough"
+                       : host_model ? "host-model"
+                                    : "custom");
+    kvm_edit_attribute(cpu, "match", host || host_model ? NULL : "exact");
+    kvm_edit_attribute(cpu, "check", host || host_model ? NULL : "partial");
+    kvm_edit_attribute(cpu, "migratable", host ? "on" : NULL);
+    kvm_cpu_fit(domain);
+    if (host || host_model)
+        return;
+    size_t level = level_number(type);
+    kvm_edit_text(cpu, "model", "%s", level ? BASE_MODEL : type);
+    kvm_edit_attribute(kvm_edit_element(cpu, "model"), "fallback", "forbid");
+    for (size_t i = 0; i < level; i++)
+        for (const char *const *name = levels[i].features; *name; name++)
+            (void)kvm_edit_add(cpu, "feature", "policy", "require", "name", *name, NULL);
+    (void)kvm_cpu_repair(domain);
+}
+
+static gboolean requires_all(const xmlNode *cpu, const char *const *features)
+{
+    for (; *features; features++)
+        if (g_strcmp0(kvm_xml_attribute(kvm_edit_choose(cpu, "feature", "", "name", *features),
+                                        "policy"),
+                      "require") != 0)
+            return FALSE;
+    return TRUE;
+}
+
+const char *kvm_cpu_read(const xmlNode *domain)
+{
+    const xmlNode *cpu = kvm_xml_child(domain, "cpu");
+    const char *mode = kvm_xml_attribute(cpu, "mode");
+    const char *type = kvm_xml_text(kvm_xml_child(cpu, "model"));
+    if (g_strcmp0(mode, "host-passthrough") == 0 || g_strcmp0(mode, "maximum") == 0)
+        return "host";
+    if (g_strcmp0(mode, "host-model") == 0)
+        return "host-model";
+    for (size_t i = 0; i < G_N_ELEMENTS(levels) && has_base_model(cpu) &&
+                       requires_all(cpu, levels[i].features);
+         i++)
+        type = levels[i].name;
+    return type;
+}

@@ -1,0 +1,27 @@
+/* spec/cpu - the field `cpu` of a VM as the <cpu> element of its definition.
+ *
+ * A value is "host", "host-model", a CPU model of libvirt, or a level of the x86-64 psABI
+ * (https://gitlab.com/x86-psABIs/x86-64-ABI) as Proxmox VE names them. A level runs on every
+ * Intel and AMD processor that has its instructions.
+ */
+#pragma once
+
+#include "backend/guest/kvm/kvm.h"
+#include "backend/guest/kvm/spec/edit.h"
+#include "backend/guest/spec/spec.h"
+
+/* Gives the spec's CPU type the case that libvirt knows it in, or refuses one that does not
+ * exist. The only function here that blocks. */
+gboolean kvm_cpu_resolve(KvmConnection *connection, GuestSpec *spec, GError **error);
+
+/* Keeps the topology. */
+void kvm_cpu_put(xmlNode *domain, const char *type);
+/* After a change of the domain's type. Only KVM can pass the node's processor through: without
+ * it, "host" is all that QEMU can emulate. */
+void kvm_cpu_fit(xmlNode *domain);
+/* Borrowed from the XML; NULL when the definition names no model. */
+const char *kvm_cpu_read(const xmlNode *domain);
+
+/* Changes a qemu64 CPU that libvirt would refuse on Intel, as Gantry 0.1.0 wrote them, into
+ * what kvm_cpu_put() writes. FALSE: there was nothing to change. */
+gboolean kvm_cpu_repair(xmlNode *domain);

@@ -1,0 +1,462 @@
+/* Disks, NICs and the boot order in libvirt's XML: see spec.h. */
+#include "backend/guest/kvm/disk.h"
+#include "backend/guest/kvm/spec/row.h"
+#include "backend/guest/kvm/vlans.h"
+#include "backend/storage/credentials.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+enum { DISKS_PER_CONTROLLER = 7 /* as libvirt places SCSI disks */ };
+
+#define DISK(member) GUEST_FIELD(GuestDiskSpec, member)
+static const KvmRow disk_rows[] = {
+    {DISK(name), "target", "dev"},
+    {DISK(bus), "target", "bus"},
+    {DISK(readonly), "readonly", .form = KVM_PRESENT},
+    {DISK(shareable), "shareable", .form = KVM_PRESENT},
+    {DISK(cache), "driver", "cache"},
+    {DISK(discard), "driver", "discard", .yes = "unmap", .no = "ignore"},
+    {DISK(aio), "driver", "io"},
+    {DISK(ssd), "target", "rotation_rate", .yes = "1"},
+    {DISK(serial), "serial"},
+    {DISK(wwn), "wwn"},
+    {DISK(read_bps), "iotune/read_bytes_sec"},
+    {DISK(write_bps), "iotune/write_bytes_sec"},
+    {DISK(read_iops), "iotune/read_iops_sec"},
+    {DISK(write_iops), "iotune/write_iops_sec"},
+    {DISK(total_bps), "iotune/total_bytes_sec"},
+    {DISK(read_bps_burst), "iotune/read_bytes_sec_max"},
+    {DISK(write_bps_burst), "iotune/write_bytes_sec_max"},
+    {DISK(total_iops), "iotune/total_iops_sec"},
+    {DISK(read_iops_burst), "iotune/read_iops_sec_max"},
+    {DISK(write_iops_burst), "iotune/write_iops_sec_max"},
+    {{NULL}},
+};
+
+#define NIC(member) GUEST_FIELD(GuestNicSpec, member)
+static const KvmRow nic_rows[] = {
+    {NIC(connection), "", "type"},
+    {NIC(network), "source", "network"},
+    {NIC(bridge), "source", "bridge"},
+    {NIC(model), "model", "type"},
+    {NIC(mac), "mac", "address"},
+    {NIC(vlan), "vlan/tag", "id"},
+    {NIC(mtu), "mtu", "size"},
+    {NIC(queues), "driver", "queues"},
+    {NIC(rate), "bandwidth/inbound", "average", KVM_MEGABYTES},
+    {NIC(rate), "bandwidth/outbound", "average", KVM_MEGABYTES},
+    {NIC(disconnect), "link", "state", .yes = "down", .no = "up"},
+    {{NULL}},
+};
+
+static const char *attribute_at(xmlNode *node, const char *path, const char *name)
+{
+    return kvm_xml_attribute(kvm_edit_find(node, path), name);
+}
+
+/* What follows ua- in its alias, or NULL. */
+static const char *label_of(xmlNode *device)
+{
+    const char *alias = attribute_at(device, "alias", "name");
+    return alias && g_str_has_prefix(alias, KVM_ALIAS_PREFIX) ? alias + strlen(KVM_ALIAS_PREFIX)
+                                                              : NULL;
+}
+
+static void write_label(xmlNode *device, const char *label)
+{
+    g_autofree char *alias = g_strconcat(KVM_ALIAS_PREFIX, label, NULL);
+    kvm_edit_remove(device, "alias", NULL, NULL);
+    if (label)
+        (void)kvm_edit_add(device, "alias", "name", alias, NULL);
+}
+
+/* The elements by their NICs' indexes. */
+static void find_nics(xmlNode *domain, xmlNode *nics[GUEST_NICS_MAX])
+{
+    xmlNode *first = kvm_edit_find(domain, "devices/interface");
+    memset(nics, 0, sizeof(xmlNode *[GUEST_NICS_MAX]));
+    for (xmlNode *nic = first; nic; nic = kvm_edit_next(nic)) {
+        int index = guest_nic_index(label_of(nic));
+        if (index >= 0 && !nics[index])
+            nics[index] = nic;
+    }
+    int place = 0;
+    for (xmlNode *nic = first; nic; nic = kvm_edit_next(nic), place++) {
+        int index = guest_nic_index(label_of(nic));
+        if (index >= 0 && nics[index] == nic)
+            continue;
+        for (index = place; index < GUEST_NICS_MAX && nics[index];)
+            index++;
+        if (index < GUEST_NICS_MAX)
+            nics[index] = nic;
+    }
+}
+
+/* ---- reading ---- */
+
+/* The first of these attributes that its <source> has. */
+static const char *source_of(xmlNode *device, const char *const *names)
+{
+    while (*names && !attribute_at(device, "source", *names))
+        names++;
+    return *names ? attribute_at(device, "source", *names) : NULL;
+}
+
+static gint64 boot_order_of(xmlNode *device)
+{
+    guint64 order = 0;
+    (void)kvm_xml_number(attribute_at(device, "boot", "order"), &order);
+    return (gint64)MIN(order, G_MAXINT32);
+}
+
+/* As the RBD driver tells it. libvirt takes <auth> in either place. */
+static json_t *network_of(xmlNode *disk)
+{
+    const char *usage = kvm_disk_secret(disk),
+               *user = attribute_at(disk, "source/auth", "username");
+    gboolean ours = usage && g_str_has_prefix(usage, STORAGE_CREDENTIAL_USAGE);
+    return json_pack("{s:s,s:s*,s:s*,s:s*,s:s*}", "protocol",
+                     attribute_at(disk, "source", "protocol"), "name",
+                     attribute_at(disk, "source", "name"), "config",
+                     attribute_at(disk, "source/config", "file"), "user",
+                     user ? user : attribute_at(disk, "auth", "username"), "credential",
+                     ours ? usage + strlen(STORAGE_CREDENTIAL_USAGE) : NULL);
+}
+
+/* Of a <disk> or a <backingStore>. */
+static void read_source(xmlNode *element, const char *format, GuestSpec *spec,
+                        GuestDiskSpec *disk)
+{
+    static const char *const paths[] = {"file", "dev", "dir", NULL};
+    g_auto(StorageAddress)
+        address = {.path = g_strdup(source_of(element, paths)),
+                   .format = g_strcmp0(format, "qcow2") == 0 ? STORAGE_QCOW2 : STORAGE_RAW};
+    disk->format = guest_spec_keep(spec, format);
+    disk->type = guest_spec_keep(spec, kvm_xml_attribute(element, "type"));
+    disk->pool = guest_spec_keep(spec, attribute_at(element, "source", "pool"));
+    if (attribute_at(element, "source", "protocol")) {
+        address.kind = STORAGE_AT_NETWORK;
+        address.network = network_of(element);
+    } else if (g_strcmp0(disk->type, "block") == 0) {
+        address.kind = STORAGE_AT_BLOCK;
+    }
+    guest_spec_set_address(spec, disk, &address);
+    if (!disk->source)
+        disk->volume = disk->source =
+            guest_spec_keep(spec, attribute_at(element, "source", "volume"));
+    /* An empty element ends the chain. */
+    xmlNode *below = kvm_edit_find(element, "backingStore");
+    if (!kvm_xml_child(below, "source"))
+        return;
+    disk->backing = guest_spec_take(spec, g_new0(GuestDiskSpec, 1));
+    read_source(below, attribute_at(below, "format", "type"), spec, disk->backing);
+}
+
+static bool is_optional(xmlNode *device)
+{
+    const char *policy = attribute_at(device, "source", "startupPolicy");
+    return policy && !g_str_equal(policy, "mandatory");
+}
+
+/* libvirt leaves out that a read-only disk has no snapshots. Volumes of LVM and ZFS are in
+ * directories of their own. */
+static bool is_passthrough(xmlNode *element, const GuestDiskSpec *disk)
+{
+    if (g_strcmp0(disk->type, "block") != 0 || !g_str_equal(disk->device, "disk") ||
+        !disk->source)
+        return false;
+    return disk->readonly ? g_regex_match_simple("^/dev/(disk/[^/]+/)?[^/]+$", disk->source,
+                                                 G_REGEX_RAW, 0)
+                          : g_strcmp0(kvm_xml_attribute(element, "snapshot"), "no") == 0;
+}
+
+static void read_disk(xmlNode *element, GuestSpec *spec)
+{
+    GuestDiskSpec *disk = guest_spec_add_disk(spec);
+    const char *device = kvm_xml_attribute(element, "device");
+    kvm_rows_read(disk_rows, element, spec, disk);
+    read_source(element, attribute_at(element, "driver", "type"), spec, disk);
+    disk->device = guest_spec_keep(spec, device ? device : "disk");
+    disk->seed = g_strcmp0(attribute_at(element, "alias", "name"), KVM_SEED_ALIAS) == 0;
+    disk->cdrom = !disk->seed &&
+                  (g_str_equal(disk->device, "cdrom") || g_str_equal(disk->device, "floppy"));
+    disk->passthrough = is_passthrough(element, disk);
+    disk->own = disk->seed ||
+                (!disk->readonly && !disk->passthrough && g_str_equal(disk->device, "disk"));
+    disk->label = disk->seed ? NULL : guest_spec_keep(spec, label_of(element));
+    disk->optional = is_optional(element);
+    disk->boot_order = boot_order_of(element);
+}
+
+static void read_nic(xmlNode *domain, xmlNode *element, int index, GuestSpec *spec)
+{
+    static const char *const sources[] = {"dev", "name", "path", "network", "bridge", NULL};
+    GuestNicSpec *nic = guest_spec_add_nic(spec, index);
+    kvm_rows_read(nic_rows, element, spec, nic);
+    if (!nic->vlan)
+        nic->vlan = kvm_vlans_find(domain, nic->mac);
+    nic->source = guest_spec_keep(spec, source_of(element, sources));
+    nic->tap = guest_spec_keep(spec, attribute_at(element, "target", "dev"));
+    nic->boot_order = boot_order_of(element);
+}
+
+void kvm_devices_read(xmlNode *domain, GuestSpec *spec)
+{
+    xmlNode *nics[GUEST_NICS_MAX];
+    xmlNode *one = xmlFirstElementChild(kvm_edit_find(domain, "devices"));
+    for (; one; one = xmlNextElementSibling(one))
+        if (xmlStrEqual(one->name, BAD_CAST "disk"))
+            read_disk(one, spec);
+    kvm_host_read(domain, spec);
+    find_nics(domain, nics);
+    for (int index = 0; index < GUEST_NICS_MAX; index++)
+        if (nics[index])
+            read_nic(domain, nics[index], index, spec);
+}
+
+/* ---- disks ---- */
+
+/* sda is 0, sdz 25, sdaa 26. */
+static int place_of(const char *name)
+{
+    int place = 0;
+    for (size_t i = 2; i < MIN(strlen(name), 4); i++)
+        place = place * 26 + CLAMP(name[i], 'a', 'z') - 'a' + 1;
+    return place - 1;
+}
+
+/* That of the first disk, for which the system inside has a driver. Every installer knows a
+ * drive on SATA, which cannot be plugged in; Debian's kernel for clouds does not. */
+static const char *usual_bus(const GuestSpec *spec, const GuestDiskSpec *disk, gboolean runs)
+{
+    if (disk->cdrom || disk->seed)
+        return disk->cdrom && !runs ? "sata" : "scsi";
+    const GuestDiskSpec *first = spec->disks;
+    while (first != disk && (first->readonly || !first->bus))
+        first = first->next;
+    return first->bus ? first->bus : "scsi";
+}
+
+void kvm_spec_name_disks(GuestSpec *spec, const GuestSpec *old, const GuestSpec *running)
+{
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        if (!disk->bus && !guest_spec_disk(old, disk->name))
+            disk->bus = usual_bus(spec, disk, running != NULL);
+        for (int place = 0; !disk->name; place++) {
+            const char *prefix = g_strcmp0(disk->bus, "virtio") == 0 ? "vd"
+                                 : g_strcmp0(disk->bus, "ide") == 0  ? "hd"
+                                                                     : "sd";
+            g_autofree char *name =
+                place < 26
+                    ? g_strdup_printf("%s%c", prefix, 'a' + place)
+                    : g_strdup_printf("%s%c%c", prefix, 'a' + place / 26 - 1, 'a' + place % 26);
+            if (!guest_spec_disk(spec, name) && !guest_spec_disk(old, name) &&
+                !guest_spec_disk(running, name))
+                disk->name = guest_spec_keep(spec, name);
+        }
+    }
+}
+
+/* By itself libvirt would add controllers for which cloud images have no driver. */
+static void add_controllers(xmlNode *devices, const GuestSpec *spec, const char *name)
+{
+    int count = 0;
+    XML_EACH (one, devices, "controller")
+        count += g_strcmp0(kvm_xml_attribute(one, "type"), "scsi") == 0;
+    const char *model = spec->scsi_controller ? spec->scsi_controller : "virtio-scsi";
+    for (; count <= place_of(name) / DISKS_PER_CONTROLLER; count++) {
+        xmlNode *added =
+            kvm_edit_add(devices, "controller", "type", "scsi", "model", model, NULL);
+        if (spec->iothread && g_str_equal(model, "virtio-scsi"))
+            (void)kvm_edit_add(added, "driver", "iothread", "1", NULL);
+    }
+}
+
+/* libvirt would give each disk a LUN of one target, and these controllers have one or two. */
+static void add_target(xmlNode *element, const GuestSpec *spec, const char *name)
+{
+    if (g_strcmp0(spec->scsi_controller, "vmpvscsi") != 0 &&
+        g_strcmp0(spec->scsi_controller, "lsisas1068") != 0)
+        return;
+    g_autofree char *controller = g_strdup_printf("%d", place_of(name) / DISKS_PER_CONTROLLER),
+                    *target = g_strdup_printf("%d", place_of(name) % DISKS_PER_CONTROLLER);
+    (void)kvm_edit_add(element, "address", "type", "drive", "controller", controller, "bus",
+                       "0", "target", target, "unit", "0", NULL);
+}
+
+static xmlNode *add_disk(xmlNode *devices, const GuestSpec *spec, const GuestDiskSpec *disk)
+{
+    gboolean threaded = spec->iothread && g_str_equal(disk->bus, "virtio");
+    xmlNode *element = kvm_edit_add(devices, "disk", "device",
+                                    disk->cdrom || disk->seed ? "cdrom" : "disk", NULL);
+    (void)kvm_edit_add(element, "driver", "name", "qemu", "iothread", threaded ? "1" : NULL,
+                       NULL);
+    if (disk->seed)
+        (void)kvm_edit_add(element, "alias", "name", KVM_SEED_ALIAS, NULL);
+    g_autofree char *order = g_strdup_printf("%" G_GINT64_FORMAT, disk->boot_order);
+    if (disk->boot_order)
+        (void)kvm_edit_add(element, "boot", "order", order, NULL);
+    if (g_str_equal(disk->bus, "scsi")) {
+        add_controllers(devices, spec, disk->name);
+        add_target(element, spec, disk->name);
+    }
+    return element;
+}
+
+static void write_disks(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
+{
+    const GuestDiskSpec none = {0};
+    for (const GuestDiskSpec *disk = old->disks; disk; disk = disk->next) {
+        const GuestDiskSpec *after = guest_spec_disk(spec, disk->name);
+        if (disk->name && (!after || !g_str_equal(after->name, disk->name)))
+            kvm_edit_drop(kvm_disk_find(domain->doc, disk->name));
+    }
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        xmlNode *element = kvm_disk_find(domain->doc, disk->name);
+        const GuestDiskSpec *before = element ? guest_spec_disk(old, disk->name) : &none;
+        if (!element)
+            element = add_disk(kvm_edit_element(domain, "devices"), spec, disk);
+        if (before == &none || g_strcmp0(before->source, disk->source) != 0)
+            kvm_disk_replace_source(element, disk->source ? &disk->address : NULL);
+        if (g_strcmp0(before->label, disk->label) != 0)
+            write_label(element, disk->label);
+        if (disk->passthrough && !disk->readonly)
+            kvm_edit_attribute(element, "snapshot", "no");
+        else if (before->passthrough && !disk->passthrough)
+            kvm_edit_attribute(element, "snapshot", NULL);
+        kvm_rows_write(disk_rows, &guest_spec_part_disk, element, before, disk);
+    }
+}
+
+void kvm_seed_leave_ide(xmlNode *domain, const GuestSpec *spec)
+{
+    xmlNode *seed = kvm_edit_choose(domain, "devices/disk", "alias", "name", KVM_SEED_ALIAS);
+    if (!seed || g_strcmp0(attribute_at(seed, "target", "bus"), "ide") != 0)
+        return;
+    char name[] = "sda";
+    while (name[2] < 'z' && kvm_disk_find(domain->doc, name))
+        name[2]++;
+    gboolean scsi = g_strcmp0(spec->scsi_controller, "virtio-scsi") == 0;
+    kvm_edit_attribute(kvm_edit_find(seed, "target"), "dev", name);
+    kvm_edit_attribute(kvm_edit_find(seed, "target"), "bus", scsi ? "scsi" : "sata");
+    kvm_edit_remove(seed, "address", NULL, NULL);
+    if (scsi)
+        add_controllers(seed->parent, spec, name);
+}
+
+/* ---- NICs ---- */
+
+void kvm_spec_write_nic(xmlNode *element, const GuestNicSpec *old, const GuestNicSpec *nic)
+{
+    if (g_strcmp0(old->bridge, nic->bridge) != 0) {
+        kvm_edit_attribute(element, "type", "bridge");
+        kvm_edit_remove(element, "source", NULL, NULL);
+    } else if (!old->connection && g_strcmp0(nic->connection, "user") == 0) {
+        kvm_edit_attribute(element, "type", "user");
+    }
+    kvm_rows_write(nic_rows, &guest_spec_part_nic, element, old, nic);
+}
+
+static void write_nics(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
+{
+    xmlNode *left[GUEST_NICS_MAX], *nics[GUEST_NICS_MAX] = {0};
+    find_nics(domain, left);
+    for (int index = 0; index < GUEST_NICS_MAX; index++) {
+        const GuestNicSpec *nic = guest_spec_nic(spec, index);
+        const GuestNicSpec *before = nic ? guest_spec_nic_before(old, spec, nic) : NULL;
+        if (before && left[before->index]) {
+            nics[index] = g_steal_pointer(&left[before->index]);
+            kvm_spec_write_nic(nics[index], before, nic);
+        } else if (nic) {
+            nics[index] = kvm_edit_add(kvm_edit_element(domain, "devices"), "interface", NULL);
+            kvm_spec_write_nic(nics[index], &(const GuestNicSpec){0}, nic);
+        }
+    }
+    for (int index = 0; index < GUEST_NICS_MAX; index++)
+        kvm_edit_drop(left[index]);
+    for (int index = 0; index < GUEST_NICS_MAX; index++) {
+        int place = 0, named = guest_nic_index(label_of(nics[index]));
+        for (xmlNode *one = kvm_edit_find(domain, "devices/interface");
+             one && one != nics[index]; one = kvm_edit_next(one))
+            place++;
+        g_autofree char *label = g_strdup_printf("net%d", index);
+        if (nics[index] && (named >= 0 ? named : place) != index)
+            write_label(nics[index], place == index ? NULL : label);
+    }
+}
+
+void kvm_devices_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
+{
+    write_disks(domain, old, spec);
+    write_nics(domain, old, spec);
+    kvm_host_write(domain, old, spec);
+}
+
+/* ---- the boot order ---- */
+
+/* Adds the device with the lowest order above this one, and returns its order; 0: none. */
+static gint64 add_next(const GuestSpec *spec, gint64 above, json_t *names)
+{
+    const GuestDiskSpec *first = NULL;
+    const GuestNicSpec *nic = NULL;
+    for (const GuestDiskSpec *one = spec->disks; one; one = one->next)
+        if (one->name && one->boot_order > above &&
+            (!first || one->boot_order < first->boot_order))
+            first = one;
+    for (const GuestNicSpec *one = spec->nics; one; one = one->next)
+        if (one->boot_order > above && (!nic || one->boot_order < nic->boot_order))
+            nic = one;
+    if (nic && (!first || nic->boot_order < first->boot_order)) {
+        json_array_append_new(names, json_sprintf("net%d", (int)nic->index));
+        return nic->boot_order;
+    }
+    if (first)
+        json_array_append_new(names, wire_string(first->name));
+    return first ? first->boot_order : 0;
+}
+
+/* <os><boot dev='hd'/> means the first device of that kind. */
+static void add_first(const GuestSpec *spec, const char *kind, json_t *names)
+{
+    const GuestDiskSpec *disk = spec->disks;
+    const char *device = g_strcmp0(kind, "hd") == 0 ? "disk" : kind;
+    while (disk && (!disk->name || g_strcmp0(disk->device, device) != 0))
+        disk = disk->next;
+    if (disk)
+        json_array_append_new(names, wire_string(disk->name));
+    else if (spec->nics && g_strcmp0(kind, "network") == 0)
+        json_array_append_new(names, json_sprintf("net%d", (int)spec->nics->index));
+}
+
+void kvm_boot_read(xmlNode *domain, GuestSpec *spec)
+{
+    json_t *names = guest_spec_take_json(spec, json_array());
+    for (gint64 order = add_next(spec, 0, names); order > 0;)
+        order = add_next(spec, order, names);
+    XML_EACH (kind, domain, "os/boot")
+        add_first(spec, kvm_xml_attribute(kind, "dev"), names);
+    GUEST_SET(spec, boot, wire_strings(names));
+}
+
+/* libvirt takes an order of devices or one of kinds of devices, and not both. */
+void kvm_boot_write(xmlNode *domain, const GuestSpec *spec)
+{
+    xmlNode *nics[GUEST_NICS_MAX];
+    xmlNode *device = xmlFirstElementChild(kvm_edit_find(domain, "devices"));
+    const char *name;
+    for (; device; device = xmlNextElementSibling(device))
+        kvm_edit_remove(device, "boot", NULL, NULL);
+    kvm_edit_remove(kvm_edit_find(domain, "os"), "boot", NULL, NULL);
+    find_nics(domain, nics);
+    for (gsize i = 0; (name = wire_strings_at(spec->boot, i)); i++) {
+        g_autofree char *order = g_strdup_printf("%zu", i + 1);
+        const GuestDiskSpec *disk = guest_spec_disk(spec, name);
+        int index = guest_nic_index(name);
+        device = index >= 0 ? nics[index]
+                 : disk     ? kvm_disk_find(domain->doc, disk->name)
+                            : NULL;
+        if (device && !kvm_xml_child(device, "boot"))
+            (void)kvm_edit_add(device, "boot", "order", order, NULL);
+    }
+}

@@ -1,0 +1,42 @@
+/* spec/edit - changing a domain's XML, an element or an attribute at a time. What is not
+ * named stays as it is, also what Gantry does not know.
+ *
+ * A path leads down from an element by the names of children, "cputune/shares", the first of
+ * each name; "input[@type=tablet]" and "disk[target@dev=sda]" choose by an attribute. Paths are
+ * the program's own, never from outside. Texts are escaped by libxml2.
+ */
+#pragma once
+
+#include "backend/guest/kvm/spec/xml.h"
+
+xmlNode *kvm_edit_root(KvmXml *xml);
+/* The element at the path; NULL when there is none. */
+xmlNode *kvm_edit_find(xmlNode *node, const char *path);
+/* Of the elements at the path, the first with that attribute at the path `below` it ("": its
+ * own), for values from outside. NULL when there is none. */
+xmlNode *kvm_edit_choose(const xmlNode *node, const char *path, const char *below,
+                         const char *attribute, const char *value);
+/* As kvm_edit_find(), made with all above it when it is not there. */
+xmlNode *kvm_edit_element(xmlNode *node, const char *path);
+/* The next element of the same name, or NULL. */
+xmlNode *kvm_edit_next(xmlNode *node);
+/* A loop over the element at the path and the later ones of its name. node may be NULL. */
+/* NOLINTBEGIN(bugprone-macro-parentheses): item is declared here */
+#define XML_EACH(item, node, path)                                                             \
+    for (xmlNode *item = kvm_edit_find((xmlNode *)(gintptr)(node), path); item;                \
+         item = kvm_edit_next(item))
+/* NOLINTEND(bugprone-macro-parentheses) */
+/* A new last child, with attributes as name, value, ..., NULL; a value NULL leaves its out. */
+xmlNode *kvm_edit_add(xmlNode *node, const char *name, ...) G_GNUC_NULL_TERMINATED;
+void kvm_edit_text(xmlNode *node, const char *path, const char *format, ...)
+    G_GNUC_PRINTF(3, 4);
+/* value NULL: removes it. */
+void kvm_edit_attribute(xmlNode *node, const char *name, const char *value);
+/* Removes the children of that name whose attribute (may be NULL: any) has that value. */
+void kvm_edit_remove(xmlNode *node, const char *name, const char *attribute, const char *value);
+/* Removes this element, which may be NULL. */
+void kvm_edit_drop(xmlNode *node);
+
+/* The caller frees both texts with g_free(). */
+char *kvm_edit_print_element(xmlNode *node);
+char *kvm_edit_print(KvmXml *xml);

@@ -1,0 +1,135 @@
+/* Hardware that depends on several fields, in libvirt's XML: see spec.h. */
+#include "backend/guest/kvm/spec/row.h"
+
+#include <string.h>
+
+/* ---- the graphics card's memory ---- */
+
+/* QXL has three sizes, of which this one is the frame buffer's. */
+static const char *size_attribute(const GuestSpec *spec)
+{
+    return g_strcmp0(spec->vga, "qxl") == 0 ? "vgamem" : "vram";
+}
+
+void kvm_vga_memory_read(xmlNode *domain, GuestSpec *spec)
+{
+    guint64 kibibytes = 0;
+    (void)kvm_xml_number(
+        kvm_xml_attribute(kvm_edit_find(domain, "devices/video/model"), size_attribute(spec)),
+        &kibibytes);
+    if (kibibytes / 1024 != KVM_VGA_USUAL && kibibytes >= 1024 && kibibytes <= G_MAXINT32)
+        GUEST_SET(spec, vga_memory, (gint64)kibibytes / 1024);
+}
+
+static void put_size(xmlNode *model, const char *attribute, gint64 mebibytes)
+{
+    g_autofree char *text = g_strdup_printf("%" G_GINT64_FORMAT, mebibytes * 1024);
+    kvm_edit_attribute(model, attribute, mebibytes ? text : NULL);
+}
+
+void kvm_vga_memory_write(xmlNode *domain, const GuestSpec *spec)
+{
+    xmlNode *model = kvm_edit_find(domain, "devices/video/model");
+    if (!model || g_strcmp0(spec->vga, "none") == 0)
+        return;
+    put_size(model, size_attribute(spec), spec->vga_memory);
+    if (g_strcmp0(spec->vga, "qxl") != 0)
+        return;
+    put_size(model, "ram", 4 * spec->vga_memory);
+    put_size(model, "vram", 2 * spec->vga_memory);
+}
+
+/* ---- Hyper-V ---- */
+
+void kvm_hv_vendor_write(xmlNode *domain, const GuestSpec *spec)
+{
+    kvm_edit_drop(kvm_edit_find(domain, "features/hyperv/vendor_id"));
+    if (spec->hv_vendor)
+        (void)kvm_edit_add(kvm_edit_element(domain, "features/hyperv"), "vendor_id", "state",
+                           "on", "value", spec->hv_vendor, NULL);
+    else if (!xmlFirstElementChild(kvm_edit_find(domain, "features/hyperv")))
+        kvm_edit_drop(kvm_edit_find(domain, "features/hyperv"));
+}
+
+/* '+', '-', or 0 when the flags do not name it. */
+static char sign_of(const GuestSpec *spec, const char *name)
+{
+    g_autofree char *flag = g_strconcat("hv-", name, NULL);
+    const char *found = spec->cpu_flags ? strstr(spec->cpu_flags, flag) : NULL;
+    return (char)(found && found > spec->cpu_flags && !spec->emulated ? found[-1] : 0);
+}
+
+/* libvirt has elements for these flags of the CPU, and each needs another. */
+static void write_hv_flags(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
+{
+    static const struct {
+        const char *name, *needs;
+        gboolean of_windows;
+    } flags[] = {{"tlbflush", "vpindex", TRUE}, {"evmcs", "vapic", FALSE}};
+    gboolean windows = spec->ostype && g_str_has_prefix(spec->ostype, "win") && !spec->emulated;
+    for (size_t i = 0; i < G_N_ELEMENTS(flags); i++) {
+        char sign = sign_of(spec, flags[i].name);
+        if (!sign && !sign_of(old, flags[i].name))
+            continue;
+        gboolean on = sign ? sign == '+' : windows && flags[i].of_windows;
+        xmlNode *hyperv = kvm_edit_element(domain, "features/hyperv");
+        kvm_edit_attribute(kvm_edit_element(hyperv, flags[i].name), "state", on ? "on" : "off");
+        if (on)
+            kvm_edit_attribute(kvm_edit_element(hyperv, flags[i].needs), "state", "on");
+    }
+}
+
+/* ---- the IOMMU ---- */
+
+/* Intel's remaps interrupts, for which QEMU must emulate the I/O APIC. */
+void kvm_iommu_write(xmlNode *domain, const GuestSpec *spec)
+{
+    xmlNode *devices = kvm_edit_element(domain, "devices");
+    kvm_edit_remove(devices, "iommu", NULL, NULL);
+    kvm_edit_drop(kvm_edit_find(domain, "features/ioapic[@driver=qemu]"));
+    xmlNode *iommu =
+        spec->iommu ? kvm_edit_add(devices, "iommu", "model", spec->iommu, NULL) : NULL;
+    if (g_strcmp0(spec->iommu, "intel") != 0)
+        return;
+    (void)kvm_edit_add(iommu, "driver", "intremap", "on", "caching_mode", "on", NULL);
+    kvm_edit_attribute(kvm_edit_element(domain, "features/ioapic"), "driver", "qemu");
+}
+
+/* ---- a card of the node as the VM's own ---- */
+
+/* Only SeaBIOS needs the ranges of a VGA card, and many cards have none. */
+static gboolean has_ranges(const GuestSpec *spec, const GuestDeviceSpec *device)
+{
+    return device && device->primary && g_strcmp0(spec->bios, "ovmf") != 0;
+}
+
+/* libvirt has no element for it, but lets a property of QEMU's device be set. */
+static void write_ranges(xmlNode *domain, const char *name, gboolean wanted)
+{
+    g_autofree char *alias = g_strconcat(KVM_ALIAS_PREFIX, name, NULL);
+    xmlNode *all = kvm_edit_find(domain, "override");
+    xmlNode *device = kvm_edit_choose(all, "device", "", "alias", alias);
+    if (wanted) {
+        all = all ? all : kvm_args_add_element(domain, "override");
+        device = device ? device : kvm_edit_add(all, "device", "alias", alias, NULL);
+        (void)kvm_edit_add(kvm_edit_element(device, "frontend"), "property", "name", "x-vga",
+                           "type", "bool", "value", "true", NULL);
+        return;
+    }
+    kvm_edit_remove(kvm_edit_find(device, "frontend"), "property", "name", "x-vga");
+    if (!kvm_edit_find(device, "frontend/property"))
+        kvm_edit_drop(device);
+    if (!xmlFirstElementChild(all))
+        kvm_edit_drop(all);
+}
+
+void kvm_extras_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
+{
+    write_hv_flags(domain, old, spec);
+    for (const GuestDeviceSpec *one = old->devices; one; one = one->next)
+        if (has_ranges(old, one) && !has_ranges(spec, guest_spec_device(spec, one->name)))
+            write_ranges(domain, one->name, FALSE);
+    for (const GuestDeviceSpec *one = spec->devices; one; one = one->next)
+        if (has_ranges(spec, one) && !has_ranges(old, guest_spec_device(old, one->name)))
+            write_ranges(domain, one->name, TRUE);
+}

@@ -1,0 +1,362 @@
+/* Giving a running VM as much of a change as it takes: GuestDriver.hotplug. Each step looks at
+ * what the VM has now, so all of it can be done again. */
+#include "backend/guest/kvm/disk.h"
+#include "backend/guest/kvm/monitor.h"
+#include "backend/guest/kvm/spec/spec.h"
+#include "backend/guest/kvm/vlans.h"
+#include "backend/guest/vlan.h"
+
+enum { NIC_SECONDS = 20, DISK_SECONDS = 60, POLL_US = 200000 };
+
+typedef struct {
+    KvmDomain *domain;
+    const char *native;
+    const GuestSpec *old, *spec;
+    KvmXml *saved; /* it has the slots that libvirt has chosen, so the system keeps its names */
+    const Job *job;
+} Hotplug;
+
+/* A disk by its name, a NIC by its MAC address, or a device of the node by its source. */
+typedef struct {
+    enum { DISK, NIC, DEVICE } kind;
+    const char *name;
+    const GuestDeviceSpec *device;
+} Part;
+
+static const char *const nouns[] = {[DISK] = "disk", [NIC] = "NIC", [DEVICE] = "device"};
+
+/* xml may be NULL. */
+static xmlNode *find_device(KvmXml *xml, Part part)
+{
+    if (!xml || part.kind == DISK)
+        return xml ? kvm_disk_find(xml, part.name) : NULL;
+    if (part.kind == DEVICE)
+        return kvm_spec_find_host(xml, part.device, part.name);
+    return kvm_edit_choose(kvm_xml_root(xml), "devices/interface", "mac", "address", part.name);
+}
+
+static gboolean tell_qemu(const Hotplug *work, xmlNode *element,
+                          int (*call)(virDomainPtr domain, const char *xml, unsigned flags))
+{
+    g_autofree char *text = kvm_edit_print_element(element);
+    return call(work->domain, text, VIR_DOMAIN_AFFECT_LIVE) == 0;
+}
+
+static gboolean plug(const Hotplug *work, Part part, GError **error)
+{
+    g_autoptr(KvmXml) live = kvm_domain_xml(work->domain, 0, error);
+    xmlNode *element = find_device(work->saved, part);
+    static const char scsi[] = "devices/controller[@type=scsi]";
+    if (!live || !element || find_device(live, part))
+        return live != NULL;
+    if (kvm_edit_find(element, "target[@bus=sata]") ||
+        kvm_edit_find(element, "target[@bus=ide]"))
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "the disk %s is on a bus where nothing can be plugged in while the VM runs",
+            part.name);
+    if (kvm_edit_find(element, "driver[@type=virtiofs]") &&
+        !kvm_edit_find(kvm_edit_root(live), "memoryBacking/access[@mode=shared]"))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "the VM was started without the shared memory that %s needs",
+                         part.name);
+    if (kvm_edit_find(element, "target[@bus=scsi]") &&
+        !kvm_edit_find(kvm_edit_root(live), scsi))
+        (void)tell_qemu(work, kvm_edit_find(kvm_edit_root(work->saved), scsi),
+                        virDomainAttachDeviceFlags);
+    /* Until the next start, another device may hold its place in the boot order, or its slot.
+     */
+    kvm_edit_remove(element, "boot", NULL, NULL);
+    for (int attempt = 0; attempt < 2; attempt++) {
+        g_autofree char *text = kvm_edit_print_element(element);
+        if (kvm_attach(work->domain, work->native, text, VIR_DOMAIN_AFFECT_LIVE))
+            return TRUE;
+        if (!kvm_edit_find(element, "address[@type=pci]"))
+            break;
+        kvm_edit_remove(element, "address", NULL, NULL);
+    }
+    return kvm_fail(error, "the %s %s can't be plugged in now", nouns[part.kind], part.name);
+}
+
+/* The system inside has to let go of it, takes its time, and may refuse. */
+static gboolean unplug(const Hotplug *work, Part part, GError **error)
+{
+    gint64 end = g_get_monotonic_time() +
+                 (gint64)(part.kind == NIC ? NIC_SECONDS : DISK_SECONDS) * G_USEC_PER_SEC;
+    for (gboolean asked = FALSE; job_continue(work->job, error); asked = TRUE) {
+        g_autoptr(KvmXml) live = kvm_domain_xml(work->domain, 0, error);
+        xmlNode *element = find_device(live, part);
+        if (!element || virDomainIsActive(work->domain) == 0)
+            return live != NULL;
+        if (!asked && !tell_qemu(work, element, virDomainDetachDeviceFlags))
+            return kvm_fail(error, "vm %s keeps the %s %s", work->old->name, nouns[part.kind],
+                            part.name);
+        if (g_get_monotonic_time() > end)
+            return wire_fail(error, WIRE_ERROR_TIMEOUT,
+                             "the system in vm %s does not part with the %s %s: stop using it "
+                             "there, or shut the VM down",
+                             work->old->name, nouns[part.kind], part.name);
+        job_progress(work->job, -1, "waiting for the guest to part with a device");
+        g_usleep(asked ? POLL_US : 0);
+    }
+    return FALSE;
+}
+
+/* ---- drives ---- */
+
+/* libvirt does not know that a drive has a tray which the VM was given while it runs. */
+static void move_tray(const Hotplug *work, const char *alias, gboolean open)
+{
+    (void)kvm_monitor_do(
+        work->domain, open ? "blockdev-open-tray" : "blockdev-close-tray",
+        json_pack("{s:s,s:o*}", "id", alias, "force", open ? json_true() : NULL), NULL);
+}
+
+/* A system may hold its drive shut. Nothing is written to a CD, so nothing is lost. */
+static gboolean change_medium(const Hotplug *work, const GuestDiskSpec *drive, GError **error)
+{
+    g_autoptr(KvmXml) live = kvm_domain_xml(work->domain, 0, error);
+    /* A pending chipset has given the seed another name. */
+    xmlNode *element = live && drive->seed ? kvm_edit_choose(kvm_xml_root(live), "devices/disk",
+                                                             "alias", "name", KVM_SEED_ALIAS)
+                                           : find_device(live, (Part){DISK, drive->name});
+    if (!element)
+        return live != NULL;
+    const char *alias = kvm_xml_attribute(kvm_xml_child(element, "alias"), "name");
+    kvm_disk_replace_source(element, drive->source ? &drive->address : NULL);
+    if (tell_qemu(work, element, virDomainUpdateDeviceFlags))
+        return TRUE;
+    g_autofree char *text = kvm_edit_print_element(element);
+    move_tray(work, alias ? alias : "", TRUE);
+    gboolean done =
+        virDomainUpdateDeviceFlags(
+            work->domain, text, VIR_DOMAIN_AFFECT_LIVE | VIR_DOMAIN_DEVICE_MODIFY_FORCE) == 0;
+    if (!done)
+        kvm_error_set(error, "the medium in the drive %s of vm %s can't be changed",
+                      drive->name, work->old->name);
+    move_tray(work, alias ? alias : "", FALSE);
+    return done;
+}
+
+/* ---- NICs, CPUs and memory: what libvirt refuses of these is pending ---- */
+
+/* Field by field, since libvirt refuses all of a change when it refuses a part. */
+static void update_nic(const Hotplug *work, const GuestNicSpec *old, const GuestNicSpec *nic)
+{
+    static const WireMember fields[] = {
+        GUEST_FIELD(GuestNicSpec, bridge), GUEST_FIELD(GuestNicSpec, vlan),
+        GUEST_FIELD(GuestNicSpec, rate), GUEST_FIELD(GuestNicSpec, disconnect)};
+    g_autoptr(GuestSpec) values = guest_spec_new(GUEST_KIND_VM);
+    for (size_t i = 0; i < G_N_ELEMENTS(fields); i++) {
+        g_autoptr(KvmXml) live = guest_field_differs(&fields[i], old, nic)
+                                     ? kvm_domain_xml(work->domain, 0, NULL)
+                                     : NULL;
+        xmlNode *element = find_device(live, (Part){NIC, old->mac});
+        GuestNicSpec step = *old;
+        if (!element)
+            continue;
+        (void)guest_field_set(values, &fields[i], &step, guest_field_get(&fields[i], nic));
+        kvm_spec_write_nic(element, old, &step);
+        (void)tell_qemu(work, element, virDomainUpdateDeviceFlags);
+    }
+}
+
+/* Its cable is out until its port is in the VLAN. */
+static gboolean plug_nic(const Hotplug *work, const GuestNicSpec *nic, GError **error)
+{
+    const Part part = {NIC, nic->mac};
+    xmlNode *element = find_device(work->saved, part);
+    if (!guest_vlan_check_nic(nic, error))
+        return FALSE;
+    if (!element || !kvm_vlans_find(kvm_edit_root(work->saved), nic->mac))
+        return plug(work, part, error);
+    GuestNicSpec unplugged = *nic;
+    GUEST_SET(&unplugged, disconnect, true);
+    kvm_spec_write_nic(element, nic, &unplugged);
+    if (!plug(work, part, error) || !kvm_vlans_set(work->domain, nic->mac, nic->vlan, error))
+        return FALSE;
+    update_nic(work, &unplugged, nic);
+    return TRUE;
+}
+
+/* On another bridge a port begins in the default VLAN. */
+static gboolean change_nic(const Hotplug *work, const GuestNicSpec *old,
+                           const GuestNicSpec *nic, GError **error)
+{
+    gboolean moves = old->vlan != nic->vlan || g_strcmp0(old->bridge, nic->bridge) != 0;
+    if (moves && !guest_vlan_check_nic(nic, error))
+        return FALSE;
+    update_nic(work, old, nic);
+    g_autoptr(KvmXml) live = moves ? kvm_domain_xml(work->domain, 0, NULL) : NULL;
+    if (!live || kvm_xml_child(find_device(live, (Part){NIC, old->mac}), "vlan") ||
+        kvm_xml_child(find_device(work->saved, (Part){NIC, nic->mac}), "vlan"))
+        return TRUE;
+    return kvm_vlans_set(work->domain, old->mac, nic->vlan, error);
+}
+
+static void update_disk_limits(const Hotplug *work, const GuestDiskSpec *old,
+                               const GuestDiskSpec *disk)
+{
+    const struct {
+        const char *name;
+        gint64 before, after;
+    } limits[] = {
+        {VIR_DOMAIN_BLOCK_IOTUNE_READ_BYTES_SEC, old->read_bps, disk->read_bps},
+        {VIR_DOMAIN_BLOCK_IOTUNE_WRITE_BYTES_SEC, old->write_bps, disk->write_bps},
+        {VIR_DOMAIN_BLOCK_IOTUNE_READ_IOPS_SEC, old->read_iops, disk->read_iops},
+        {VIR_DOMAIN_BLOCK_IOTUNE_WRITE_IOPS_SEC, old->write_iops, disk->write_iops},
+        {VIR_DOMAIN_BLOCK_IOTUNE_TOTAL_BYTES_SEC, old->total_bps, disk->total_bps},
+        {VIR_DOMAIN_BLOCK_IOTUNE_READ_BYTES_SEC_MAX, old->read_bps_burst, disk->read_bps_burst},
+        {VIR_DOMAIN_BLOCK_IOTUNE_WRITE_BYTES_SEC_MAX, old->write_bps_burst,
+         disk->write_bps_burst},
+        {VIR_DOMAIN_BLOCK_IOTUNE_TOTAL_IOPS_SEC, old->total_iops, disk->total_iops},
+        {VIR_DOMAIN_BLOCK_IOTUNE_READ_IOPS_SEC_MAX, old->read_iops_burst,
+         disk->read_iops_burst},
+        {VIR_DOMAIN_BLOCK_IOTUNE_WRITE_IOPS_SEC_MAX, old->write_iops_burst,
+         disk->write_iops_burst}};
+    virTypedParameterPtr parameters = NULL;
+    int count = 0, room = 0;
+    gboolean differs = FALSE;
+    /* All of them: libvirt clears a limit on writing when it is told only of reading. */
+    for (size_t i = 0; i < G_N_ELEMENTS(limits); i++) {
+        differs |= limits[i].before != limits[i].after;
+        (void)virTypedParamsAddULLong(&parameters, &count, &room, limits[i].name,
+                                      (guint64)limits[i].after);
+    }
+    if (differs)
+        (void)virDomainSetBlockIoTune(work->domain, disk->name, parameters, count,
+                                      VIR_DOMAIN_AFFECT_LIVE);
+    virTypedParamsFree(parameters, count);
+}
+
+static void update_limits(const Hotplug *work)
+{
+    const GuestSpec *old = work->old, *spec = work->spec;
+    virTypedParameterPtr parameters = NULL;
+    int count = 0, room = 0;
+    if (spec->cpuunits != old->cpuunits)
+        (void)virTypedParamsAddULLong(&parameters, &count, &room,
+                                      VIR_DOMAIN_SCHEDULER_CPU_SHARES,
+                                      (guint64)kvm_spec_shares(spec->cpuunits));
+    if (spec->millicpus != old->millicpus) {
+        (void)virTypedParamsAddULLong(&parameters, &count, &room,
+                                      VIR_DOMAIN_SCHEDULER_GLOBAL_PERIOD, KVM_CPU_PERIOD);
+        (void)virTypedParamsAddLLong(
+            &parameters, &count, &room, VIR_DOMAIN_SCHEDULER_GLOBAL_QUOTA,
+            spec->millicpus ? spec->millicpus * KVM_CPU_PERIOD / 1000 : -1);
+    }
+    if (count > 0)
+        (void)virDomainSetSchedulerParametersFlags(work->domain, parameters, count,
+                                                   VIR_DOMAIN_AFFECT_LIVE);
+    virTypedParamsFree(parameters, count);
+    /* The balloon gives back what is above, and takes it again up to the memory at the start.
+     */
+    unsigned long kibibytes =
+        (unsigned long)((spec->balloon ? spec->balloon : spec->memory) / 1024);
+    if ((spec->memory != old->memory || spec->balloon != old->balloon) &&
+        kibibytes <= virDomainGetMaxMemory(work->domain))
+        (void)virDomainSetMemoryFlags(work->domain, kibibytes, VIR_DOMAIN_AFFECT_LIVE);
+}
+
+/* ---- all of it ---- */
+
+static gboolean stays(const Hotplug *work, const GuestNicSpec *old)
+{
+    const GuestNicSpec *nic = work->spec->nics;
+    while (nic && guest_spec_nic_before(work->old, work->spec, nic) != old)
+        nic = nic->next;
+    return nic != NULL;
+}
+
+/* The first failure is the error, and the others are warnings. */
+static void collect(const Hotplug *work, GError **failure, GError **first)
+{
+    if (*failure && *first)
+        job_warn(work->job, "%s", (*failure)->message);
+    else if (*failure)
+        *first = g_steal_pointer(failure);
+    g_clear_error(failure);
+}
+
+/* Its volume goes on under another name, as on another bus. That waits for the next start. */
+static gboolean is_renamed(const GuestSpec *from, const GuestSpec *to,
+                           const GuestDiskSpec *disk)
+{
+    for (const GuestDiskSpec *one = to->disks; one && disk->source; one = one->next)
+        if (!disk->cdrom && g_strcmp0(one->source, disk->source) == 0 &&
+            !guest_spec_disk(from, one->name))
+            return TRUE;
+    return FALSE;
+}
+
+/* Plugs or unplugs the elements that the devices of one spec have and those of the other lack.
+ */
+static void change_devices(const Hotplug *work, const GuestSpec *spec, const GuestSpec *other,
+                           gboolean (*how)(const Hotplug *, Part, GError **), GError **first)
+{
+    for (const GuestDeviceSpec *device = spec->devices; device; device = device->next) {
+        const GuestDeviceSpec *same = other->devices;
+        while (same && (g_strcmp0(same->source, device->source) != 0 ||
+                        g_strcmp0(same->target, device->target) != 0))
+            same = same->next;
+        g_auto(GStrv) sources = same ? NULL : kvm_spec_host_sources(device);
+        GError *failure = NULL;
+        for (char **source = sources; source && *source && !failure; source++)
+            (void)how(work, (Part){DEVICE, *source, device}, &failure);
+        collect(work, &failure, first);
+    }
+}
+
+static GError *apply(const Hotplug *work)
+{
+    GError *failure = NULL, *first = NULL;
+    update_limits(work);
+    for (const GuestDiskSpec *disk = work->old->disks; disk; disk = disk->next)
+        if (disk->name && !guest_spec_disk(work->spec, disk->name) &&
+            !is_renamed(work->old, work->spec, disk) &&
+            !unplug(work, (Part){DISK, disk->name}, &failure))
+            collect(work, &failure, &first);
+    for (const GuestNicSpec *nic = work->old->nics; nic; nic = nic->next)
+        if (!stays(work, nic) && !unplug(work, (Part){NIC, nic->mac}, &failure))
+            collect(work, &failure, &first);
+    change_devices(work, work->old, work->spec, unplug, &first);
+    change_devices(work, work->spec, work->old, plug, &first);
+    for (const GuestDiskSpec *disk = work->spec->disks; disk; disk = disk->next) {
+        const GuestDiskSpec *before = guest_spec_disk(work->old, disk->name);
+        if (!before && !is_renamed(work->spec, work->old, disk))
+            (void)plug(work, (Part){DISK, disk->name}, &failure);
+        else if (before && (disk->cdrom || disk->seed) &&
+                 g_strcmp0(before->source, disk->source) != 0)
+            (void)change_medium(work, disk, &failure);
+        else if (before)
+            update_disk_limits(work, before, disk);
+        collect(work, &failure, &first);
+    }
+    for (const GuestNicSpec *nic = work->spec->nics; nic; nic = nic->next) {
+        const GuestNicSpec *before = guest_spec_nic_before(work->old, work->spec, nic);
+        if (before ? !change_nic(work, before, nic, &failure) : !plug_nic(work, nic, &failure))
+            collect(work, &failure, &first);
+    }
+    return first;
+}
+
+gboolean kvm_hotplug(const GuestSettings *settings, const char *native, const GuestSpec *old,
+                     const GuestSpec *spec, const Job *job, GError **error)
+{
+    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    g_autoptr(KvmDomain) domain =
+        connection ? kvm_domain_find(connection, native, error) : NULL;
+    if (!domain || virDomainIsActive(domain) != 1)
+        return domain != NULL;
+    g_autoptr(KvmXml) saved = kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE, error);
+    if (!saved)
+        return FALSE;
+    if (virDomainIsPersistent(domain) != 1) {
+        g_autoptr(GuestSpec) now = kvm_spec_read(saved);
+        kvm_spec_write(saved, now, spec);
+    }
+    GError *failure = apply(&(const Hotplug){domain, native, old, spec, saved, job});
+    if (failure)
+        g_propagate_error(error, failure);
+    return !failure;
+}

@@ -1,0 +1,114 @@
+/* Where a VM's memory comes from, and its NUMA cells, in libvirt's XML: see spec.h. */
+#include "backend/guest/kvm/spec/row.h"
+
+#define MIB (G_GINT64_CONSTANT(1) << 20)
+
+static void put_number(xmlNode *element, const char *attribute, gint64 number)
+{
+    g_autofree char *text = g_strdup_printf("%" G_GINT64_FORMAT, number);
+    kvm_edit_attribute(element, attribute, text);
+}
+
+/* ---- NUMA ---- */
+
+static void make_cells(xmlNode *domain, const GuestSpec *spec)
+{
+    gint64 each = CLAMP(spec->cores, 1, 4096) * CLAMP(spec->threads, 1, 4096);
+    kvm_edit_drop(kvm_edit_find(domain, "cpu/numa"));
+    for (gint64 socket = 0; spec->numa && socket < CLAMP(spec->sockets, 1, 4096); socket++) {
+        g_autofree char *cpus =
+            g_strdup_printf("%d-%d", (int)(socket * each), (int)((socket + 1) * each - 1));
+        put_number(
+            kvm_edit_add(kvm_edit_element(domain, "cpu/numa"), "cell", "cpus", cpus, NULL),
+            "id", socket);
+    }
+}
+
+/* libvirt takes the sum of the cells for the VM's memory, whatever <memory> says. */
+static void share_memory(xmlNode *domain, const GuestSpec *spec)
+{
+    gint64 unit = MAX(guest_spec_page_size(spec), MIB), left = spec->memory, count = 0;
+    xmlNode *first = kvm_edit_find(domain, "cpu/numa/cell");
+    for (xmlNode *cell = first; cell; cell = kvm_edit_next(cell))
+        count++;
+    for (xmlNode *cell = first; cell && count > 0; cell = kvm_edit_next(cell), count--) {
+        gint64 share = count == 1 ? left : left / count / unit * unit;
+        put_number(cell, "memory", share / 1024);
+        kvm_edit_attribute(cell, "unit", "KiB");
+        left -= share;
+    }
+}
+
+/* Cells that somebody has laid out by hand stay as long as the CPUs do. */
+static void write_cells(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
+{
+    gboolean anew = spec->numa != old->numa || spec->sockets != old->sockets ||
+                    spec->cores != old->cores || MAX(spec->threads, 1) != MAX(old->threads, 1);
+    if (anew)
+        make_cells(domain, spec);
+    if (anew || spec->memory != old->memory)
+        share_memory(domain, spec);
+}
+
+void kvm_hostnodes_write(xmlNode *domain, const GuestSpec *spec)
+{
+    kvm_edit_drop(kvm_edit_find(domain, "numatune/memory"));
+    if (spec->hostnodes)
+        (void)kvm_edit_add(kvm_edit_element(domain, "numatune"), "memory", "mode", "strict",
+                           "nodeset", spec->hostnodes, NULL);
+    else if (!xmlFirstElementChild(kvm_edit_find(domain, "numatune")))
+        kvm_edit_drop(kvm_edit_find(domain, "numatune"));
+}
+
+/* ---- huge pages and shared memory ---- */
+
+/* Without a size they are the node's usual ones. libvirt writes sizes in KiB. */
+void kvm_pages_read(xmlNode *domain, GuestSpec *spec)
+{
+    xmlNode *pages = kvm_edit_find(domain, "memoryBacking/hugepages");
+    if (pages)
+        spec->hugepages = kvm_edit_find(pages, "page[@size=1048576]") ? "1G" : "2M";
+}
+
+void kvm_pages_write(xmlNode *domain, const GuestSpec *spec)
+{
+    kvm_edit_drop(kvm_edit_find(domain, "memoryBacking/hugepages"));
+    if (spec->hugepages)
+        put_number(kvm_edit_element(domain, "memoryBacking/hugepages/page[@unit=KiB]"), "size",
+                   guest_spec_page_size(spec) / 1024);
+}
+
+static gboolean has_directory(const GuestSpec *spec)
+{
+    const GuestDeviceSpec *device = spec->devices;
+    while (device && g_strcmp0(device->kind, "directory") != 0)
+        device = device->next;
+    return device != NULL;
+}
+
+/* virtiofsd works in the VM's memory. A memfd keeps shared memory out of a file on the node's
+ * disk. Huge pages come from hugetlbfs: AppArmor forbids QEMU a memfd of them. */
+static void write_backing(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
+{
+    if (has_directory(old) == has_directory(spec) && !old->hugepages == !spec->hugepages)
+        return;
+    xmlNode *backing = kvm_edit_element(domain, "memoryBacking");
+    if (kvm_edit_find(domain, "devices/filesystem/driver[@type=virtiofs]") ||
+        (has_directory(spec) && !has_directory(old)))
+        kvm_edit_attribute(kvm_edit_element(backing, "access"), "mode", "shared");
+    else if (has_directory(old) && !has_directory(spec) &&
+             !kvm_edit_find(domain, "devices/interface[@type=vhostuser]"))
+        kvm_edit_remove(backing, "access", NULL, NULL);
+    if (spec->hugepages || !kvm_edit_find(backing, "access[@mode=shared]"))
+        kvm_edit_remove(backing, "source", "type", "memfd");
+    else if (!kvm_xml_child(backing, "source"))
+        (void)kvm_edit_add(backing, "source", "type", "memfd", NULL);
+    if (!xmlFirstElementChild(backing))
+        kvm_edit_drop(backing);
+}
+
+void kvm_memory_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
+{
+    write_cells(domain, old, spec);
+    write_backing(domain, old, spec);
+}

@@ -1,0 +1,43 @@
+/* A domain's XML for people who may see the guest, but no secrets. */
+#include "backend/guest/kvm/kvm.h"
+#include "backend/guest/kvm/spec/xml.h"
+
+#include <string.h>
+
+/* What libvirt hands through without a look (qemu:commandline, qemu:env, an application's
+ * metadata), and what the guest reads as its firmware's strings: people put passwords there. */
+static gboolean is_private(const xmlNode *node)
+{
+    const char *name = (const char *)node->name;
+    return node->ns || strcmp(name, "metadata") == 0 || strcmp(name, "sysinfo") == 0;
+}
+
+static void strip(xmlNode *node)
+{
+    (void)xmlUnsetProp(node, BAD_CAST "passwd");
+    for (xmlNode *child = node->children, *next; child; child = next) {
+        next = child->next;
+        if (child->type == XML_COMMENT_NODE ||
+            (child->type == XML_ELEMENT_NODE && is_private(child))) {
+            xmlUnlinkNode(child);
+            xmlFreeNode(child);
+        } else if (child->type == XML_ELEMENT_NODE) {
+            strip(child);
+        }
+    }
+}
+
+char *kvm_public_definition(const char *definition)
+{
+    g_autoptr(KvmXml) xml = kvm_xml_parse(definition, strlen(definition), NULL);
+    xmlNode *root = xml ? xmlDocGetRootElement(xml) : NULL;
+    xmlChar *dumped = NULL;
+    int size = 0;
+    if (!root)
+        return g_strdup("");
+    strip(root);
+    xmlDocDumpMemory(xml, &dumped, &size);
+    char *text = g_strndup((const char *)dumped, (gsize)MAX(size, 0));
+    xmlFree(dumped);
+    return text;
+}

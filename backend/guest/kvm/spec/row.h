@@ -1,0 +1,61 @@
+/* spec/row - where a field of a spec stands in libvirt's XML. For kvm/spec*.c only.
+ */
+#pragma once
+
+#include "backend/guest/kvm/spec/spec.h"
+
+typedef enum {
+    KVM_PLAIN,     /* a text, a number, or a switch in the words yes and no */
+    KVM_PRESENT,   /* a switch: the element is there */
+    KVM_MEGABYTES, /* libvirt counts KiB */
+} KvmForm;
+
+typedef struct {
+    WireMember field;             /* without a name: the end of the table */
+    const char *path, *attribute; /* see edit.h; without an attribute, the element's text */
+    KvmForm form;
+    const char *yes, *no; /* NULL: no attribute */
+    /* For a field of the guest that is more than that. */
+    void (*read)(xmlNode *domain, GuestSpec *spec);
+    void (*write)(xmlNode *domain, const GuestSpec *spec);
+} KvmRow;
+
+/* object: the spec, or its disk or NIC that the element stands for. */
+void kvm_rows_read(const KvmRow *rows, xmlNode *element, GuestSpec *spec, void *object);
+/* Those that differ from old and are not only read, in the order of the rows. */
+void kvm_rows_write(const KvmRow *rows, const GuestSpecPart *part, xmlNode *element,
+                    const void *old, const void *object);
+
+/* args.c */
+void kvm_args_read(xmlNode *domain, GuestSpec *spec);
+void kvm_args_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec);
+/* A new child of the domain in QEMU's namespace. */
+xmlNode *kvm_args_add_element(xmlNode *domain, const char *name);
+
+/* extras.c */
+#define KVM_VGA_USUAL 16 /* MiB that libvirt fills in */
+void kvm_vga_memory_read(xmlNode *domain, GuestSpec *spec);
+void kvm_vga_memory_write(xmlNode *domain, const GuestSpec *spec);
+void kvm_hv_vendor_write(xmlNode *domain, const GuestSpec *spec);
+void kvm_iommu_write(xmlNode *domain, const GuestSpec *spec);
+/* After the rows. */
+void kvm_extras_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec);
+
+/* devices.c */
+void kvm_devices_read(xmlNode *domain, GuestSpec *spec);
+void kvm_devices_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec);
+/* For q35, which has no IDE: a seed that is there gets another bus, and a name of that bus. */
+void kvm_seed_leave_ide(xmlNode *domain, const GuestSpec *spec);
+void kvm_boot_read(xmlNode *domain, GuestSpec *spec);
+void kvm_boot_write(xmlNode *domain, const GuestSpec *spec);
+
+/* host.c */
+void kvm_host_read(xmlNode *domain, GuestSpec *spec);
+void kvm_host_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec);
+
+/* memory.c */
+void kvm_hostnodes_write(xmlNode *domain, const GuestSpec *spec);
+void kvm_pages_read(xmlNode *domain, GuestSpec *spec);
+void kvm_pages_write(xmlNode *domain, const GuestSpec *spec);
+/* What follows from several fields; after the rows. */
+void kvm_memory_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec);

@@ -1,0 +1,610 @@
+#include "backend/guest/kvm/spec/row.h"
+
+#include "backend/guest/kvm/spec/cpu.h"
+#include "backend/guest/kvm/vlans.h"
+#include "backend/guest/spec/fields.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#define SYSTEM_URI    "urn:gantry:system:1"
+#define AGENT_CHANNEL "devices/channel[target@name=org.qemu.guest_agent.0]"
+
+enum { ROOT_PORTS = 12 };
+
+static void write_number(xmlNode *node, const char *attribute, gint64 number)
+{
+    g_autofree char *text = number ? g_strdup_printf("%" G_GINT64_FORMAT, number) : NULL;
+    kvm_edit_attribute(node, attribute, text);
+}
+
+/* 0: none that makes sense. */
+static gint64 number_at(xmlNode *node, const char *path)
+{
+    guint64 number = 0;
+    (void)kvm_xml_number(kvm_xml_text(kvm_edit_find(node, path)), &number);
+    return number <= G_MAXINT32 ? (gint64)number : 0;
+}
+
+/* ---- CPUs and memory ---- */
+
+static void read_memory(xmlNode *domain, GuestSpec *spec)
+{
+    guint64 most, now;
+    if (!kvm_xml_bytes(kvm_edit_find(domain, "memory"), &most) || most > G_MAXINT64)
+        return;
+    GUEST_SET(spec, memory, (gint64)most);
+    if (kvm_xml_bytes(kvm_edit_find(domain, "currentMemory"), &now) && now < most)
+        GUEST_SET(spec, balloon, (gint64)now);
+}
+
+static void write_bytes(xmlNode *domain, const char *name, gint64 bytes)
+{
+    kvm_edit_text(domain, name, "%" G_GINT64_FORMAT, bytes / 1024);
+    kvm_edit_attribute(kvm_edit_find(domain, name), "unit", "KiB");
+}
+
+static void write_memory(xmlNode *domain, const GuestSpec *spec)
+{
+    write_bytes(domain, "memory", spec->memory);
+    write_bytes(domain, "currentMemory", spec->balloon ? spec->balloon : spec->memory);
+}
+
+/* Without a topology each CPU is a socket. */
+static void read_topology(xmlNode *domain, GuestSpec *spec)
+{
+    GUEST_SET(spec, sockets, spec->sockets ? spec->sockets : MAX(number_at(domain, "vcpu"), 1));
+    GUEST_SET(spec, cores, MAX(spec->cores, 1));
+}
+
+/* Dies and clusters of a topology that somebody else wrote become one each. */
+static void write_topology(xmlNode *domain, const GuestSpec *spec)
+{
+    gint64 sockets = CLAMP(spec->sockets, 1, 4096), cores = CLAMP(spec->cores, 1, 4096);
+    gint64 threads = CLAMP(spec->threads, 1, 4096);
+    xmlNode *topology = kvm_edit_element(domain, "cpu/topology");
+    write_number(topology, "sockets", sockets);
+    write_number(topology, "cores", cores);
+    write_number(topology, "threads", threads);
+    write_number(topology, "dies", 0);
+    write_number(topology, "clusters", 0);
+    kvm_edit_text(domain, "vcpu", "%" G_GINT64_FORMAT, sockets * cores * threads);
+}
+
+/* With placement='auto' libvirt passes over the list. */
+static void write_affinity(xmlNode *domain, const GuestSpec *spec)
+{
+    kvm_edit_attribute(kvm_edit_element(domain, "vcpu"), "placement", "static");
+    kvm_edit_attribute(kvm_edit_find(domain, "vcpu"), "cpuset", spec->affinity);
+}
+
+static void read_cpu(xmlNode *domain, GuestSpec *spec)
+{
+    spec->cpu = guest_spec_keep(spec, kvm_cpu_read(domain));
+}
+
+static void write_cpu(xmlNode *domain, const GuestSpec *spec)
+{
+    g_auto(GStrv) flags = g_strsplit(spec->cpu_flags ? spec->cpu_flags : "", " ", -1);
+    kvm_cpu_put(domain, spec->cpu ? spec->cpu : "qemu64");
+    xmlNode *cpu = kvm_edit_find(domain, "cpu");
+    for (char **flag = flags; *flag && **flag; flag++) {
+        if (g_str_has_prefix(*flag + 1, "hv-")) /* for kvm_extras_write() */
+            continue;
+        kvm_edit_remove(cpu, "feature", "name", *flag + 1);
+        (void)kvm_edit_add(cpu, "feature", "policy", **flag == '+' ? "require" : "disable",
+                           "name", *flag + 1, NULL);
+    }
+}
+
+static void read_limit(xmlNode *domain, GuestSpec *spec)
+{
+    gint64 period = number_at(domain, "cputune/global_period");
+    GUEST_SET(spec, millicpus,
+              number_at(domain, "cputune/global_quota") * 1000 /
+                  (period ? period : KVM_CPU_PERIOD));
+}
+
+static void write_limit(xmlNode *domain, const GuestSpec *spec)
+{
+    kvm_edit_drop(kvm_edit_find(domain, "cputune/global_period"));
+    kvm_edit_drop(kvm_edit_find(domain, "cputune/global_quota"));
+    if (!spec->millicpus)
+        return;
+    kvm_edit_text(domain, "cputune/global_period", "%d", KVM_CPU_PERIOD);
+    kvm_edit_text(domain, "cputune/global_quota", "%" G_GINT64_FORMAT,
+                  spec->millicpus * KVM_CPU_PERIOD / 1000);
+}
+
+/* Version 1 of control groups counts from 1024, version 2 from 100. */
+gint64 kvm_spec_shares(gint64 cpuunits)
+{
+    return access("/sys/fs/cgroup/cgroup.controllers", F_OK) == 0
+               ? cpuunits
+               : MAX(2, cpuunits * 1024 / 100);
+}
+
+static void read_units(xmlNode *domain, GuestSpec *spec)
+{
+    gint64 shares = number_at(domain, "cputune/shares"), usual = kvm_spec_shares(100);
+    GUEST_SET(spec, cpuunits, shares ? (shares * 100 + usual / 2) / usual : 100);
+}
+
+static void write_units(xmlNode *domain, const GuestSpec *spec)
+{
+    kvm_edit_drop(kvm_edit_find(domain, "cputune/shares"));
+    if (spec->cpuunits != 100)
+        kvm_edit_text(domain, "cputune/shares", "%" G_GINT64_FORMAT,
+                      kvm_spec_shares(spec->cpuunits));
+}
+
+/* ---- the board ---- */
+
+/* Windows runs better when it finds Hyper-V. These are what QEMU's docs/system/i386/hyperv.rst
+ * recommends, without those that need a certain processor or TSC and so would hinder a
+ * migration. Without the clock and the timers an idle Windows keeps a CPU of the node busy. */
+static void write_ostype(xmlNode *domain, const GuestSpec *spec)
+{
+    static const char *const names[] = {"relaxed", "vapic",  "spinlocks", "vpindex", "runtime",
+                                        "synic",   "stimer", "tlbflush",  "ipi"};
+    if (!spec->ostype || !g_str_has_prefix(spec->ostype, "win") || spec->emulated)
+        return;
+    xmlNode *hyperv = kvm_edit_element(domain, "features/hyperv");
+    for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
+        kvm_edit_attribute(kvm_edit_element(hyperv, names[i]), "state", "on");
+    kvm_edit_attribute(kvm_edit_element(hyperv, "spinlocks"), "retries", "4095");
+    kvm_edit_attribute(kvm_edit_element(domain, "clock/timer[@name=hypervclock]"), "present",
+                       "yes");
+}
+
+/* libvirt's schema has it beside the name, before everything else. */
+static void write_genid(xmlNode *domain, const GuestSpec *spec)
+{
+    xmlNode *name = kvm_edit_find(domain, "name");
+    kvm_edit_drop(kvm_edit_find(domain, "genid"));
+    if (spec->genid)
+        kvm_edit_text(domain, "genid", "%s", spec->genid);
+    if (spec->genid && name)
+        (void)xmlAddNextSibling(name, kvm_edit_find(domain, "genid"));
+}
+
+/* QEMU's cache of translated code is 1 GiB unless it is told. */
+static void write_emulated(xmlNode *domain, const GuestSpec *spec)
+{
+    kvm_edit_attribute(domain, "type", spec->emulated ? "qemu" : "kvm");
+    kvm_cpu_fit(domain);
+    kvm_edit_drop(kvm_edit_find(domain, "features/tcg"));
+    if (spec->emulated)
+        write_bytes(domain, "features/tcg/tb-cache", 128 << 20);
+}
+
+static void read_machine(xmlNode *domain, GuestSpec *spec)
+{
+    if (spec->machine_type)
+        spec->machine = strstr(spec->machine_type, "q35") ? "q35" : "pc";
+}
+
+static void write_machine_type(xmlNode *domain, const GuestSpec *spec)
+{
+    kvm_edit_attribute(kvm_edit_element(domain, "os/type"), "machine",
+                       spec->machine_type ? spec->machine_type : spec->machine);
+}
+
+/* Another chipset has other buses, on which libvirt places the devices anew. On q35 a device
+ * can only be plugged into a port that was there at the start. */
+static void write_machine(xmlNode *domain, const GuestSpec *spec)
+{
+    xmlNode *devices = kvm_edit_element(domain, "devices");
+    write_machine_type(domain, spec);
+    kvm_edit_remove(devices, "controller", "type", "pci");
+    kvm_edit_remove(devices, "controller", "type", "ide");
+    if (g_strcmp0(spec->machine, "q35") == 0)
+        kvm_seed_leave_ide(domain, spec);
+    kvm_edit_remove(devices, "watchdog", "model", "itco");
+    for (xmlNode *one = xmlFirstElementChild(devices); one; one = xmlNextElementSibling(one))
+        kvm_edit_remove(one, "address", "type", "pci");
+    for (int port = 0; g_strcmp0(spec->machine, "q35") == 0 && port <= ROOT_PORTS; port++)
+        (void)kvm_edit_add(devices, "controller", "type", "pci", "model",
+                           port ? "pcie-root-port" : "pcie-root", NULL);
+}
+
+static void read_firmware(xmlNode *domain, GuestSpec *spec)
+{
+    const xmlNode *feature = kvm_edit_find(domain, "os/firmware/feature[@name=secure-boot]");
+    spec->bios = kvm_edit_find(domain, "os[@firmware=efi]") ||
+                         kvm_edit_find(domain, "os/loader[@type=pflash]")
+                     ? "ovmf"
+                     : "seabios";
+    GUEST_SET(spec, secureboot,
+              feature ? g_strcmp0(kvm_xml_attribute(feature, "enabled"), "yes") == 0
+                      : kvm_edit_find(domain, "os/loader[@secure=yes]") != NULL);
+}
+
+/* libvirt chooses loader and variables that fit. The keys of Secure Boot are among the
+ * variables, so a VM that has had others gets a new file; its old one stays. */
+static void write_secureboot(xmlNode *domain, const GuestSpec *spec)
+{
+    xmlNode *os = kvm_edit_element(domain, "os");
+    const char *enabled = spec->secureboot ? "yes" : "no";
+    if (g_strcmp0(spec->bios, "ovmf") != 0)
+        return;
+    kvm_edit_attribute(os, "firmware", "efi");
+    g_autofree char *old = kvm_xml_nvram(domain->doc, spec->name);
+    g_autofree char *directory = old ? g_path_get_dirname(old) : NULL;
+    kvm_edit_remove(os, "loader", NULL, NULL);
+    kvm_edit_remove(os, "nvram", NULL, NULL);
+    if (old)
+        kvm_edit_text(os, "nvram", "%s/%s_VARS-%08x.fd", directory, spec->name, g_random_int());
+    xmlNode *firmware = kvm_edit_element(os, "firmware");
+    kvm_edit_remove(firmware, "feature", NULL, NULL);
+    (void)kvm_edit_add(firmware, "feature", "enabled", enabled, "name", "secure-boot", NULL);
+    (void)kvm_edit_add(firmware, "feature", "enabled", enabled, "name", "enrolled-keys", NULL);
+    if (spec->secureboot)
+        kvm_edit_attribute(kvm_edit_element(domain, "features/smm"), "state", "on");
+}
+
+/* Where nothing is said of Secure Boot, libvirt would switch it on. */
+static void write_bios(xmlNode *domain, const GuestSpec *spec)
+{
+    xmlNode *os = kvm_edit_element(domain, "os");
+    static const char *const parts[] = {"loader", "nvram", "firmware"};
+    for (size_t i = 0; i < G_N_ELEMENTS(parts); i++)
+        kvm_edit_remove(os, parts[i], NULL, NULL);
+    kvm_edit_attribute(os, "firmware", NULL);
+    write_secureboot(domain, spec);
+}
+
+/* ---- devices ---- */
+
+/* Removes all of that name, and adds one where wanted. */
+static xmlNode *replace_device(xmlNode *domain, const char *name, gboolean wanted)
+{
+    xmlNode *devices = kvm_edit_element(domain, "devices");
+    kvm_edit_remove(devices, name, NULL, NULL);
+    return wanted ? kvm_edit_add(devices, name, NULL) : NULL;
+}
+
+static void read_iothread(xmlNode *domain, GuestSpec *spec)
+{
+    xmlNode *one = xmlFirstElementChild(kvm_edit_find(domain, "devices"));
+    while (one && !kvm_xml_attribute(kvm_xml_child(one, "driver"), "iothread"))
+        one = xmlNextElementSibling(one);
+    GUEST_SET(spec, iothread, one != NULL);
+}
+
+/* One thread serves the controllers and the disks that are virtio's. */
+static void write_iothread(xmlNode *domain, const GuestSpec *spec)
+{
+    xmlNode *one = xmlFirstElementChild(kvm_edit_find(domain, "devices"));
+    if (spec->iothread && !kvm_xml_child(domain, "iothreads"))
+        kvm_edit_text(domain, "iothreads", "1");
+    for (; one; one = xmlNextElementSibling(one))
+        if (!spec->iothread)
+            kvm_edit_attribute(kvm_edit_find(one, "driver"), "iothread", NULL);
+        else if (g_strcmp0(kvm_xml_attribute(one, "model"), "virtio-scsi") == 0 ||
+                 kvm_edit_find(one, "target[@bus=virtio]"))
+            write_number(kvm_edit_element(one, "driver"), "iothread", 1);
+}
+
+/* Only virtio's has a <driver>. */
+static void write_controller(xmlNode *domain, const GuestSpec *spec)
+{
+    xmlNode *one = kvm_edit_element(domain, "devices/controller[@type=scsi]");
+    for (; one; one = kvm_edit_next(one)) {
+        if (g_strcmp0(kvm_xml_attribute(one, "type"), "scsi") != 0)
+            continue;
+        kvm_edit_attribute(one, "model", spec->scsi_controller);
+        kvm_edit_remove(one, "driver", NULL, NULL);
+    }
+    write_iothread(domain, spec);
+}
+
+static void write_tpm(xmlNode *domain, const GuestSpec *spec)
+{
+    if (!replace_device(domain, "tpm", spec->tpm))
+        return;
+    kvm_edit_attribute(kvm_edit_find(domain, "devices/tpm"), "model", "tpm-crb");
+    kvm_edit_attribute(kvm_edit_element(domain, "devices/tpm/backend[@type=emulator]"),
+                       "version", "2.0");
+}
+
+static void read_vga(xmlNode *domain, GuestSpec *spec)
+{
+    spec->vga = !spec->vga                        ? "none"
+                : g_str_equal(spec->vga, "vga")   ? "std"
+                : g_str_equal(spec->vga, "vmvga") ? "vmware"
+                                                  : spec->vga;
+}
+
+/* The picture comes over a socket that libvirt names; no port is opened. */
+static void write_vga(xmlNode *domain, const GuestSpec *spec)
+{
+    (void)kvm_edit_add(replace_device(domain, "video", TRUE), "model", "type",
+                       g_str_equal(spec->vga, "std")      ? "vga"
+                       : g_str_equal(spec->vga, "vmware") ? "vmvga"
+                                                          : spec->vga,
+                       NULL);
+    kvm_vga_memory_write(domain, spec);
+    if (g_str_equal(spec->vga, "none"))
+        (void)replace_device(domain, "graphics", FALSE);
+    else if (!kvm_edit_find(domain, "devices/graphics"))
+        (void)kvm_edit_element(domain, "devices/graphics[@type=vnc]/listen[@type=socket]");
+}
+
+/* The first serial port whose number is at least that one, or with `exact` just that one. */
+static xmlNode *find_serial(xmlNode *domain, guint64 port, gboolean exact)
+{
+    XML_EACH (one, domain, "devices/serial") {
+        xmlNode *target = kvm_edit_find(one, "target");
+        guint64 number = 0;
+        if (target)
+            (void)kvm_xml_number(kvm_xml_attribute(target, "port"), &number);
+        if (exact ? number == port : number >= port)
+            return one;
+    }
+    return NULL;
+}
+
+static void read_serial(xmlNode *domain, GuestSpec *spec)
+{
+    GUEST_SET(spec, serial, find_serial(domain, 0, TRUE) != NULL);
+    spec->serial1 = find_serial(domain, 1, TRUE) != NULL;
+    spec->serial2 = find_serial(domain, 2, TRUE) != NULL;
+    spec->serial3 = find_serial(domain, 3, TRUE) != NULL;
+}
+
+/* libvirt takes the first element for the console, so they stay in the order of their ports. */
+static void write_serial(xmlNode *domain, const GuestSpec *spec)
+{
+    const bool wanted[] = {spec->serial, spec->serial1, spec->serial2, spec->serial3};
+    gboolean first_changed = FALSE;
+    for (guint port = 0; port < G_N_ELEMENTS(wanted); port++) {
+        xmlNode *one = find_serial(domain, port, TRUE),
+                *next = find_serial(domain, port, FALSE);
+        xmlNode *first = kvm_edit_find(domain, "devices/serial");
+        const char number[] = {(char)('0' + port), '\0'};
+        if (wanted[port] == (one != NULL))
+            continue;
+        first_changed |= (one ? one : next) == first;
+        kvm_edit_drop(one);
+        if (!wanted[port])
+            continue;
+        one = kvm_edit_add(kvm_edit_element(domain, "devices"), "serial", "type", "pty", NULL);
+        (void)kvm_edit_add(one, "target", "port", number, NULL);
+        if (next)
+            (void)xmlAddPrevSibling(next, one);
+    }
+    if (first_changed)
+        (void)replace_device(domain, "console", FALSE);
+    if (first_changed && spec->serial)
+        (void)kvm_edit_element(domain, "devices/console[@type=pty]/target[@type=serial]");
+}
+
+static void write_agent(xmlNode *domain, const GuestSpec *spec)
+{
+    kvm_edit_drop(kvm_edit_find(domain, AGENT_CHANNEL));
+    if (!spec->agent)
+        return;
+    kvm_edit_attribute(kvm_edit_element(domain, AGENT_CHANNEL), "type", "unix");
+    kvm_edit_attribute(kvm_edit_find(domain, AGENT_CHANNEL "/target"), "type", "virtio");
+}
+
+static void write_audio(xmlNode *domain, const GuestSpec *spec)
+{
+    xmlNode *card = replace_device(domain, "sound", spec->audio != NULL);
+    if (card)
+        kvm_edit_attribute(card, "model", spec->audio);
+}
+
+static void write_rng(xmlNode *domain, const GuestSpec *spec)
+{
+    (void)replace_device(domain, "rng", FALSE);
+    if (spec->rng)
+        kvm_edit_text(domain, "devices/rng[@model=virtio]/backend[@model=random]",
+                      "/dev/urandom");
+}
+
+/* The one that is part of q35 is nobody's choice. */
+static xmlNode *find_watchdog(xmlNode *domain)
+{
+    XML_EACH (one, domain, "devices/watchdog")
+        if (g_strcmp0(kvm_xml_attribute(one, "model"), "itco") != 0)
+            return one;
+    return NULL;
+}
+
+static void read_watchdog(xmlNode *domain, GuestSpec *spec)
+{
+    spec->watchdog = guest_spec_keep(spec, kvm_xml_attribute(find_watchdog(domain), "model"));
+    spec->watchdog_action =
+        guest_spec_keep(spec, kvm_xml_attribute(find_watchdog(domain), "action"));
+}
+
+/* QEMU has one action for all of them. */
+static void write_watchdog(xmlNode *domain, const GuestSpec *spec)
+{
+    if (g_strcmp0(kvm_xml_attribute(find_watchdog(domain), "model"), spec->watchdog) != 0)
+        kvm_edit_drop(find_watchdog(domain));
+    if (spec->watchdog && !find_watchdog(domain))
+        (void)kvm_edit_add(kvm_edit_element(domain, "devices"), "watchdog", "model",
+                           spec->watchdog, NULL);
+    XML_EACH (one, domain, "devices/watchdog")
+        kvm_edit_attribute(one, "action", spec->watchdog ? spec->watchdog_action : NULL);
+}
+
+/* ---- what libvirt has no element for, or one that can't be read back ---- */
+
+#define AT(member) GUEST_FIELD(GuestSpec, member)
+#define SMBIOS(name)                                                                           \
+    {                                                                                          \
+        AT(smbios_##name), "sysinfo[@type=smbios]/system/entry[@name=" #name "]"               \
+    }
+
+/* Only written: what others have put there may be a password, and viewers read the spec. */
+static void write_smbios(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
+{
+    static const KvmRow entries[] = {
+        SMBIOS(manufacturer), SMBIOS(product), SMBIOS(version), SMBIOS(serial),
+        SMBIOS(sku),          SMBIOS(family),  {{NULL}}};
+    kvm_rows_write(entries, &guest_spec_part_guest, domain, old, spec);
+    for (const KvmRow *row = entries; row->field.name; row++)
+        if (guest_field_differs(&row->field, old, spec) && kvm_edit_find(domain, row->path))
+            kvm_edit_attribute(kvm_edit_element(domain, "os/smbios"), "mode", "sysinfo");
+}
+
+static gboolean is_in_metadata(const char *name)
+{
+    return guest_field_is_inside(name) || g_str_equal(name, "ostype") ||
+           g_str_equal(name, "remembered") || g_str_equal(name, "identity") ||
+           g_str_equal(name, "cpu_flags") ||
+           (g_str_has_prefix(name, "smbios_") && !g_str_equal(name, "smbios_uuid")) ||
+           g_str_equal(name, "hookscript") || g_str_equal(name, "config_drive") ||
+           g_str_has_suffix(name, ".primary") ||
+           g_str_equal(guest_field_base(name), "trunks") ||
+           g_str_has_prefix(name, "snippet_") || g_str_has_suffix(name, ".mapping") ||
+           g_str_has_suffix(name, ".id") || g_str_has_suffix(name, ".no_backup") ||
+           g_str_equal(guest_field_base(name), "no_firewall");
+}
+
+static xmlNode *find_metadata(xmlNode *domain)
+{
+    xmlNode *element = kvm_edit_find(domain, "metadata/system");
+    while (element && (!element->ns || !xmlStrEqual(element->ns->href, BAD_CAST SYSTEM_URI)))
+        element = kvm_edit_next(element);
+    return element;
+}
+
+static void write_metadata(xmlNode *domain, const GuestSpec *spec)
+{
+    const char *before = kvm_xml_text(find_metadata(domain));
+    g_autofree char *text = guest_fields_pack(spec, before, is_in_metadata);
+    if (g_strcmp0(text, before) == 0)
+        return;
+    kvm_edit_drop(find_metadata(domain));
+    if (!text)
+        return;
+    xmlNode *element = kvm_edit_add(kvm_edit_element(domain, "metadata"), "system", NULL);
+    xmlSetNs(element, xmlNewNs(element, BAD_CAST SYSTEM_URI, BAD_CAST "inside"));
+    xmlNodeAddContent(element, BAD_CAST text);
+}
+
+/* For a field that kvm_memory_write() sees to. */
+static void write_later(xmlNode *domain, const GuestSpec *spec)
+{
+}
+
+/* ---- the whole ---- */
+
+static const KvmRow rows[] = {
+    {AT(name), "name"},
+    {AT(uuid), "uuid"},
+    {AT(genid), "genid", .write = write_genid},
+    {AT(emulated), "", "type", .yes = "qemu", .write = write_emulated},
+    {AT(memory), .read = read_memory, .write = write_memory},
+    {AT(balloon), .write = write_memory},
+    {AT(sockets), "cpu/topology", "sockets", .write = write_topology},
+    {AT(threads), "cpu/topology", "threads", .write = write_topology},
+    {AT(cores), "cpu/topology", "cores", .read = read_topology, .write = write_topology},
+    {AT(vcpus), "vcpu", "current"},
+    {AT(cpu), .read = read_cpu, .write = write_cpu},
+    {AT(cpu_flags), .write = write_cpu},
+    {AT(kvm_hidden), "features/kvm/hidden", "state", .yes = "on"},
+    {AT(numa), "cpu/numa", .form = KVM_PRESENT, .write = write_later},
+    {AT(affinity), "vcpu", "cpuset", .write = write_affinity},
+    {AT(hostnodes), "numatune/memory", "nodeset", .write = kvm_hostnodes_write},
+    {AT(hugepages), .read = kvm_pages_read, .write = kvm_pages_write},
+    {AT(shared_memory), "memoryBacking/access", "mode", .yes = "shared"},
+    {AT(millicpus), .read = read_limit, .write = write_limit},
+    {AT(cpuunits), .read = read_units, .write = write_units},
+    {AT(ostype), .write = write_ostype},
+    {AT(hv_vendor), "features/hyperv/vendor_id[@state=on]", "value",
+     .write = kvm_hv_vendor_write},
+    {AT(osinfo), "metadata/libosinfo/os", "id"},
+    {AT(localtime), "clock", "offset", .yes = "localtime", .no = "utc"},
+    {AT(acpi), "features/acpi", .form = KVM_PRESENT},
+    {AT(arch), "os/type", "arch"},
+    {AT(machine_type), "os/type", "machine", .write = write_machine_type},
+    {AT(machine), .read = read_machine, .write = write_machine},
+    {AT(nvram), "os/nvram"},
+    {AT(bios), .read = read_firmware, .write = write_bios},
+    {AT(secureboot), .write = write_secureboot},
+    {AT(scsi_controller), "devices/controller[@type=scsi]", "model", .write = write_controller},
+    {AT(iothread), .read = read_iothread, .write = write_iothread},
+    {AT(tpm), "devices/tpm", .form = KVM_PRESENT, .write = write_tpm},
+    {AT(vga), "devices/video/model", "type", .read = read_vga, .write = write_vga},
+    {AT(vga_memory), .read = kvm_vga_memory_read, .write = kvm_vga_memory_write},
+    {AT(audio), "devices/sound", "model", .write = write_audio},
+    {AT(iommu), "devices/iommu", "model", .write = kvm_iommu_write},
+    {AT(keyboard), "devices/graphics", "keymap"},
+    {AT(tablet), "devices/input[@type=tablet]", .form = KVM_PRESENT},
+    {AT(serial), .read = read_serial, .write = write_serial},
+    {AT(serial1), .write = write_serial},
+    {AT(serial2), .write = write_serial},
+    {AT(serial3), .write = write_serial},
+    {AT(agent), AGENT_CHANNEL, .form = KVM_PRESENT, .write = write_agent},
+    {AT(rng), "devices/rng", .form = KVM_PRESENT, .write = write_rng},
+    {AT(watchdog), .read = read_watchdog, .write = write_watchdog},
+    {AT(watchdog_action), .write = write_watchdog},
+    {AT(boot), .read = kvm_boot_read, .write = kvm_boot_write},
+    {{NULL}},
+};
+
+GuestSpec *kvm_spec_read(const KvmXml *xml)
+{
+    GuestSpec *spec = guest_spec_new(GUEST_KIND_VM);
+    xmlNode *domain = xmlDocGetRootElement(xml);
+    kvm_devices_read(domain, spec);
+    kvm_rows_read(rows, domain, spec, spec);
+    kvm_args_read(domain, spec);
+    guest_fields_unpack(spec, kvm_xml_text(find_metadata(domain)), is_in_metadata);
+    /* Somebody may have given the name to another disk since. */
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (!disk->passthrough)
+            GUEST_UNSET(disk, mapping);
+    return spec;
+}
+
+GuestSpec *kvm_spec_parse(const char *definition, GError **error)
+{
+    g_autoptr(KvmXml) xml = kvm_xml_parse(definition, strlen(definition), error);
+    GuestSpec *spec = xml ? kvm_spec_read(xml) : NULL;
+    if (spec)
+        spec->definition = guest_spec_keep(spec, definition);
+    return spec;
+}
+
+void kvm_spec_write(KvmXml *xml, const GuestSpec *old, const GuestSpec *spec)
+{
+    xmlNode *domain = kvm_edit_root(xml);
+    (void)kvm_vlans_unpack(domain);
+    kvm_devices_write(domain, old, spec);
+    kvm_rows_write(rows, &guest_spec_part_guest, domain, old, spec);
+    kvm_memory_write(domain, old, spec);
+    kvm_extras_write(domain, old, spec);
+    write_smbios(domain, old, spec);
+    kvm_args_write(domain, old, spec);
+    write_metadata(domain, spec);
+}
+
+KvmXml *kvm_spec_write_new(GuestSpec *spec)
+{
+    static const char plain[] =
+        "<domain type='kvm'>"
+        "<os><type>hvm</type></os>"
+        "<features><acpi/><apic/></features>"
+        "<clock offset='utc'><timer name='rtc' tickpolicy='catchup'/>"
+        "<timer name='hpet' present='no'/></clock>"
+        "<on_poweroff>destroy</on_poweroff><on_reboot>restart</on_reboot>"
+        "<on_crash>destroy</on_crash>"
+        "<devices>"
+        "<controller type='usb' model='qemu-xhci'/>"
+        "<controller type='scsi' model='virtio-scsi'/>"
+        "<input type='tablet' bus='usb'/>"
+        "<memballoon model='virtio'><stats period='5'/></memballoon>"
+        "</devices></domain>";
+    KvmXml *xml = kvm_xml_parse(plain, strlen(plain), NULL);
+    kvm_spec_name_disks(spec, NULL, NULL);
+    kvm_spec_write(xml, &(const GuestSpec){0}, spec);
+    return xml;
+}

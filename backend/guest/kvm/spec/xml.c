@@ -1,0 +1,167 @@
+#include "backend/guest/kvm/spec/xml.h"
+
+#include "backend/base/error.h"
+#include "backend/guest/kvm/spec/edit.h"
+
+#include <libxml/parser.h>
+#include <string.h>
+
+KvmXml *kvm_xml_parse(const char *text, size_t length, GError **error)
+{
+    if (length > KVM_XML_MAX)
+        return wire_fail_null(error, WIRE_ERROR_LIMIT, "the domain's XML is over %u MiB",
+                              KVM_XML_MAX >> 20);
+    xmlDoc *xml = xmlReadMemory(text, (int)length, NULL, NULL,
+                                XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING |
+                                    XML_PARSE_NOBLANKS | XML_PARSE_NOCDATA | XML_PARSE_COMPACT);
+    const xmlNode *root = xml ? xmlDocGetRootElement(xml) : NULL;
+    if (!root || xml->intSubset || xml->extSubset ||
+        strcmp((const char *)root->name, "domain") != 0) {
+        wire_error_set(error, WIRE_ERROR_PARSE, "not the XML of a libvirt domain");
+        xmlFreeDoc(xml);
+        return NULL;
+    }
+    return xml;
+}
+
+KvmXml *kvm_xml_read(const char *text)
+{
+    return text && strlen(text) <= KVM_XML_MAX
+               ? xmlReadMemory(text, (int)strlen(text), NULL, NULL,
+                               XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING |
+                                   XML_PARSE_NOBLANKS)
+               : NULL;
+}
+
+void kvm_xml_free(KvmXml *xml)
+{
+    if (xml)
+        xmlFreeDoc(xml);
+}
+
+const xmlNode *kvm_xml_root(const KvmXml *xml)
+{
+    return xmlDocGetRootElement(xml);
+}
+
+static const xmlNode *named(const xmlNode *node, const char *name)
+{
+    for (; node; node = node->next)
+        if (node->type == XML_ELEMENT_NODE && strcmp((const char *)node->name, name) == 0)
+            return node;
+    return NULL;
+}
+
+const xmlNode *kvm_xml_child(const xmlNode *node, const char *name)
+{
+    return node ? named(node->children, name) : NULL;
+}
+
+const xmlNode *kvm_xml_next(const xmlNode *node)
+{
+    return node ? named(node->next, (const char *)node->name) : NULL;
+}
+
+/* Entities are never expanded, so what is wanted is one text node or nothing. */
+static const char *only_text(const xmlNode *child)
+{
+    if (!child || child->type != XML_TEXT_NODE || child->next)
+        return NULL;
+    return (const char *)child->content;
+}
+
+const char *kvm_xml_attribute(const xmlNode *node, const char *name)
+{
+    for (const xmlAttr *attribute = node ? node->properties : NULL; attribute;
+         attribute = attribute->next)
+        if (strcmp((const char *)attribute->name, name) == 0)
+            return only_text(attribute->children);
+    return NULL;
+}
+
+const char *kvm_xml_text(const xmlNode *node)
+{
+    return node ? only_text(node->children) : NULL;
+}
+
+gboolean kvm_xml_number(const char *text, guint64 *out)
+{
+    return text && g_ascii_string_to_unsigned(text, 10, 0, G_MAXUINT64, out, NULL);
+}
+
+gboolean kvm_xml_bytes(const xmlNode *node, guint64 *out)
+{
+    static const struct {
+        const char *unit;
+        guint64 bytes;
+    } units[] = {
+        {"b", 1},          {"bytes", 1},        {"KB", 1000},
+        {"k", 1u << 10},   {"KiB", 1u << 10},   {"MB", 1000000},
+        {"M", 1u << 20},   {"MiB", 1u << 20},   {"GB", 1000000000},
+        {"G", 1u << 30},   {"GiB", 1u << 30},   {"TB", G_GUINT64_CONSTANT(1000000000000)},
+        {"T", 1ull << 40}, {"TiB", 1ull << 40},
+    };
+    guint64 value, factor = 1u << 10;
+    if (!kvm_xml_number(kvm_xml_text(node), &value))
+        return FALSE;
+    const char *unit = kvm_xml_attribute(node, "unit");
+    for (size_t i = 0; unit && i < G_N_ELEMENTS(units); i++)
+        if (strcmp(units[i].unit, unit) == 0)
+            factor = units[i].bytes;
+    return g_uint64_checked_mul(out, value, factor);
+}
+
+static gboolean agent_connected(const xmlNode *devices)
+{
+    XML_EACH (channel, devices, "channel") {
+        const xmlNode *target = kvm_xml_child(channel, "target");
+        if (g_strcmp0(kvm_xml_attribute(target, "name"), "org.qemu.guest_agent.0") == 0)
+            return g_strcmp0(kvm_xml_attribute(target, "state"), "connected") == 0;
+    }
+    return FALSE;
+}
+
+KvmXmlBrief kvm_xml_brief(const KvmXml *xml)
+{
+    KvmXmlBrief brief = {0};
+    const xmlNode *root = kvm_xml_root(xml);
+    const xmlNode *vcpu = kvm_xml_child(root, "vcpu");
+    guint64 count;
+    if ((kvm_xml_number(kvm_xml_attribute(vcpu, "current"), &count) ||
+         kvm_xml_number(kvm_xml_text(vcpu), &count)) &&
+        count <= G_MAXUINT16)
+        brief.vcpus = (int)count;
+    (void)kvm_xml_bytes(kvm_xml_child(root, "memory"), &brief.memory_max);
+    brief.agent = agent_connected(kvm_xml_child(root, "devices"));
+    return brief;
+}
+
+char *kvm_xml_nvram(const KvmXml *xml, const char *name)
+{
+    static const char *const endings[] = {"_VARS.fd", "_VARS.qcow2"};
+    const xmlNode *os = kvm_xml_child(kvm_xml_root(xml), "os");
+    const char *path = kvm_xml_text(kvm_xml_child(os, "nvram"));
+    if (path)
+        return g_strdup(path);
+    if (g_strcmp0(kvm_xml_attribute(os, "firmware"), "efi") != 0)
+        return NULL;
+    for (size_t i = 0; i < G_N_ELEMENTS(endings); i++) {
+        g_autofree char *made =
+            g_strconcat("/var/lib/libvirt/qemu/nvram/", name, endings[i], NULL);
+        if (g_file_test(made, G_FILE_TEST_EXISTS))
+            return g_steal_pointer(&made);
+    }
+    return NULL;
+}
+
+char *kvm_xml_tpm(const KvmXml *xml)
+{
+    const xmlNode *root = kvm_xml_root(xml), *devices = kvm_xml_child(root, "devices");
+    const xmlNode *backend = kvm_xml_child(kvm_xml_child(devices, "tpm"), "backend");
+    const char *uuid = kvm_xml_text(kvm_xml_child(root, "uuid"));
+    gboolean old = g_strcmp0(kvm_xml_attribute(backend, "version"), "1.2") == 0;
+    if (!uuid || g_strcmp0(kvm_xml_attribute(backend, "type"), "emulator") != 0)
+        return NULL;
+    return g_build_filename("/var/lib/libvirt/swtpm", uuid,
+                            old ? "tpm1.2/tpm-00.permall" : "tpm2/tpm2-00.permall", NULL);
+}

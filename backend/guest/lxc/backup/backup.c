@@ -1,0 +1,442 @@
+/* Backing up a container's files.
+ *
+ * Where its volumes are subvolumes of btrfs, one that runs is read from snapshots of them.
+ * Else, and where a snapshot lacks nested subvolumes or mounts, it is read twice: first while
+ * it works, then, frozen for a moment, only what has changed since. So the backup is as of one
+ * moment, and the pause is short: after half a minute the container goes on in any case.
+ */
+#include "backend/guest/backup/backup.h"
+#include "backend/base/error.h"
+#include "backend/guest/backup/boot_test.h"
+#include "backend/guest/backup/guard.h"
+#include "backend/guest/backup/restore.h"
+#include "backend/guest/lxc/act.h"
+#include "backend/guest/lxc/spec/config.h"
+#include "backend/guest/lxc/spec/mounts.h"
+#include "backend/guest/lxc/spec/spec.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/image/copy.h"
+#include "backend/storage/tree/subvolume.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <mntent.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define METADATA "root" GUEST_BACKUP_METADATA
+#define PAYLOAD  "root" GUEST_BACKUP_PAYLOAD
+#define STAMPS   "root" GUEST_BACKUP_STAMPS
+
+enum { SUBVOLUME_INODE = 256, PASSES_MAX = 3 };
+static const gint64 PAUSE_MAX_US = 30000000;
+
+typedef struct {
+    GuestBackup *backup;
+    LxcHandle *handle;
+    const json_t *storages;
+    json_t *limits; /* for BackupInfo */
+    ArchiveIds ids;
+    GArray *volumes;   /* of ArchiveVolume, whose paths and directories it owns */
+    GPtrArray *mounts; /* the LxcMount of each */
+    /* How they were when they were read last: by the backup before, or by an earlier pass. */
+    Archive archive;
+    ArchiveStats stats;
+    GPtrArray *omitted;
+} Saving;
+
+static void volume_clear(gpointer data)
+{
+    ArchiveVolume *volume = data;
+    g_free((gpointer)(gintptr)volume->path);
+    if (volume->directory >= 0)
+        (void)close(volume->directory);
+}
+
+static void saving_clear(Saving *saving)
+{
+    archive_clear(&saving->archive);
+    json_decref(saving->limits);
+    g_array_unref(saving->volumes);
+    g_ptr_array_unref(saving->mounts);
+    g_ptr_array_unref(saving->omitted);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Saving, saving_clear)
+
+static ArchiveVolume *volume_at(const Saving *saving, guint place)
+{
+    return &g_array_index(saving->volumes, ArchiveVolume, place);
+}
+
+static const char *source_at(const Saving *saving, guint place)
+{
+    return ((const LxcMount *)saving->mounts->pdata[place])->source;
+}
+
+static gboolean open_volume_at(ArchiveVolume *volume, const char *path, GError **error)
+{
+    if (volume->directory >= 0)
+        (void)close(volume->directory);
+    volume->directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return volume->directory >= 0 || wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                                               "%s can't be read: %s", path, g_strerror(errno));
+}
+
+/* place: among all its mounts. */
+static gboolean add_volume(Saving *saving, LxcMount *mount, guint place, GError **error)
+{
+    g_autofree char *inside = g_canonicalize_filename(mount->inside, "/");
+    g_autofree char *name = guest_backup_tree_name(place, "");
+    g_auto(StorageHandle) handle = {0};
+    for (guint i = 0; i < saving->volumes->len; i++)
+        if (g_str_equal(volume_at(saving, i)->path, inside + 1))
+            return wire_fail(error, WIRE_ERROR_STATE,
+                             "the container can't be saved: its configuration mounts more than "
+                             "one volume at %s",
+                             inside);
+    g_array_append_val(saving->volumes, ((ArchiveVolume){g_strdup(inside + 1), -1}));
+    g_ptr_array_add(saving->mounts, mount);
+    ArchiveVolume *volume = volume_at(saving, saving->volumes->len - 1);
+    /* The handle first: getting it mounts the volume. */
+    if (!storage_handle_at_tree(saving->storages, mount->source, &handle, error) ||
+        !open_volume_at(volume, mount->source, error))
+        return FALSE;
+    guint64 limit = handle.size ? handle.size : storage_tree_limit(mount->source);
+    json_object_set_new(saving->limits, name, json_integer((json_int_t)limit));
+    volume->volume = archive_volume(volume->directory);
+    return TRUE;
+}
+
+static gboolean open_volumes(Saving *saving, const GPtrArray *mounts, GError **error)
+{
+    GuestBackup *backup = saving->backup;
+    Archive *old = &saving->archive;
+    for (guint i = 0; i < mounts->len; i++) {
+        LxcMount *mount = mounts->pdata[i];
+        if (!mount->own)
+            job_log(backup->job, "%s is not saved: it is the node's directory %s",
+                    mount->inside, mount->source);
+        else if (!wire_strings_contain(backup->info.excluded_disks, mount->inside) &&
+                 !add_volume(saving, mount, i, error))
+            return FALSE;
+    }
+    old->session = backup->before ? backup->before->session : NULL;
+    old->stamps = guest_backup_known(backup, STAMPS);
+    old->metadata = old->stamps ? guest_backup_known(backup, METADATA) : NULL;
+    old->payload = old->metadata ? guest_backup_known(backup, PAYLOAD) : NULL;
+    return TRUE;
+}
+
+/* It may take long, so never while the container is frozen. */
+static void flush_volumes(const Saving *saving)
+{
+    for (guint i = 0; i < saving->volumes->len; i++)
+        volume_at(saving, i)->settled = archive_settle(volume_at(saving, i)->directory);
+}
+
+/* One pass over all of them. from, to: percent. */
+static gboolean read_volumes(Saving *saving, double from, double to, GError **error)
+{
+    GuestBackup *backup = saving->backup;
+    g_auto(Archive) before = saving->archive;
+    const ArchiveSource source = {.volumes = volume_at(saving, 0),
+                                  .volume_count = saving->volumes->len,
+                                  .ids = &saving->ids,
+                                  .before = before.payload ? &before : NULL,
+                                  .use_all = from > 0,
+                                  .session = backup->writer->session,
+                                  .packer = backup->packer,
+                                  .job = backup->job,
+                                  .from = from,
+                                  .to = to,
+                                  .expected = before.payload ? before.payload->size : 0,
+                                  .omitted = saving->omitted,
+                                  .exclude = backup->exclude_paths};
+    g_ptr_array_set_size(saving->omitted, 0);
+    gboolean good = archive_write(&source, &saving->archive, &saving->stats, error);
+    if (!packer_wait(backup->packer, good ? error : NULL) || !good)
+        return FALSE;
+    backup->info.read += (gint64)saving->stats.read;
+    return TRUE;
+}
+
+typedef struct {
+    LxcHandle *handle;
+    const Job *job;
+    gint64 start;
+} Pause;
+
+static gboolean has_to_end(gpointer user)
+{
+    const Pause *pause = user;
+    return g_get_monotonic_time() - pause->start > PAUSE_MAX_US ||
+           !job_continue(pause->job, NULL);
+}
+
+static void let_go(gpointer user)
+{
+    const Pause *pause = user;
+    if (lxc_act_thaw(pause->handle))
+        job_warn(pause->job,
+                 "the container was resumed before all its changes were read, so the "
+                 "backup may not show one single moment: is the backup storage slow?");
+}
+
+/* Does the work while the container stands still. The container goes on whatever happens. */
+static gboolean while_frozen(Saving *saving, gboolean (*work)(Saving *saving, GError **error),
+                             GError **error)
+{
+    LxcHandle *handle = saving->handle;
+    GuestBackup *backup = saving->backup;
+    const Job *job = backup->job;
+    if (!backup->on_pause(backup, TRUE, error) ||
+        !guest_backup_note(backup, json_pack("{s:b}", "frozen", 1), error))
+        return FALSE;
+    if (!handle->freeze(handle)) {
+        lxc_act_fail(handle, "frozen for a moment", error);
+        return FALSE;
+    }
+    Pause pause = {handle, job, g_get_monotonic_time()};
+    GuestGuard *guard = guest_guard_start(has_to_end, let_go, &pause);
+    /* A bandwidth limit would make the pause longer. */
+    const Job unlimited = job_limited(job, 0, &(JobLimit){0});
+    backup->job = &unlimited;
+    gboolean good = work(saving, error);
+    backup->job = job;
+    gboolean thawed = guest_guard_stop(guard) || lxc_act_thaw(handle);
+    job_log(job, "it stood still for %.1f s",
+            (double)(g_get_monotonic_time() - pause.start) / G_USEC_PER_SEC);
+    if (!thawed && good)
+        lxc_act_fail(handle, "resumed", error);
+    return good && thawed && backup->on_pause(backup, FALSE, error);
+}
+
+static gboolean read_again(Saving *saving, GError **error)
+{
+    return read_volumes(saving, 90, 97, error);
+}
+
+/* ---- from snapshots ---- */
+
+static gboolean has_mounts_below(const char *source)
+{
+    g_autofree char *real = realpath(source, NULL);
+    g_autofree char *prefix = g_strconcat(real ? real : source, "/", NULL);
+    FILE *table = setmntent("/proc/self/mounts", "re");
+    struct mntent entry;
+    char line[2 * PATH_MAX];
+    gboolean found = !table;
+    while (!found && getmntent_r(table, &entry, line, sizeof line))
+        found = g_str_has_prefix(entry.mnt_dir, prefix);
+    if (table)
+        (void)endmntent(table);
+    return found;
+}
+
+static gboolean are_subvolumes(const Saving *saving)
+{
+    struct statx status;
+    for (guint i = 0; i < saving->volumes->len; i++) {
+        int directory = volume_at(saving, i)->directory;
+        /* The snapshot lies beside it, which must be the same file system. */
+        if (!subvolume_is_here(directory) || has_mounts_below(source_at(saving, i)) ||
+            statx(directory, "", AT_EMPTY_PATH, STATX_INO, &status) < 0 ||
+            status.stx_ino != SUBVOLUME_INODE || status.stx_attributes & STATX_ATTR_MOUNT_ROOT)
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* Removes the snapshot beside a volume, and takes a new one of `from` unless that is -1. The
+ * path of that one, or NULL with errno. */
+static char *renew_snapshot(const LxcMount *mount, int from)
+{
+    g_autofree char *above = g_path_get_dirname(mount->source),
+                    *base = g_path_get_basename(mount->source);
+    g_autofree char *name = g_strconcat(".gantry-backup-", base, NULL);
+    int folder = open(above, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (folder < 0)
+        return NULL;
+    if (subvolume_is_here(folder))
+        (void)subvolume_destroy(folder, name);
+    int problem = from < 0 ? ENOENT : subvolume_copy(folder, name, from, TRUE);
+    (void)close(folder);
+    errno = problem;
+    return problem ? NULL : g_build_filename(above, name, NULL);
+}
+
+static void remove_snapshots(const GPtrArray *mounts)
+{
+    for (guint i = 0; i < mounts->len; i++)
+        if (((const LxcMount *)mounts->pdata[i])->own)
+            g_free(renew_snapshot(mounts->pdata[i], -1));
+}
+
+static gboolean take_snapshots(Saving *saving, GError **error)
+{
+    for (guint i = 0; i < saving->volumes->len; i++) {
+        ArchiveVolume *volume = volume_at(saving, i);
+        g_autofree char *path = renew_snapshot(saving->mounts->pdata[i], volume->directory);
+        if (!path)
+            wire_error_set(error, WIRE_ERROR_STORAGE, "btrfs takes no snapshot of %s: %s",
+                           source_at(saving, i), g_strerror(errno));
+        if (!path || !open_volume_at(volume, path, error))
+            return FALSE;
+    }
+    job_log(saving->backup->job, "its files are read from a snapshot");
+    return TRUE;
+}
+
+static gboolean leave_snapshots(Saving *saving, GError **error)
+{
+    job_log(saving->backup->job,
+            "a snapshot lacks nested subvolumes: the container is read again");
+    for (guint i = 0; i < saving->volumes->len; i++)
+        if (!open_volume_at(volume_at(saving, i), source_at(saving, i), error))
+            return FALSE;
+    return TRUE;
+}
+
+/* ---- the whole ---- */
+
+static gboolean is_running(const Saving *saving)
+{
+    return g_strcmp0(saving->handle->state(saving->handle), "RUNNING") == 0;
+}
+
+/* If the last pass met nothing newer than its beginning, it has read the trees as they were
+ * then. */
+static gboolean has_changed_since(const Saving *saving, gint64 time)
+{
+    return saving->stats.newest > time || saving->stats.torn > 0;
+}
+
+/* Somebody may start or stop the container during any pass. */
+static gboolean read_all(Saving *saving, GError **error)
+{
+    double done = 0;
+    if (is_running(saving) && are_subvolumes(saving)) {
+        flush_volumes(saving);
+        if (!while_frozen(saving, take_snapshots, error) || !read_volumes(saving, 0, 90, error))
+            return FALSE;
+        if (saving->stats.hollow == 0)
+            return TRUE;
+        if (!leave_snapshots(saving, error))
+            return FALSE;
+        done = 90;
+    }
+    for (int pass = 0; pass < PASSES_MAX; pass++) {
+        gint64 now = g_get_real_time();
+        flush_volumes(saving);
+        if (!read_volumes(saving, pass ? 90 : done, 90, error))
+            return FALSE;
+        if (is_running(saving))
+            return while_frozen(saving, read_again, error);
+        if (!has_changed_since(saving, now))
+            return TRUE;
+    }
+    job_warn(saving->backup->job,
+             "the container does not run, but its files keep changing or have times in the "
+             "future: the backup may not show one single moment");
+    return TRUE;
+}
+
+static gboolean finish(const Saving *saving, GError **error)
+{
+    GuestBackup *backup = saving->backup;
+    backup->info.size = (gint64)saving->stats.bytes;
+    if (saving->stats.torn > 0)
+        job_warn(backup->job, "%u files changed while they were read", saving->stats.torn);
+    for (guint i = 0; i < saving->omitted->len; i++)
+        job_warn(backup->job, "the backup lacks what is in /%s",
+                 (char *)saving->omitted->pdata[i]);
+    return backup_writer_add_index(backup->writer, METADATA, saving->archive.metadata, error) &&
+           backup_writer_add_index(backup->writer, PAYLOAD, saving->archive.payload, error) &&
+           backup_writer_add_index(backup->writer, STAMPS, saving->archive.stamps, error) &&
+           guest_backup_finish(backup, error);
+}
+
+static LxcHandle *open_container(const GuestSettings *settings, const char *native,
+                                 char **config, GError **error)
+{
+    const char *path;
+    g_autofree char *name = NULL;
+    *config = lxc_native_split(settings, native, &path, &name, error)
+                  ? lxc_config_load(path, name, error)
+                  : NULL;
+    return *config ? lxc_handle_open(path, name, error) : NULL;
+}
+
+/* A file that the configuration includes may name the root file system. */
+static char *with_root(LxcHandle *handle, const char *config)
+{
+    g_autofree char *own = lxc_config_find(config, "lxc.rootfs.path");
+    g_autofree char *root = own ? NULL : lxc_handle_item(handle, "lxc.rootfs.path");
+    return root ? lxc_config_set(config, "lxc.rootfs.path", root) : g_strdup(config);
+}
+
+static gboolean lxc_backup(const GuestSettings *settings, const char *native,
+                           GuestBackup *backup, GError **error)
+{
+    g_autofree char *written = NULL;
+    g_autoptr(LxcHandle) handle = open_container(settings, native, &written, error);
+    if (!handle)
+        return FALSE;
+    g_autofree char *config = with_root(handle, written);
+    g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
+    g_auto(Saving) saving = {backup,
+                             handle,
+                             settings->storages,
+                             .limits = json_object(),
+                             .ids = guest_restorer_lxc.ids(config),
+                             .volumes = g_array_new(FALSE, FALSE, sizeof(ArchiveVolume)),
+                             .mounts = g_ptr_array_new(),
+                             .omitted = g_ptr_array_new_with_free_func(g_free)};
+    g_array_set_clear_func(saving.volumes, volume_clear);
+    if (!lxc_mounts_find(mounts, "/"))
+        return wire_fail(
+            error, WIRE_ERROR_UNAVAILABLE,
+            "only containers whose root file system is a directory can be saved so far");
+    g_autofree char *uuid = lxc_config_uuid(config);
+    g_autoptr(GuestSpec) spec = lxc_spec_read(config);
+    guest_backup_exclude(backup, spec);
+    backup->info.uuid = uuid;
+    backup->info.limits = saving.limits;
+    backup->definition = config;
+    backup_writer_begin_index(backup->writer, PAYLOAD);
+    gboolean good = backup_writer_add_blob(backup->writer, guest_saver_lxc.definition, config,
+                                           strlen(config), error) &&
+                    open_volumes(&saving, mounts, error) && read_all(&saving, error) &&
+                    finish(&saving, error);
+    remove_snapshots(mounts);
+    return good;
+}
+
+static gboolean lxc_backup_recover(const GuestSettings *settings, const char *native,
+                                   const json_t *note, const Job *job, GError **error)
+{
+    g_autofree char *config = NULL;
+    g_autoptr(LxcHandle) handle = wire_get_boolean(note, "frozen", FALSE)
+                                      ? open_container(settings, native, &config, NULL)
+                                      : NULL;
+    if (!handle)
+        return TRUE;
+    if (handle->is_running(handle) && !lxc_act_thaw(handle)) {
+        lxc_act_fail(handle, "resumed", error);
+        return FALSE;
+    }
+    g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
+    remove_snapshots(mounts);
+    return TRUE;
+}
+
+const GuestSaver guest_saver_lxc = {
+    .definition = "config.lxc.blob",
+    .save = lxc_backup,
+    .save_recover = lxc_backup_recover,
+    .restorer = &guest_restorer_lxc,
+    .tester = &guest_boot_tester_lxc,
+};

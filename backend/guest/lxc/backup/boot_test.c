@@ -1,0 +1,111 @@
+/* A container's boot test (guest/backup/boot_test.h). The test's directory is its LXC path. */
+#include "backend/guest/backup/boot_test.h"
+
+#include "backend/base/error.h"
+#include "backend/guest/lxc/act.h"
+#include "backend/guest/lxc/spec/config.h"
+#include "backend/guest/lxc/spec/mounts.h"
+
+#include <fcntl.h>
+#include <glib-unix.h>
+#include <string.h>
+#include <unistd.h>
+
+#define SHIPPED "/usr/share/lxc/config/"
+
+/* Lines that name nothing of the node. */
+static const char harmless[] =
+    "^\\s*lxc\\.((arch|uts\\.name|idmap|init\\.(cmd|cwd|uid|gid)|environment|signal\\.\\w+|"
+    "cap\\.\\w+|tty\\.\\w+|pty\\.max|autodev|apparmor\\.(profile|allow_\\w+)|mount\\.auto|"
+    "prlimit\\.\\w+|cgroup2?\\.(memory|pids)\\.[\\w.]+)\\s*=|"
+    "include\\s*=\\s*" SHIPPED "nesting\\.conf\\s*$|"
+    "mount\\.entry\\s*=\\s*\\w+\\s+\\w[\\w/-]*\\s+(tmpfs|proc|sysfs|mqueue)\\s+(?!.*bind))";
+
+/* common.conf denies all devices but the harmless ones. */
+static char *write_config(const GuestSpec *spec, const char *console)
+{
+    GString *config = g_string_new("lxc.include = " SHIPPED "common.conf\n");
+    g_auto(GStrv) lines = g_strsplit_set(spec->definition, "\r\n", -1);
+    if (spec->unprivileged)
+        g_string_append(config, "lxc.include = " SHIPPED "userns.conf\n");
+    for (char **line = lines; *line; line++)
+        if (g_regex_match_simple(harmless, *line, G_REGEX_RAW, 0))
+            g_string_append_printf(config, "%s\n", *line);
+    g_string_append_printf(config, "lxc.net.0.type = empty\nlxc.console.logfile = %s\n",
+                           console);
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        if (disk->own && g_str_equal(disk->path, "/")) {
+            lxc_mounts_move(config, &(LxcMount){0}, disk->source);
+        } else if (disk->own) {
+            g_autofree char *text = lxc_mounts_add(config->str, disk->path, disk->source);
+            g_string_assign(config, text);
+        }
+    }
+    return g_string_free(config, FALSE);
+}
+
+static gboolean act(const BootTest *test, GuestAct which, GError **error)
+{
+    const GuestSettings settings = {.lxc_paths = (const char *const[]){test->path, NULL}};
+    g_autofree char *native = g_build_filename(test->path, test->name, NULL);
+    g_autoptr(json_t) params = json_object(), result = NULL;
+    return lxc_act(&settings, native, which, params, test->job, &result, error);
+}
+
+/* A system asks for the login on its console, on its first terminal, or on both. */
+static void watch(BootTest *test, LxcHandle *handle, const char *path)
+{
+    int console = open(path, O_RDONLY | O_CLOEXEC), number = 1, terminal = -1;
+    int lease = handle->console_getfd(handle, &number, &terminal);
+    if (lease >= 0)
+        (void)g_unix_set_fd_nonblocking(terminal, TRUE, NULL);
+    while (boot_test_goes_on(test)) {
+        boot_test_read(test, console);
+        boot_test_read(test, lease >= 0 ? terminal : -1);
+        if (!handle->is_running(handle))
+            boot_test_decide(test, FALSE, "it stopped");
+    }
+    const int descriptors[] = {console, terminal, lease};
+    for (size_t i = 0; i < G_N_ELEMENTS(descriptors); i++)
+        if (descriptors[i] >= 0)
+            (void)close(descriptors[i]);
+}
+
+static gboolean boot(BootTest *test, const GuestSource *source, const GuestSpec *spec,
+                     GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autofree char *native = g_build_filename(test->path, test->name, NULL);
+    g_autofree char *console = g_build_filename(test->path, "console", NULL);
+    g_autofree char *config = write_config(spec, console);
+    if (!lxc_config_create(native, config, error))
+        return FALSE;
+    if (!act(test, GUEST_ACT_START, &failure)) {
+        /* The configuration is known to be good, so its files are at fault: no init, say. */
+        if (wire_error_code(failure) == WIRE_ERROR_FAILED)
+            test->verdict.text = g_strdup(failure->message);
+        else
+            g_propagate_error(error, g_steal_pointer(&failure));
+        return test->verdict.text != NULL;
+    }
+    g_autoptr(LxcHandle) handle = lxc_handle_open(test->path, test->name, error);
+    if (handle)
+        watch(test, handle, console);
+    return handle != NULL;
+}
+
+static gboolean stop(const BootTest *test, GError **error)
+{
+    g_autoptr(LxcHandle) handle = lxc_handle_open(test->path, test->name, NULL);
+    /* It may end by itself at any moment, so only the outcome counts. */
+    if (handle && handle->is_running(handle))
+        (void)handle->stop(handle);
+    if (handle)
+        lxc_act_settle(test->path, test->name);
+    return !handle || !handle->is_running(handle) ||
+           wire_fail(error, WIRE_ERROR_FAILED,
+                     "the copy can't be stopped: run 'lxc-stop -k -P %s %s'", test->path,
+                     test->name);
+}
+
+const GuestBootTester guest_boot_tester_lxc = {boot, stop};

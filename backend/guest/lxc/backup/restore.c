@@ -1,0 +1,353 @@
+/* The end of a container's restore (guest/backup/restore.h): its configuration, which names the
+ * new volumes from one moment to the next. */
+#include "backend/guest/backup/restore.h"
+
+#include "backend/base/error.h"
+#include "backend/base/program.h"
+#include "backend/guest/lxc/act.h"
+#include "backend/guest/lxc/identity.h"
+#include "backend/guest/lxc/migration/move_check.h"
+#include "backend/guest/lxc/root.h"
+#include "backend/guest/lxc/spec/config.h"
+#include "backend/guest/lxc/spec/spec.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { TOOL_SECONDS = 30 };
+
+/* ---- users ---- */
+
+/* newuidmap lets root map only the ids that a file of the node gives to it. */
+static void grant_range(const Job *job, gboolean users, guint64 first, guint64 count)
+{
+    const char *path = users ? "/etc/subuid" : "/etc/subgid";
+    g_autofree char *given = NULL;
+    g_autoptr(GError) failure = NULL;
+    if (g_file_get_contents(path, &given, NULL, NULL) && lxc_subids_hold(given, first, count))
+        return;
+    g_autofree char *range =
+        g_strdup_printf("%" G_GUINT64_FORMAT "-%" G_GUINT64_FORMAT, first, first + count - 1);
+    const char *argv[] = {"usermod", users ? "--add-subuids" : "--add-subgids", range, "root",
+                          NULL};
+    if (program_run(argv, TOOL_SECONDS, NULL, &failure))
+        job_warn(
+            job,
+            "the container needs the ids %s, which %s now gives to root: check that it gives "
+            "them to no other user",
+            range, path);
+    else
+        job_warn(job, "the container can't start before %s gives the ids %s to root: %s", path,
+                 range, failure->message);
+}
+
+typedef struct {
+    gboolean users;
+    guint64 inside, first, count;
+} IdMap;
+
+/* A line is "u 0 100000 65536": kind, first id inside, first id outside, how many. */
+static gboolean read_map(const char *line, IdMap *map)
+{
+    g_auto(GStrv) fields = g_regex_split_simple("[ \t]+", line, G_REGEX_RAW, 0);
+    map->users = *line == 'u';
+    return g_strv_length(fields) == 4 &&
+           g_ascii_string_to_unsigned(fields[1], 10, 0, G_MAXUINT32, &map->inside, NULL) &&
+           g_ascii_string_to_unsigned(fields[2], 10, 1, G_MAXUINT32, &map->first, NULL) &&
+           g_ascii_string_to_unsigned(fields[3], 10, 1, G_MAXUINT32, &map->count, NULL);
+}
+
+static void grant_ids(const Job *job, const char *config)
+{
+    g_auto(GStrv) lines = lxc_config_all(config, "lxc.idmap");
+    IdMap map;
+    for (char **line = lines; *line; line++)
+        if (read_map(*line, &map))
+            grant_range(job, map.users, map.first, map.count);
+}
+
+static ArchiveIds read_ids(const char *config)
+{
+    g_auto(GStrv) lines = lxc_config_all(config, "lxc.idmap");
+    ArchiveIds ids = {0};
+    IdMap map;
+    for (char **line = lines; *line && ids.count < G_N_ELEMENTS(ids.ranges); line++)
+        if (read_map(*line, &map))
+            ids.ranges[ids.count++] = (ArchiveIdRange){!map.users, (guint32)map.inside,
+                                                       (guint32)map.first, (guint32)map.count};
+    return ids;
+}
+
+/* ---- a source's own map ---- */
+
+enum { NODE_IDS = 100000 /* those below are the node's own */, MAP_LINES = 64 };
+
+/* *reaches: it gives the container some of the node's own IDs. */
+static gboolean is_whole_map(GStrv lines, gboolean *reaches)
+{
+    gboolean user = FALSE, group = FALSE;
+    IdMap map;
+    for (char **line = lines; *line; line++) {
+        if (!g_regex_match_simple("^[ug][ \t0-9]+$", *line, G_REGEX_RAW, 0) ||
+            !read_map(*line, &map) || MAX(map.inside, map.first) + map.count > G_MAXUINT32)
+            return FALSE;
+        user |= map.users && map.inside == 0;
+        group |= !map.users && map.inside == 0;
+        *reaches |= map.first < NODE_IDS;
+    }
+    return user && group && g_strv_length(lines) <= MAP_LINES;
+}
+
+static gboolean takes_map(const GuestRestore *restore)
+{
+    GuestSource *source = restore->source;
+    gboolean reaches = FALSE;
+    if (!source->id_map)
+        return FALSE;
+    if (!is_whole_map(source->id_map, &reaches)) {
+        guest_source_warn(source, "its lxc.idmap is left out, since it is not valid or maps to "
+                                  "the node's root: it gets this node's usual map");
+        return FALSE;
+    }
+    g_autofree char *text = g_strjoinv(", ", source->id_map);
+    if (!reaches || restore->trusted) {
+        guest_source_change(source, "it keeps its map of users and groups: %s", text);
+        return TRUE;
+    }
+    g_ptr_array_add(
+        restore->imported ? source->refusals : source->warnings,
+        g_strdup_printf("its lxc.idmap gives it users or groups of the node, and is "
+                        "taken only with --trust: %s",
+                        text));
+    return FALSE;
+}
+
+static char *describe(const GuestRestore *restore, GError **error)
+{
+    GuestSpec *spec = restore->source->spec;
+    const gboolean has_own = takes_map(restore);
+    LxcMapping usual;
+    /* A plan changes nothing, so root gets its first IDs only in define(). */
+    if (!has_own && restore->imported && spec->unprivileged && lxc_mapping_foresee(&usual))
+        return g_string_free(lxc_spec_write_new(spec, usual.first, usual.count), FALSE);
+    if (!has_own)
+        return guest_driver_lxc.spec_definition(restore->settings, spec, restore->job, error);
+    g_autoptr(GString) config = lxc_spec_write_new(spec, 1, 1);
+    g_autofree char *lines = g_strjoinv("\nlxc.idmap = ", restore->source->id_map);
+    (void)g_string_replace(config, "u 0 1 1\nlxc.idmap = g 0 1 1", lines, 1);
+    return g_strdup(config->str);
+}
+
+/* ---- privileged or not ---- */
+
+#define COMMON "lxc.include = /usr/share/lxc/config/common.conf\n"
+
+/* The lines that lxc_spec_write_new() has for an unprivileged container come or go. */
+static gboolean write_map(GString *config, gboolean unprivileged, const Job *job,
+                          GError **error)
+{
+    static const char *const lines =
+        "^[ \t]*lxc\\.(idmap[ \t]*=.*|include[ \t]*=.*[/.]userns\\.conf|"
+        "mount\\.auto = sys:mixed)[ \t]*(\n|\\z)";
+    LxcMapping map;
+    if (!unprivileged) {
+        g_autoptr(GRegex) regex = g_regex_new(lines, G_REGEX_MULTILINE | G_REGEX_RAW, 0, NULL);
+        g_autofree char *text =
+            g_regex_replace_literal(regex, config->str, -1, 0, "", 0, error);
+        return text && g_string_assign(config, text);
+    }
+    if (!lxc_mapping_find(&map, job, error))
+        return FALSE;
+    g_autofree char *mapped = g_strdup_printf(
+        COMMON "lxc.include = /usr/share/lxc/config/userns.conf\n"
+               "lxc.idmap = u 0 %u %u\nlxc.idmap = g 0 %u %u\nlxc.mount.auto = sys:mixed\n",
+        map.first, map.count, map.first, map.count);
+    return g_string_replace(config, COMMON, mapped, 1) == 1 ||
+           wire_fail_field(error, WIRE_ERROR_STATE, "unprivileged",
+                           "its configuration does not include LXC's common.conf, so it is not "
+                           "converted: restore a backup in vzdump's format");
+}
+
+/* Devices and raw lines are written anew, since only a privileged container has rules for
+ * devices. */
+static gboolean convert_definition(GuestSpec *spec, gboolean unprivileged, const Job *job,
+                                   GError **error)
+{
+    g_autoptr(GString) config = g_string_new(spec->definition);
+    g_autoptr(GuestSpec) whole = lxc_spec_read(config->str), bare = guest_spec_copy(whole);
+    g_autofree char *own = lxc_config_find(whole->lxc ? whole->lxc : "", "lxc.idmap");
+    if (own)
+        return wire_fail_field(error, WIRE_ERROR_STATE, "unprivileged",
+                               "it has an lxc.idmap of its own, and so stays unprivileged");
+    bare->devices = NULL;
+    bare->lxc = NULL;
+    lxc_spec_write(config, whole, bare);
+    if (!write_map(config, unprivileged, job, error))
+        return FALSE;
+    bare->unprivileged = whole->unprivileged = unprivileged;
+    lxc_spec_write(config, bare, whole);
+    spec->definition = guest_spec_keep(spec, config->str);
+    return TRUE;
+}
+
+static gboolean convert(const GuestRestore *restore, gboolean unprivileged, GError **error)
+{
+    GuestSource *source = restore->source;
+    if (source->spec->definition &&
+        !convert_definition(source->spec, unprivileged, restore->job, error))
+        return FALSE;
+    if (source->id_map)
+        guest_source_warn(source, "its lxc.idmap is left out, since it becomes privileged");
+    g_clear_pointer(&source->id_map, g_strfreev);
+    GUEST_SET(source->spec, unprivileged, unprivileged);
+    guest_source_change(source,
+                        "it is %sprivileged now; the owners of files in directories of the "
+                        "node are as they were",
+                        unprivileged ? "un" : "");
+    return TRUE;
+}
+
+/* ---- the configuration ---- */
+
+/* Hooks, scripts, and included files that may have some; but not those that come with LXC.
+ * And the raw lines, which only an admin may have set. Only the key is returned: viewers read
+ * the refusal, and the value may be a secret. */
+static char *find_privilege(const char *config)
+{
+    static const char program[] = "^\\s*lxc\\.(hook|include|net\\S*script)";
+    static const char shipped[] = "^[^=]*=\\s*/usr/share/lxc(fs)?(/\\w[\\w.-]*)+/?\\s*$";
+    g_autofree char *valid = g_utf8_make_valid(config, -1);
+    g_auto(GStrv) lines = g_strsplit_set(valid, "\r\n", -1);
+    for (char **line = lines; *line; line++)
+        if (g_regex_match_simple(program, *line, 0, 0) &&
+            !g_regex_match_simple(shipped, *line, 0, 0))
+            return g_strstrip(g_strndup(*line, strcspn(*line, "=")));
+    g_autoptr(GuestSpec) spec = lxc_spec_read(config);
+    if (spec->lxc)
+        return g_strstrip(g_strndup(spec->lxc, strcspn(spec->lxc, "=:\n")));
+    return spec->hookscript ? g_strconcat("hookscript: ", spec->hookscript, NULL) : NULL;
+}
+
+static gboolean check(const GuestRestore *restore, GuestSpec **present, GError **error)
+{
+    if (!restore->over)
+        return (lxc_name_valid(restore->name) &&
+                (rmdir(restore->native) == 0 || errno == ENOENT)) ||
+               wire_fail_field(error, WIRE_ERROR_CONFLICT, "name",
+                               "%s can't be a new container: choose another name",
+                               restore->native);
+    g_autofree char *path = g_path_get_dirname(restore->native);
+    g_autoptr(LxcHandle) handle = lxc_handle_open(path, restore->name, error);
+    g_autoptr(GPtrArray) snapshots = lxc_snapshot_names(restore->native);
+    if (!handle)
+        return FALSE;
+    if (snapshots->len > 0)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "container '%s' has snapshots, which belong to its files as they are: "
+                         "delete them first, or restore the backup as a new container",
+                         restore->name);
+    if (g_strcmp0(handle->state(handle), "STOPPED") != 0)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "container '%s' is not off: shut it down first", restore->name);
+    g_autofree char *config =
+        guest_driver_lxc.definition(restore->settings, restore->native, TRUE, error);
+    return config && (*present = lxc_spec_read(config));
+}
+
+/* Else it would share a volume with the original. */
+static gboolean check_volumes(const char *config, const GuestSpec *spec, GError **error)
+{
+    g_autoptr(GuestSpec) written = lxc_spec_read(config);
+    for (const GuestDiskSpec *disk = written->disks; disk; disk = disk->next)
+        if (disk->own &&
+            (guest_spec_disk(written, disk->path) != disk ||
+             g_strcmp0(disk->source, guest_spec_disk(spec, disk->path)->source) != 0))
+            return wire_fail(error, WIRE_ERROR_STATE,
+                             "the container can't be restored: its configuration mounts more "
+                             "than one directory at %s",
+                             disk->path);
+    return TRUE;
+}
+
+/* before: what the file must still be. */
+static gboolean replace_config(const GuestRestore *restore, const char *before,
+                               const char *text, GError **error)
+{
+    g_autofree char *path = g_path_get_dirname(restore->native);
+    int directory = lxc_directory_open(path, restore->name, error);
+    gboolean good = directory >= 0 && lxc_config_write(directory, before, text, error);
+    if (directory >= 0)
+        (void)close(directory);
+    return good;
+}
+
+/* lxc_config_create() gives a fresh one, under which retention would take it for another guest.
+ */
+static void restore_uuid(const GuestRestore *restore)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autofree char *fresh =
+        guest_driver_lxc.definition(restore->settings, restore->native, TRUE, &failure);
+    g_autofree char *own = fresh ? lxc_config_set_uuid(fresh, restore->uuid) : NULL;
+    if (!own || !replace_config(restore, fresh, own, &failure))
+        job_warn(restore->job, "the container has a new UUID: %s", failure->message);
+}
+
+/* The configuration with the new host name, which the files of the new root get too. */
+static char *rename_system(const GuestRestore *restore, const GuestSpec *saved,
+                           const GuestSpec *spec, const char *config)
+{
+    g_autoptr(GError) failure = NULL;
+    const GuestDiskSpec *disk = guest_spec_disk(spec, "/");
+    g_autoptr(LxcRootfs) root = disk ? lxc_rootfs_open(disk->source, &failure) : NULL;
+    if (!root || !lxc_identity_rename(root, saved->hostname ? saved->hostname : "",
+                                      restore->hostname, restore->job, &failure))
+        job_warn(restore->job,
+                 "change the host name in the container's /etc/hostname yourself: %s",
+                 failure ? failure->message : "its root is no directory");
+    return lxc_config_set(config, "lxc.uts.name", restore->hostname);
+}
+
+static gboolean define(const GuestRestore *restore, const GuestSpec *saved, GuestSpec *spec,
+                       const GuestSpec *present, GError **error)
+{
+    const char *was = restore->source->native;
+    g_autoptr(GString) config = g_string_new(saved->definition);
+    lxc_spec_write(config, saved, spec);
+    if (!check_volumes(config->str, spec, error))
+        return FALSE;
+    if (restore->imported && spec->unprivileged && !restore->source->id_map)
+        (void)lxc_mapping_find(&(LxcMapping){0}, restore->job, NULL); /* or the next warns */
+    grant_ids(restore->job, config->str);
+    g_autofree char *moved =
+        lxc_config_move(config->str, was && *was ? was : restore->native, restore->native);
+    g_autofree char *text =
+        restore->hostname ? rename_system(restore, saved, spec, moved) : g_strdup(moved);
+    if (present) {
+        g_autofree char *own =
+            present->uuid && !spec->uuid ? lxc_config_set_uuid(text, present->uuid) : NULL;
+        return replace_config(restore, present->definition, own ? own : text, error);
+    }
+    if (!restore->same_macs && g_regex_match_simple("address.*/[0-9]", text, 0, 0))
+        json_array_append_new(
+            restore->remarks,
+            json_string(
+                "it has the same fixed addresses as the old one: change them before both run"));
+    /* It would come up beside the old one, with that one's address. */
+    g_autofree char *manual = lxc_config_drop(text, "lxc.start.auto", "1");
+    if (!lxc_config_create(restore->native, manual, error))
+        return FALSE;
+    if (restore->uuid)
+        restore_uuid(restore);
+    return TRUE;
+}
+
+const GuestRestorer guest_restorer_lxc = {
+    .check = check,
+    .describe = describe,
+    .find_privilege = find_privilege,
+    .convert = convert,
+    .ids = read_ids,
+    .define = define,
+};

@@ -1,0 +1,411 @@
+#include "backend/guest/lxc/migration/move.h"
+
+#include "backend/base/error.h"
+#include "backend/base/program.h"
+#include "backend/guest/lxc/act.h"
+#include "backend/guest/lxc/needs.h"
+#include "backend/guest/lxc/observe/inspect.h"
+#include "backend/guest/lxc/root.h"
+#include "backend/guest/lxc/spec/config.h"
+#include "backend/guest/lxc/spec/mounts.h"
+#include "backend/storage/handle.h"
+#include "backend/wire/struct.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* The files of LXCPATH/NAME/snaps/SNAPSHOT (snapshot/snapshot.c), but for the list of its
+ * volumes. current: the present state came after it. */
+/* clang-format off */
+#define SNAPSHOT_RECORD(X)                                                                     \
+    X(STRING, name) X(STRING, config) X(STRING, ts) X(STRING, comment) X(STRING, parent)       \
+    X(BOOLEAN, current)
+/* clang-format on */
+WIRE_STRUCT(SnapshotRecord, snapshot_record, SNAPSHOT_RECORD)
+
+/* What a snapshot's record calls its copy of the tree at that path. */
+static char *locate_snapshot(const GuestSettings *settings, const char *path, const char *name,
+                             GError **error)
+{
+    g_auto(StorageHandle) volume = {0};
+    g_auto(StorageAddress) address = {0};
+    if (!storage_handle_at_tree(settings->storages, path, &volume, error))
+        return NULL;
+    if (!volume.driver->snapshot_locate)
+        return g_strconcat(path, "@", name, NULL);
+    return volume.driver->snapshot_locate(&volume, name, &address, error)
+               ? g_steal_pointer(&address.path)
+               : NULL;
+}
+
+/* ---- at the source ---- */
+
+/* Bytes that the file system of a directory has in use: what a copy moves at the most. */
+static guint64 tree_bytes(const char *path, MigrationVerdict *verdict)
+{
+    const guint seconds = 3600;
+    const char *const argv[] = {"du", "-sB1", "--", path, NULL};
+    g_autofree char *output = NULL;
+    g_autoptr(GError) error = NULL;
+    /* Not by its exit status: du also fails when a running container deletes a file. */
+    if (program_read(argv, seconds, &output, &error) && g_ascii_isdigit(*output))
+        return g_ascii_strtoull(output, NULL, 10);
+    migration_verdict_add(verdict, "check its storage", "the size of %s cannot be measured: %s",
+                          path, error ? error->message : "it is missing or unreadable");
+    return 0;
+}
+
+static void offer_trees(LxcHandle *handle, MigrationOffer *offer, MigrationVerdict *verdict)
+{
+    /* A file that the configuration includes may name the root file system. */
+    g_autofree char *rootfs = lxc_handle_item(handle, "lxc.rootfs.path");
+    g_autofree char *config =
+        lxc_config_set(offer->definition, "lxc.rootfs.path", rootfs ? rootfs : "");
+    g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
+    struct stat root = {0};
+    if (!lxc_mounts_find(mounts, "/"))
+        migration_verdict_add(verdict, "only containers on plain directories are moved so far",
+                              "its root file system is %s", rootfs ? rootfs : "not known");
+    for (guint i = 0; i < mounts->len; i++) {
+        const LxcMount *mount = mounts->pdata[i];
+        if (!mount->own)
+            continue;
+        if (!mount->entry)
+            (void)stat(mount->source, &root);
+        MigrationDisk *tree = migration_offer_add_disk(offer);
+        tree->target = i ? g_strdup_printf("mp%u", i - 1) : g_strdup("rootfs");
+        tree->path = g_strdup(mount->source);
+        tree->format = g_strdup("tree");
+        tree->address = (StorageAddress){.path = g_strdup(tree->path), .format = STORAGE_TREE};
+        tree->owner = root.st_uid;
+        tree->allocation = tree->size = tree_bytes(tree->path, verdict);
+    }
+}
+
+static gboolean is_offered(const MigrationOffer *offer, const char *path)
+{
+    for (guint i = 0; i < offer->disks->len; i++)
+        if (strcmp(((const MigrationDisk *)offer->disks->pdata[i])->path, path) == 0)
+            return TRUE;
+    return FALSE;
+}
+
+/* The container's directory is removed here, so nothing that the container uses may stay in it.
+ */
+static void look_at_directory(const MigrationOffer *offer, MigrationVerdict *verdict)
+{
+    g_autofree char *logless = lxc_config_set(offer->definition, "lxc.log.file", "");
+    g_autofree char *config = lxc_config_set(logless, "lxc.console.logfile", "");
+    g_autoptr(GuestNeeds) needs = guest_needs_new(NULL);
+    (void)guest_needs_begin(needs, GUEST_KIND_CT, offer->native, offer->name);
+    (void)lxc_definition_needs(config, needs, NULL);
+    g_autoptr(GDir) listing = g_dir_open(offer->native, 0, NULL);
+    const char *name;
+    while (listing && (name = g_dir_read_name(listing))) {
+        g_autofree char *path = g_build_filename(offer->native, name, NULL);
+        g_autofree char *whom = is_offered(offer, path) ? NULL : guest_needs_find(needs, path);
+        if (whom)
+            migration_verdict_add(verdict,
+                                  "put that into a volume, or where both nodes have it",
+                                  "it uses %s, which would not move with it", path);
+    }
+}
+
+static char *read_text(const char *directory, const char *name)
+{
+    g_autofree char *path = g_build_filename(directory, name, NULL);
+    char *text = NULL;
+    return g_file_get_contents(path, &text, NULL, NULL) ? text : NULL;
+}
+
+/* Only the snapshots of its present volumes go along with them. */
+static void offer_snapshot(const GuestSettings *settings, MigrationOffer *offer,
+                           const char *name, MigrationVerdict *verdict)
+{
+    g_autofree char *directory = g_build_filename(offer->native, "snaps", name, NULL);
+    g_autofree char *config = read_text(directory, "config"), *ts = read_text(directory, "ts");
+    g_autofree char *comment = read_text(directory, "comment");
+    g_autofree char *parent = lxc_snapshot_parent(directory);
+    g_autofree char *current = lxc_snapshot_parent(offer->native);
+    g_autoptr(GPtrArray) copies = lxc_snapshot_files(offer->native, name);
+    for (guint i = 0, index; i < offer->disks->len; i++) {
+        const MigrationDisk *disk = offer->disks->pdata[i];
+        g_autofree char *copy = locate_snapshot(settings, disk->path, name, NULL);
+        if (copy && g_ptr_array_find_with_equal_func(copies, copy, g_str_equal, &index))
+            g_ptr_array_remove_index(copies, index);
+    }
+    if (!config || !lxc_name_valid(name))
+        migration_verdict_add(verdict, "delete it", "its snapshot %s is incomplete", name);
+    else if (copies->len)
+        migration_verdict_add(verdict, "delete that snapshot first",
+                              "its snapshot %s needs %s, which is no snapshot of a volume that "
+                              "it has now, and would stay behind",
+                              name, (const char *)copies->pdata[0]);
+    json_array_append_new(offer->snapshots, snapshot_record_json(&(SnapshotRecord){
+                                                name, config, ts, comment, parent,
+                                                g_strcmp0(current, name) == 0}));
+}
+
+static void look_at_past(const GuestSettings *settings, MigrationOffer *offer,
+                         MigrationVerdict *verdict)
+{
+    g_autofree char *clones = g_build_filename(offer->native, "lxc_snapshots", NULL);
+    g_autoptr(GPtrArray) names = lxc_snapshot_names(offer->native);
+    for (guint i = 0; i < names->len; i++)
+        offer_snapshot(settings, offer, names->pdata[i], verdict);
+    if (g_file_test(clones, G_FILE_TEST_EXISTS))
+        migration_verdict_add(verdict, "delete them first", "clones of liblxc stand on it");
+}
+
+static void look_at_state(const LxcInspection *found, MigrationOffer *offer,
+                          MigrationVerdict *verdict)
+{
+    gboolean active = found->summary->state != GUEST_STATE_STOPPED;
+    if (offer->mode == MIGRATION_LIVE)
+        migration_verdict_add(verdict, "move it by restart",
+                              "containers can't be moved while they run");
+    else if (active != (offer->mode == MIGRATION_RESTART))
+        migration_verdict_add(
+            verdict, active ? "shut it down, or move it by restart" : "move it offline",
+            active ? "it is running" : "it is not running");
+    if (found->summary->state == GUEST_STATE_PAUSED)
+        migration_verdict_add(verdict, "resume it first", "it is frozen");
+    if (active)
+        offer->memory = found->summary->memory_max;
+    offer->autostart = found->summary->autostart;
+}
+
+MigrationOffer *lxc_move_offer(const GuestSettings *settings, const char *native,
+                               const MigrationOptions *options, MigrationVerdict *verdict,
+                               GError **error)
+{
+    const char *path;
+    g_autofree char *name = NULL;
+    if (!lxc_native_split(settings, native, &path, &name, error))
+        return NULL;
+    g_autoptr(LxcInspection) found = lxc_inspect(path, name, error);
+    g_autoptr(LxcHandle) handle = found ? lxc_handle_open(path, name, error) : NULL;
+    if (!handle)
+        return NULL;
+    g_autoptr(MigrationOffer) offer = migration_offer_new();
+    offer->definition = lxc_config_load(path, name, error);
+    if (!offer->definition)
+        return NULL;
+    offer->kind = GUEST_KIND_CT;
+    offer->id = g_strdup(options->id);
+    offer->number = options->number;
+    offer->from = g_strdup(options->from);
+    offer->storage = g_strdup(options->storage);
+    offer->lxc = g_strdup(lxc_get_version());
+    offer->cgroup_v2 = !lxc_cgroup_is_v1("memory");
+    offer->name = g_steal_pointer(&name);
+    offer->native = g_strdup(native);
+    offer->with_disks = TRUE;
+    offer->persistent = TRUE;
+    offer->mode = options->mode >= 0                             ? (MigrationMode)options->mode
+                  : found->summary->state != GUEST_STATE_STOPPED ? MIGRATION_RESTART
+                                                                 : MIGRATION_OFFLINE;
+    look_at_state(found, offer, verdict);
+    offer_trees(handle, offer, verdict);
+    look_at_past(settings, offer, verdict);
+    look_at_directory(offer, verdict);
+    return g_steal_pointer(&offer);
+}
+
+/* ---- at the target ---- */
+
+/* The configuration with the trees where the verdict says. */
+static GString *repoint(const char *config, const MigrationOffer *offer,
+                        const MigrationVerdict *verdict)
+{
+    GString *text = g_string_new(config);
+    g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
+    for (guint i = 0; i < offer->disks->len; i++) {
+        const MigrationDisk *disk = offer->disks->pdata[i];
+        const MigrationDestination *to = migration_verdict_copy(verdict, disk->target);
+        if (!to || g_str_equal(migration_destination_path(to), disk->path))
+            continue;
+        /* A file that the configuration includes may have named the root file system. */
+        if (g_str_equal(disk->target, "rootfs"))
+            lxc_mounts_move(text, &(LxcMount){0}, migration_destination_path(to));
+        for (guint k = 0; k < mounts->len; k++) {
+            const LxcMount *mount = mounts->pdata[k];
+            if (mount->entry && g_str_equal(mount->source, disk->path))
+                lxc_mounts_move(text, mount, migration_destination_path(to));
+        }
+    }
+    return text;
+}
+
+/* text NULL: there is to be no such file. */
+static gboolean write_text(const char *directory, const char *name, const char *text,
+                           GError **error)
+{
+    g_autofree char *path = g_build_filename(directory, name, NULL);
+    g_autoptr(GError) failure = NULL;
+    return !text ||
+           g_file_set_contents_full(
+               path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
+               0640, &failure) ||
+           wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
+}
+
+static gboolean link_parent(const char *directory, const char *parent, GError **error)
+{
+    g_autofree char *path = g_build_filename(directory, "parent", NULL);
+    return !parent || !lxc_name_valid(parent) || symlink(parent, path) == 0 ||
+           wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", path,
+                     g_strerror(errno));
+}
+
+static gboolean write_snapshot(const GuestSettings *settings, const MigrationOffer *offer,
+                               const MigrationVerdict *verdict, SnapshotRecord record,
+                               GError **error)
+{
+    if (!record.name || !lxc_name_valid(record.name) || !record.config)
+        return wire_fail(error, WIRE_ERROR_PARAMS, "%s offers a snapshot that is none",
+                         offer->from);
+    g_autofree char *directory = g_build_filename(offer->native, "snaps", record.name, NULL);
+    g_autoptr(GString) config = repoint(record.config, offer, verdict);
+    g_autoptr(GString) volumes = g_string_new(NULL);
+    for (guint i = 0; i < offer->disks->len; i++) {
+        const MigrationDisk *disk = offer->disks->pdata[i];
+        const MigrationDestination *to = migration_verdict_find(verdict, disk->target);
+        if (!g_ptr_array_find_with_equal_func(disk->snapshots, record.name, g_str_equal, NULL))
+            continue;
+        g_autofree char *copy =
+            locate_snapshot(settings, migration_destination_path(to), record.name, error);
+        if (!copy)
+            return FALSE;
+        if (g_str_equal(disk->target, "rootfs"))
+            lxc_mounts_move(config, &(LxcMount){0}, copy);
+        else
+            g_string_append_printf(volumes, "%s\n", copy);
+    }
+    if (g_mkdir_with_parents(directory, 0755) < 0)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", directory,
+                         g_strerror(errno));
+    return link_parent(directory, record.parent, error) &&
+           link_parent(offer->native, record.current ? record.name : NULL, error) &&
+           write_text(directory, "volumes", volumes->len ? volumes->str : NULL, error) &&
+           write_text(directory, "ts", record.ts, error) &&
+           write_text(directory, "comment", record.comment, error) &&
+           write_text(directory, "config", config->str, error);
+}
+
+char *lxc_move_placed(const GuestSettings *settings, const MigrationOffer *offer,
+                      const MigrationVerdict *verdict, GError **error)
+{
+    for (size_t i = 0; i < json_array_size(offer->snapshots); i++)
+        if (!write_snapshot(settings, offer, verdict,
+                            snapshot_record(json_array_get(offer->snapshots, i)), error))
+            return NULL;
+    return g_string_free(repoint(offer->definition, offer, verdict), FALSE);
+}
+
+/* ---- at both ---- */
+
+gboolean lxc_move_exists(const GuestSettings *settings, const char *native, gboolean *running)
+{
+    const char *path;
+    g_autofree char *name = NULL, *config = g_build_filename(native, "config", NULL);
+    if (running)
+        *running = FALSE;
+    if (!lxc_native_split(settings, native, &path, &name, NULL) ||
+        !g_file_test(config, G_FILE_TEST_EXISTS))
+        return FALSE;
+    if (running)
+        *running = lxc_monitor_listens(path, name);
+    return TRUE;
+}
+
+/* ---- its directory ---- */
+
+gboolean lxc_move_make(const char *native, GError **error)
+{
+    if (mkdir(native, 0770) == 0)
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", native,
+                     g_strerror(errno));
+}
+
+/* Most often below the container's directory, but it may be anywhere. */
+static char *rootfs_of(const char *native, const char *config)
+{
+    char *root = lxc_mounts_root(config);
+    return root ? root : g_build_filename(native, "rootfs", NULL);
+}
+
+gboolean lxc_move_define(const char *native, const char *config, GError **error)
+{
+    g_autofree char *rootfs = rootfs_of(native, config);
+    struct stat status;
+    if (stat(rootfs, &status) < 0)
+        return wire_fail(error, WIRE_ERROR_STORAGE,
+                         "the container's files, %s, are not reached from here: %s", rootfs,
+                         g_strerror(errno));
+    /* A node that has made no container yet has no users for them. If it can't get any, the
+     * start says so. */
+    if (status.st_uid != 0)
+        (void)lxc_mapping_find(&(LxcMapping){0}, NULL, NULL);
+    /* As liblxc makes it: for who is root in it, and nobody else. */
+    if (chown(native, status.st_uid, status.st_gid) < 0 || chmod(native, 0770) < 0)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "the owner of %s can't be set: %s", native,
+                         g_strerror(errno));
+    return write_text(native, "config", config, error);
+}
+
+static gboolean rename_config(const char *native, const char *from, const char *to,
+                              GError **error)
+{
+    int directory = open(native, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    gboolean good =
+        directory >= 0 &&
+        (renameat2(directory, from, directory, to, RENAME_NOREPLACE) == 0 ||
+         (errno == ENOENT && faccessat(directory, to, F_OK, AT_SYMLINK_NOFOLLOW) == 0));
+    if (!good)
+        wire_error_set(error, WIRE_ERROR_STORAGE, "%s/%s can't be renamed to %s: %s", native,
+                       from, to, g_strerror(errno));
+    else
+        (void)fsync(directory);
+    if (directory >= 0)
+        (void)close(directory);
+    return good;
+}
+
+gboolean lxc_move_hide(const char *native, GError **error)
+{
+    return rename_config(native, "config", LXC_MOVED, error);
+}
+
+gboolean lxc_move_show(const char *native, GError **error)
+{
+    return rename_config(native, LXC_MOVED, "config", error);
+}
+
+gboolean lxc_move_remove(const char *native, GError **error)
+{
+    g_autofree char *path = g_path_get_dirname(native), *name = g_path_get_basename(native);
+    g_autofree char *config = g_build_filename(native, "config", NULL);
+    if (g_file_test(config, G_FILE_TEST_EXISTS))
+        return wire_fail(error, WIRE_ERROR_CONFLICT, "%s is a container, it was kept", native);
+    return lxc_tree_remove(path, name, error);
+}
+
+void lxc_move_vacate(const char *native)
+{
+    g_autofree char *name = g_path_get_basename(native), *log = g_strconcat(name, ".log", NULL);
+    const char *const own[] = {LXC_MOVED, log, "rootfs.dev", "apparmor", "unused", NULL};
+    g_autoptr(GDir) listing = g_dir_open(native, 0, NULL);
+    const char *file;
+    /* Whoever finds files or snapshots there needs their configuration, too. */
+    while (listing && (file = g_dir_read_name(listing)))
+        if (!g_strv_contains(own, file))
+            return;
+    if (listing)
+        (void)lxc_move_remove(native, NULL);
+}

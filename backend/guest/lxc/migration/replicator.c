@@ -1,0 +1,141 @@
+/* A container for its replicas. The records of its snapshots (snapshot/snapshot.c) go as
+ * {"current": NAME, "snapshots": {NAME: {"parent": NAME, FILE: TEXT, ...}}}. */
+#include "backend/guest/migration/replicator.h"
+
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/guest/lxc/act.h"
+#include "backend/guest/lxc/migration/move.h"
+#include "backend/guest/lxc/observe/inspect.h"
+#include "backend/storage/tree/tree.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+/* The configuration last: it makes the record whole. */
+static const char *const record_files[] = {"volumes", "ts", "comment", "config"};
+
+static json_t *read_record(const char *native, const char *name)
+{
+    g_autofree char *place = g_build_filename(native, "snaps", name, NULL);
+    g_autofree char *parent = lxc_snapshot_parent(place);
+    json_t *record = json_pack("{s:s*}", "parent", parent);
+    for (size_t i = 0; record && i < G_N_ELEMENTS(record_files); i++) {
+        g_autofree char *text = lxc_snapshot_text(place, record_files[i]);
+        if (text)
+            json_object_set_new(record, record_files[i], wire_string(text));
+    }
+    return record;
+}
+
+/* One whose files stayed with a volume that the container has no more cannot come along. */
+static gboolean is_on_volume(const char *native, const char *name, const char *definition)
+{
+    g_autoptr(GPtrArray) copies = lxc_snapshot_files(native, name);
+    g_autofree char *origin = copies->len ? lxc_snapshot_origin(copies->pdata[0], name) : NULL;
+    return origin && strstr(definition, origin);
+}
+
+static gboolean describe(const GuestSettings *settings, const char *native,
+                         gboolean with_snapshots, GuestDescription *description, GError **error)
+{
+    char *definition = guest_driver_lxc.definition(settings, native, TRUE, error);
+    if (!definition)
+        return FALSE;
+    g_autofree char *current = with_snapshots ? lxc_snapshot_parent(native) : NULL;
+    g_autoptr(GPtrArray) names = lxc_snapshot_names(native);
+    g_autoptr(json_t) records = json_object();
+    json_t *stamps = json_object();
+    for (guint i = 0; with_snapshots && i < names->len; i++) {
+        const char *name = names->pdata[i];
+        g_autoptr(json_t) record = read_record(native, name);
+        if (!json_object_get(record, "config") || !is_on_volume(native, name, definition))
+            continue;
+        json_object_set_new(stamps, name, wire_string(wire_get_string(record, "ts", "")));
+        json_object_set(records, name, record);
+    }
+    *description = (GuestDescription){
+        .definition = definition,
+        .snapshots = stamps,
+        .records = json_pack("{s:s*,s:O}", "current", current, "snapshots", records),
+        .files = g_ptr_array_new()};
+    return TRUE;
+}
+
+static gboolean put_record(const char *place, const json_t *record, GError **error)
+{
+    gboolean good = g_mkdir_with_parents(place, 0755) == 0;
+    lxc_snapshot_set_parent(place, wire_get_string(record, "parent", NULL));
+    int directory = good ? open(place, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    for (size_t i = 0; good && i < G_N_ELEMENTS(record_files); i++) {
+        const char *text = wire_get_string(record, record_files[i], NULL);
+        good = !text ||
+               io_replace_file(directory, record_files[i], text, strlen(text), 0640, TRUE);
+    }
+    if (!good)
+        wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", place,
+                       g_strerror(errno));
+    if (directory >= 0)
+        (void)close(directory);
+    return good;
+}
+
+static gboolean put_records(const char *native, const json_t *records, GError **error)
+{
+    g_autofree char *all = g_build_filename(native, "snaps", NULL);
+    g_autofree char *moved = g_build_filename(native, LXC_MOVED, NULL);
+    if (!tree_remove(all, error) || !tree_remove(moved, error))
+        return FALSE;
+    JSON_MEMBERS (name, record, json_object_get(records, "snapshots")) {
+        g_autofree char *place = g_build_filename(all, name, NULL);
+        if (lxc_name_valid(name) && !put_record(place, record, error))
+            return FALSE;
+    }
+    lxc_snapshot_set_parent(native, wire_get_string(records, "current", NULL));
+    return TRUE;
+}
+
+/* The records of its snapshots are in the replica's moment, too. */
+static gboolean vacate(const char *native, GError **error)
+{
+    g_autofree char *all = g_build_filename(native, "snaps", NULL);
+    if (!tree_remove(all, error))
+        return FALSE;
+    lxc_snapshot_set_parent(native, NULL);
+    lxc_move_vacate(native);
+    return TRUE;
+}
+
+static gboolean hold(const GuestSettings *settings, const char *native, const Job *job,
+                     gboolean (*still)(gpointer user, GError **error), gpointer user,
+                     GError **error)
+{
+    const char *path;
+    g_autofree char *name = NULL;
+    g_autoptr(json_t) note = json_pack("{s:b}", "frozen", 1);
+    g_autoptr(LxcHandle) handle = lxc_native_split(settings, native, &path, &name, error)
+                                      ? lxc_handle_open(path, name, error)
+                                      : NULL;
+    if (!handle)
+        return FALSE;
+    if (g_strcmp0(handle->state(handle), "RUNNING") != 0)
+        return still(user, error);
+    if (!job_note(job, note, error))
+        return FALSE;
+    if (!handle->freeze(handle)) {
+        lxc_act_fail(handle, "frozen for a moment", error);
+        return FALSE;
+    }
+    gboolean good = still(user, error);
+    if (lxc_act_thaw(handle))
+        return job_note(job, NULL, good ? error : NULL) && good;
+    if (good)
+        lxc_act_fail(handle, "resumed", error);
+    return FALSE;
+}
+
+const GuestReplicator guest_replicator_lxc = {
+    .describe = describe, .put_records = put_records, .vacate = vacate, .hold = hold};

@@ -1,0 +1,153 @@
+#include "backend/guest/lxc/snapshot/move.h"
+
+#include "backend/base/error.h"
+#include "backend/guest/lxc/act.h"
+#include "backend/guest/lxc/spec/mounts.h"
+#include "backend/guest/needs.h"
+#include "backend/storage/handle.h"
+
+#include <unistd.h>
+
+/* In the container's directory: the old path and the new, a line each. */
+#define NOTE "snaps.moving"
+
+/* What a record calls the volume's snapshot: see snapshot.c. The caller frees it. */
+static char *copy_of(const StorageHandle *volume, const char *snapshot)
+{
+    StorageAddress copy = {0};
+    return volume->driver->snapshot_locate &&
+                   volume->driver->snapshot_locate(volume, snapshot, &copy, NULL)
+               ? copy.path
+               : g_strconcat(volume->address.path, "@", snapshot, NULL);
+}
+
+static gboolean is_recorded(const char *native, const char *snapshot, const char *copy)
+{
+    g_autoptr(GPtrArray) copies = lxc_snapshot_files(native, snapshot);
+    return g_ptr_array_find_with_equal_func(copies, copy, g_str_equal, NULL);
+}
+
+gboolean lxc_snapshots_have(const GuestSettings *settings, const char *native, const char *path,
+                            gboolean *have, GError **error)
+{
+    g_autoptr(GPtrArray) names = lxc_snapshot_names(native);
+    g_auto(StorageHandle) volume = {0};
+    if (names->len && !storage_handle_at_tree(settings->storages, path, &volume, error))
+        return FALSE;
+    *have = FALSE;
+    for (guint i = 0; i < names->len; i++) {
+        g_autofree char *copy = copy_of(&volume, names->pdata[i]);
+        *have = *have || is_recorded(native, names->pdata[i], copy);
+    }
+    return TRUE;
+}
+
+static gboolean write_text(const char *directory, const char *name, const char *text,
+                           GError **error)
+{
+    g_autofree char *path = g_build_filename(directory, name, NULL);
+    g_autoptr(GError) failure = NULL;
+    return g_file_set_contents_full(
+               path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
+               0640, &failure) ||
+           wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
+}
+
+gboolean lxc_snapshots_note_move(const char *native, const char *from, const char *to,
+                                 GError **error)
+{
+    g_autofree char *text = g_strconcat(from, "\n", to, NULL);
+    return write_text(native, NOTE, text, error);
+}
+
+typedef struct {
+    const GuestSettings *settings;
+    const char *native;
+    StorageHandle from, to;
+    const Job *job;
+} Move;
+
+static void move_clear(Move *move)
+{
+    storage_handle_clear(&move->from);
+    storage_handle_clear(&move->to);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Move, move_clear)
+
+/* The configuration names the copy of a root file system, but a further volume itself. The list
+ * of volumes goes last, so that a record names the old copy until all is done. */
+static gboolean repoint(const Move *move, const char *snapshot, const char *old,
+                        const char *new, GError **error)
+{
+    g_autofree char *place = g_build_filename(move->native, "snaps", snapshot, NULL);
+    g_autofree char *text = lxc_snapshot_text(place, "config");
+    g_autofree char *list = lxc_snapshot_text(place, "volumes");
+    if (!text) /* it is not whole, and is only ever deleted */
+        return TRUE;
+    g_autoptr(GString) config = g_string_new(text), volumes = g_string_new(list);
+    g_autoptr(GPtrArray) mounts = lxc_mounts_read(text);
+    for (guint i = 0; i < mounts->len; i++) {
+        const LxcMount *mount = mounts->pdata[i];
+        if (g_str_equal(mount->source, mount->entry ? move->from.address.path : old))
+            lxc_mounts_move(config, mount, mount->entry ? move->to.address.path : new);
+    }
+    g_auto(GStrv) lines = g_strsplit(volumes->str, "\n", -1);
+    g_string_truncate(volumes, 0);
+    for (char **line = lines; *line; line++)
+        if (**line)
+            g_string_append_printf(volumes, "%s\n", g_str_equal(*line, old) ? new : *line);
+    return write_text(place, "config", config->str, error) &&
+           (!list || write_text(place, "volumes", volumes->str, error));
+}
+
+static gboolean follow(const Move *move, const char *snapshot, GError **error)
+{
+    g_autofree char *old = copy_of(&move->from, snapshot), *new = copy_of(&move->to, snapshot);
+    if (is_recorded(move->native, snapshot, old) && !repoint(move, snapshot, old, new, error))
+        return FALSE;
+    g_autoptr(GPtrArray) paths = g_ptr_array_new();
+    g_autoptr(GError) failure = NULL;
+    const GuestNeedsQuestion question = {
+        .paths = paths, .kind = GUEST_KIND_CT, .native = move->native};
+    g_ptr_array_add(paths, old);
+    if (is_recorded(move->native, snapshot, new) &&
+        (!guest_needs_allow(move->settings, &question, &failure) ||
+         !move->from.driver->snapshot_release(&move->from, snapshot, &failure)))
+        job_warn(move->job, "%s stays: %s", old, failure->message);
+    return TRUE;
+}
+
+static gboolean follow_all(Move *move, const char *from, const char *to, GError **error)
+{
+    const json_t *catalog = move->settings->storages;
+    g_autoptr(GPtrArray) names = lxc_snapshot_names(move->native);
+    if (!names->len)
+        return TRUE;
+    g_autoptr(GPtrArray) arrived = storage_handle_at_tree(catalog, from, &move->from, error) &&
+                                           storage_handle_at_tree(catalog, to, &move->to, error)
+                                       ? move->to.driver->snapshots(&move->to, error)
+                                       : NULL;
+    for (guint i = 0; arrived && i < names->len; i++)
+        if (g_ptr_array_find_with_equal_func(arrived, names->pdata[i], g_str_equal, NULL) &&
+            !follow(move, names->pdata[i], error))
+            return FALSE;
+    return arrived != NULL;
+}
+
+gboolean lxc_snapshots_finish_move(const GuestSettings *settings, const char *native,
+                                   const Job *job, GError **error)
+{
+    g_auto(Move) move = {.settings = settings, .native = native, .job = job};
+    g_autofree char *text = lxc_snapshot_text(native, NOTE);
+    g_autofree char *config = lxc_snapshot_text(native, "config");
+    g_autofree char *note = g_build_filename(native, NOTE, NULL);
+    if (!text || !config)
+        return TRUE;
+    g_auto(GStrv) paths = g_strsplit(text, "\n", 2);
+    g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
+    if (g_strv_length(paths) == 2 && lxc_mounts_find_source(mounts, paths[1]) &&
+        !follow_all(&move, paths[0], paths[1], error))
+        return FALSE;
+    (void)unlink(note);
+    return TRUE;
+}

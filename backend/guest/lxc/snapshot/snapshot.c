@@ -1,0 +1,709 @@
+/* Snapshots of containers, where liblxc keeps its own, so that lxc-snapshot shows them too:
+ *
+ *   LXCPATH/NAME/snaps/SNAPSHOT/config   the configuration, which names the copy of its files
+ *                              /ts       when, /comment: why
+ *                              /volumes  the copies of its further volumes, one a line
+ *                              /parent   a link that names the snapshot that it came after
+ *   LXCPATH/NAME/parent                  the one that the present state came after
+ *
+ * Each volume's driver takes its snapshot while the container is paused. Its "copy" is
+ *
+ *   VOLUME@SNAPSHOT   the storage's own: a subvolume on btrfs, and only a name on ZFS
+ *   VOLUME.SNAPSHOT   a copy of the tree, in a directory storage or outside of every storage
+ *   any other path    a copy too, such as lxc-snapshot makes
+ *
+ * With its config there is a snapshot. That is named config.part until the snapshot is whole,
+ * and again once it is being deleted. Each step can be done again.
+ *
+ * A rollback first stages all volumes, which may fail and harms nothing. Once the journal has
+ * "staged" it is finished, also after a crash. */
+#include "backend/guest/lxc/act.h"
+#include "backend/guest/lxc/spec/config.h"
+
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/guest/lxc/spec/mounts.h"
+#include "backend/guest/lxc/spec/spec.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/snapshot.h"
+#include "backend/storage/tool.h"
+#include "backend/storage/tree/tree.h"
+#include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+/* runs: the container ran, or is to run. staged: what stage() gave for each volume. switched:
+ * the volumes and the configuration are those of the snapshot. */
+#define JOURNAL(X) X(STRING, snapshot) X(BOOLEAN, runs) X(JSON, staged) X(BOOLEAN, switched)
+WIRE_STRUCT(Journal, journal_from, JOURNAL)
+
+typedef struct {
+    const GuestSettings *settings;
+    const char *native, *path; /* LXCPATH/NAME, LXCPATH */
+    const char *name;          /* the container's */
+    const char *snapshot;
+    const Job *job;
+    char *place;  /* LXCPATH/NAME/snaps/SNAPSHOT */
+    char *config; /* the container's configuration */
+    int directory;
+} Work;
+
+static void work_clear(Work *work)
+{
+    g_free(work->place);
+    g_free(work->config);
+    if (work->directory >= 0)
+        (void)close(work->directory);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Work, work_clear)
+
+/* The strings that it is given are borrowed. *name is the container's, to be freed. */
+static gboolean work_open(Work *work, char **name, const char *field, GError **error)
+{
+    if (!lxc_native_split(work->settings, work->native, &work->path, name, error))
+        return FALSE;
+    work->name = *name;
+    if (!work->snapshot || !lxc_name_valid(work->snapshot))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, field, "'%s' is no name of a snapshot",
+                               work->snapshot ? work->snapshot : "");
+    work->place = g_build_filename(work->native, "snaps", work->snapshot, NULL);
+    work->directory = lxc_directory_open(work->path, work->name, error);
+    work->config = work->directory < 0 ? NULL : lxc_config_read(work->directory, error);
+    if (!work->config)
+        return FALSE;
+    g_autofree char *root = lxc_mounts_root(work->config);
+    return root ||
+           wire_fail(error, WIRE_ERROR_STATE,
+                     "container '%s' can have no snapshots here: its root file system is "
+                     "no directory",
+                     work->name);
+}
+
+static gboolean write_journal(const Work *work, Journal journal, GError **error)
+{
+    journal.snapshot = work->snapshot;
+    g_autoptr(json_t) json = journal_from_json(&journal);
+    return job_note(work->job, json, error);
+}
+
+static gboolean is_running(const Work *work)
+{
+    return lxc_monitor_listens(work->path, work->name);
+}
+
+static gboolean act(const Work *work, GuestAct which, GError **error)
+{
+    g_autoptr(json_t) none = json_object();
+    json_t *result = NULL;
+    gboolean done =
+        lxc_act(work->settings, work->native, which, none, work->job, &result, error);
+    json_decref(result);
+    return done;
+}
+
+static gboolean fail_unknown(const Work *work, GError **error)
+{
+    return wire_fail_field(
+        error, WIRE_ERROR_NOT_FOUND, "snapshot",
+        "container '%s' has no snapshot '%s'; 'gantry guest snapshots' lists them", work->name,
+        work->snapshot);
+}
+
+/* ---- volumes ---- */
+
+/* Its root file system and its further volumes, each once, as LxcMount. */
+static GPtrArray *own_mounts(const char *config)
+{
+    GPtrArray *mounts = lxc_mounts_read(config);
+    for (guint i = mounts->len; i-- > 0;) {
+        const LxcMount *mount = mounts->pdata[i];
+        if (!mount->own || lxc_mounts_find_source(mounts, mount->source) != mount)
+            g_ptr_array_remove_index(mounts, i);
+    }
+    return mounts;
+}
+
+/* One volume's share of a snapshot. */
+typedef struct {
+    StorageHandle volume;
+    char *copy; /* what the record calls it */
+    char *name; /* what the volume's driver calls it */
+    gint64 staged;
+} Part;
+
+static void part_clear(gpointer data)
+{
+    Part *part = data;
+    storage_handle_clear(&part->volume);
+    g_free(part->copy);
+    g_free(part->name);
+}
+
+static GArray *parts_new(void)
+{
+    GArray *parts = g_array_new(FALSE, TRUE, sizeof(Part));
+    g_array_set_clear_func(parts, part_clear);
+    return parts;
+}
+
+static Part *part_at(GArray *parts, guint index)
+{
+    return &g_array_index(parts, Part, index);
+}
+
+static Part *part_add(GArray *parts)
+{
+    (void)g_array_set_size(parts, parts->len + 1);
+    return part_at(parts, parts->len - 1);
+}
+
+/* For a snapshot that is to be taken of the volume at path. */
+static gboolean part_plan(const Work *work, const char *path, Part *part, GError **error)
+{
+    StorageAddress copy = {0};
+    const StorageHandle *volume = &part->volume;
+    const StorageAddress address = {STORAGE_AT_FILE, (char *)(gintptr)path, NULL, STORAGE_TREE};
+    if (!storage_handle_find(work->settings->storages, &address, &part->volume, error) ||
+        (volume->driver->snapshot_locate &&
+         !volume->driver->snapshot_locate(volume, work->snapshot, &copy, error)))
+        return FALSE;
+    part->copy = copy.path ? copy.path : g_strconcat(path, "@", work->snapshot, NULL);
+    part->name = g_strdup(work->snapshot);
+    return TRUE;
+}
+
+/* For a copy that the record names. path: the volume that is to go back to it; NULL: its own.
+ * Whatever is not that volume's own snapshot is a directory like any other. */
+static gboolean part_open(const Work *work, const char *copy, const char *path, Part *part,
+                          GError **error)
+{
+    g_autofree char *origin = lxc_snapshot_origin(copy, work->snapshot);
+    if (origin && (!path || g_str_equal(path, origin))) {
+        if (!part_plan(work, origin, part, error))
+            return FALSE;
+        if (g_str_equal(part->copy, copy))
+            return TRUE;
+        part_clear(part);
+    }
+    const StorageAddress address = {STORAGE_AT_FILE, (char *)(gintptr)(path ? path : copy),
+                                    NULL, STORAGE_TREE};
+    *part = (Part){.copy = g_strdup(copy), .name = g_strdup(copy)};
+    storage_handle_adhoc(&address, &part->volume);
+    return TRUE;
+}
+
+/* ---- taking one ---- */
+
+static gboolean write_text(const Work *work, const char *name, const char *text, GError **error)
+{
+    g_autofree char *path = g_build_filename(work->place, name, NULL);
+    g_autoptr(GError) failure = NULL;
+    if (g_file_set_contents_full(path, text, -1,
+                                 G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
+                                 0640, &failure))
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
+}
+
+static gboolean rename_config(const Work *work, const char *from, const char *to,
+                              GError **error)
+{
+    g_autofree char *old = g_build_filename(work->place, from, NULL);
+    g_autofree char *new = g_build_filename(work->place, to, NULL);
+    return (rename(old, new) == 0 && io_sync_path(work->place)) || errno == ENOENT ||
+           wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be renamed: %s", old,
+                     g_strerror(errno));
+}
+
+/* It names the copies before they are made, so that none is left that nobody knows. */
+static gboolean write_draft(const Work *work, GArray *parts, const char *description,
+                            GError **error)
+{
+    g_autoptr(GDateTime) now = g_date_time_new_now_local();
+    g_autofree char *time = g_date_time_format(now, "%Y:%m:%d %H:%M:%S");
+    g_autofree char *root = g_strconcat("dir:", part_at(parts, 0)->copy, NULL);
+    g_autofree char *config = lxc_config_set(work->config, "lxc.rootfs.path", root);
+    g_autoptr(GString) list = g_string_new(NULL);
+    for (guint i = 1; i < parts->len; i++)
+        g_string_append_printf(list, "%s\n", part_at(parts, i)->copy);
+    if (g_mkdir_with_parents(work->place, 0755) < 0)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", work->place,
+                         g_strerror(errno));
+    return write_text(work, LXC_SNAPSHOT_DRAFT, config, error) &&
+           write_text(work, "ts", time, error) &&
+           (!list->len || write_text(work, "volumes", list->str, error)) &&
+           (!description || write_text(work, "comment", description, error));
+}
+
+static gboolean release(const Work *work, GError **error)
+{
+    g_autofree char *above = g_build_filename(work->native, "snaps", NULL);
+    g_autoptr(GPtrArray) copies = lxc_snapshot_files(work->native, work->snapshot);
+    g_autoptr(GArray) parts = parts_new();
+    for (guint i = 0; i < copies->len; i++)
+        if (!part_open(work, copies->pdata[i], NULL, part_add(parts), error))
+            return FALSE;
+    if (!rename_config(work, "config", LXC_SNAPSHOT_DRAFT, error))
+        return FALSE;
+    lxc_snapshot_hand_down(work->native, work->snapshot);
+    job_progress(work->job, -1, "deleting its files");
+    for (guint i = 0; i < parts->len; i++) {
+        const Part *part = part_at(parts, i);
+        if (!part->volume.driver->snapshot_release(&part->volume, part->name, error))
+            return FALSE;
+    }
+    if (!tree_remove(work->place, error))
+        return FALSE;
+    (void)rmdir(above);
+    return TRUE;
+}
+
+gboolean lxc_snapshots_remove(const GuestSettings *settings, const char *native, const Job *job,
+                              GError **error)
+{
+    g_autoptr(GPtrArray) names = lxc_snapshot_names(native);
+    for (guint i = 0; i < names->len; i++) {
+        g_auto(Work)
+            work = {.settings = settings, .native = native, .job = job, .directory = -1};
+        work.place = g_build_filename(native, "snaps", names->pdata[i], NULL);
+        work.snapshot = names->pdata[i];
+        if (!release(&work, error))
+            return FALSE;
+        job_log(job, "its snapshot '%s' is deleted", (const char *)names->pdata[i]);
+    }
+    return TRUE;
+}
+
+/* Fills parts, the root file system first. */
+static gboolean check_taking(const Work *work, gboolean runs, GArray *parts, GError **error)
+{
+    g_autoptr(GPtrArray) mounts = own_mounts(work->config);
+    g_autoptr(GError) failure = NULL;
+    gboolean taken = access(work->place, F_OK) == 0;
+    for (guint i = 0; i < mounts->len; i++) {
+        const char *path = ((const LxcMount *)mounts->pdata[i])->source;
+        g_autofree char *beside = g_strconcat(path, ".", work->snapshot, NULL);
+        Part *part = part_add(parts);
+        if (!storage_activate_tree(work->settings->storages, path, error) ||
+            !part_plan(work, path, part, error))
+            return FALSE;
+        taken = taken || access(beside, F_OK) == 0 ||
+                storage_snapshot_find(&part->volume, part->name, NULL);
+        if (!failure)
+            (void)storage_snapshot_check(&part->volume, runs, &failure);
+    }
+    const char *why = strlen(work->snapshot) > 40
+                          ? "a name has letters, digits, '-', '_' and '.', 40 at the most"
+                      : taken   ? "there is one of that name already"
+                      : failure ? failure->message
+                                : NULL;
+    return !why || wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
+                                   "container '%s' gets no snapshot '%s': %s", work->name,
+                                   work->snapshot, why);
+}
+
+static gboolean take_parts(const Work *work, gboolean runs, GArray *parts, GError **error)
+{
+    gboolean paused = runs && act(work, GUEST_ACT_PAUSE, NULL), taken = TRUE;
+    g_autoptr(LxcHandle) handle =
+        runs && !paused ? lxc_handle_open(work->path, work->name, NULL) : NULL;
+    if (handle && g_strcmp0(handle->state(handle), "RUNNING") == 0)
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "container '%s' could not be paused for its snapshot: try again, or stop "
+            "it first",
+            work->name);
+    for (guint i = 0; taken && i < parts->len; i++) {
+        const Part *part = part_at(parts, i);
+        taken = part->volume.driver->snapshot(&part->volume, part->name, work->job, error);
+    }
+    return (!paused || act(work, GUEST_ACT_RESUME, taken ? error : NULL)) && taken;
+}
+
+static gboolean take(const Work *work, const GuestSnapshotParams *params, GError **error)
+{
+    gboolean runs = is_running(work);
+    g_autoptr(GArray) parts = parts_new();
+    g_autofree char *parent = lxc_snapshot_parent(work->native);
+    if (params->memory)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "memory",
+                               "the memory of containers can't be taken, only that of VMs");
+    if (!check_taking(work, runs, parts, error) ||
+        !write_journal(work, (Journal){.runs = runs}, error))
+        return FALSE;
+    if (write_draft(work, parts, params->description, error) &&
+        take_parts(work, runs, parts, error)) {
+        lxc_snapshot_set_parent(work->place, parent);
+        lxc_snapshot_set_parent(work->native, work->snapshot);
+        if (rename_config(work, LXC_SNAPSHOT_DRAFT, "config", error))
+            return job_note(work->job, NULL, error);
+    }
+    if (release(work, NULL))
+        (void)job_note(work->job, NULL, NULL);
+    return FALSE;
+}
+
+/* ---- back to one ---- */
+
+/* Another container may live in the same files, or a disk be among them. */
+static gboolean is_alone(const Work *work, const GPtrArray *paths, GError **error)
+{
+    const GuestNeedsQuestion question = {
+        .paths = paths, .kind = GUEST_KIND_CT, .native = work->native};
+    return guest_needs_allow(work->settings, &question, error);
+}
+
+typedef struct {
+    char *config;  /* that the container gets */
+    GArray *parts; /* each with the volume that goes back */
+    gboolean torn; /* some volumes are back, and can't return to what they were */
+} Rollback;
+
+static void rollback_clear(Rollback *rollback)
+{
+    g_free(rollback->config);
+    g_array_unref(rollback->parts);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Rollback, rollback_clear)
+
+/* Which copy goes where, by the configuration of then. */
+static gboolean plan_rollback(const Work *work, Rollback *rollback, GError **error)
+{
+    g_autofree char *old = lxc_snapshot_text(work->place, "config");
+    g_autofree char *root = lxc_config_find(work->config, "lxc.rootfs.path");
+    g_autofree char *root_copy = old ? lxc_mounts_root(old) : NULL;
+    if (!old)
+        return fail_unknown(work, error);
+    if (!root_copy)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "the snapshot '%s' of container '%s' is no directory: roll back to it "
+                         "with lxc-snapshot",
+                         work->snapshot, work->name);
+    rollback->config = lxc_config_set(old, "lxc.rootfs.path", root);
+    g_autoptr(GPtrArray) mounts = own_mounts(rollback->config);
+    g_autoptr(GPtrArray) copies = lxc_snapshot_files(work->native, work->snapshot);
+    for (guint i = 0; i < mounts->len; i++) {
+        const LxcMount *mount = mounts->pdata[i];
+        const char *copy = mount->entry ? NULL : root_copy;
+        for (const char *separator = ".@"; !copy && *separator; separator++) {
+            g_autofree char *one =
+                g_strdup_printf("%s%c%s", mount->source, *separator, work->snapshot);
+            guint index;
+            if (g_ptr_array_find_with_equal_func(copies, one, g_str_equal, &index))
+                copy = copies->pdata[index];
+        }
+        if (copy && !part_open(work, copy, mount->source, part_add(rollback->parts), error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* Adds the snapshots that stand in the way of that part: see storage_rollback_discards(). */
+static gboolean find_newer(const Part *part, GPtrArray *newer, GError **error)
+{
+    if (*part->name != '/')
+        return storage_rollback_discards(&part->volume, part->name, newer, error);
+    return access(part->copy, F_OK) == 0 ||
+           wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "snapshot", "its copy %s is gone",
+                           part->copy);
+}
+
+/* Who detaches a volume is told that it stays. One that was deleted since is there again. */
+static gboolean check_rollback(const Work *work, const Rollback *rollback, GPtrArray *newer,
+                               GError **error)
+{
+    g_autoptr(GPtrArray) mounts = own_mounts(work->config), paths = g_ptr_array_new();
+    for (guint i = 0; i < rollback->parts->len; i++) {
+        const Part *part = part_at(rollback->parts, i);
+        char *path = part->volume.address.path;
+        if (access(path, F_OK) == 0 && !lxc_mounts_find_source(mounts, path))
+            return wire_fail(
+                error, WIRE_ERROR_STATE,
+                "that would overwrite the detached volume %s; attach it again first", path);
+        if (!find_newer(part, newer, error))
+            return FALSE;
+        g_ptr_array_add(paths, path);
+    }
+    return is_alone(work, paths, error);
+}
+
+static gboolean stage(const Work *work, const Rollback *rollback, json_t *staged,
+                      GError **error)
+{
+    for (guint i = 0; i < rollback->parts->len; i++) {
+        Part *part = part_at(rollback->parts, i);
+        const StorageDriver *driver = part->volume.driver;
+        if (driver->stage &&
+            !driver->stage(&part->volume, part->name, work->job, &part->staged, error))
+            return FALSE;
+        json_array_append_new(staged, json_integer(part->staged));
+    }
+    return TRUE;
+}
+
+/* One of the container's own goes as a whole, from its other volumes too. */
+static gboolean discard_newer(const Work *work, const Part *part, GError **error)
+{
+    g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
+    if (part->volume.driver->discards && !find_newer(part, newer, error))
+        return FALSE;
+    for (guint i = 0; i < newer->len; i++) {
+        const char *name = newer->pdata[i];
+        g_autofree char *place = g_build_filename(work->native, "snaps", name, NULL);
+        const Work other = {.settings = work->settings,
+                            .native = work->native,
+                            .snapshot = name,
+                            .job = work->job,
+                            .place = place};
+        if ((access(place, F_OK) == 0 && !release(&other, error)) ||
+            !part->volume.driver->snapshot_release(&part->volume, name, error))
+            return FALSE;
+        if (!g_str_has_prefix(name, STORAGE_REPLICA_SNAPSHOT))
+            job_warn(work->job, "the newer snapshot '%s' is deleted", name);
+    }
+    return TRUE;
+}
+
+/* Rolls back the volumes that are staged, which can be undone; or the others. */
+static gboolean put_back(const Work *work, Rollback *rollback, gboolean staged, GError **error)
+{
+    for (guint i = 0; i < rollback->parts->len; i++) {
+        const Part *part = part_at(rollback->parts, i);
+        if ((part->staged != 0) != staged)
+            continue;
+        if (!discard_newer(work, part, error) ||
+            !part->volume.driver->roll_back(&part->volume, part->name, part->staged, error))
+            return FALSE;
+        rollback->torn |= !staged;
+    }
+    return TRUE;
+}
+
+static gboolean unstage(const Rollback *rollback, gboolean undo, GError **error)
+{
+    gboolean good = TRUE;
+    for (guint i = 0; i < rollback->parts->len; i++) {
+        const Part *part = part_at(rollback->parts, i);
+        const StorageDriver *driver = part->volume.driver;
+        if (driver->unstage &&
+            !driver->unstage(&part->volume, undo ? part->staged : 0, good ? error : NULL))
+            good = FALSE;
+    }
+    return good;
+}
+
+/* A sentence for each volume that the container loses: a new array. */
+static json_t *list_dropped(const Work *work, const Rollback *rollback)
+{
+    g_autoptr(GPtrArray) now = own_mounts(work->config), then = own_mounts(rollback->config);
+    json_t *warnings = json_array();
+    for (guint i = 0; i < now->len; i++) {
+        const LxcMount *mount = now->pdata[i];
+        g_autofree char *text = g_strdup_printf(
+            "%s is not in the snapshot '%s': its volume %s is detached and kept", mount->inside,
+            work->snapshot, mount->source);
+        if (!lxc_mounts_find_source(then, mount->source))
+            json_array_append_new(warnings, wire_string(text));
+    }
+    return warnings;
+}
+
+static gboolean switch_over(const Work *work, Rollback *rollback, GError **error)
+{
+    if ((!is_running(work) || act(work, GUEST_ACT_STOP, error)) &&
+        put_back(work, rollback, TRUE, error) && put_back(work, rollback, FALSE, error) &&
+        (strcmp(work->config, rollback->config) == 0 ||
+         lxc_config_write(work->directory, work->config, rollback->config, error))) {
+        rollback->torn = FALSE;
+        lxc_snapshot_set_parent(work->native, work->snapshot);
+        g_autoptr(json_t) dropped = list_dropped(work, rollback);
+        for (size_t i = 0; i < json_array_size(dropped); i++)
+            job_warn(work->job, "%s", json_string_value(json_array_get(dropped, i)));
+        return TRUE;
+    }
+    rollback->torn = rollback->torn || !unstage(rollback, TRUE, NULL);
+    if (rollback->torn)
+        g_prefix_error(
+            error,
+            "only some volumes of container '%s' are back at '%s'; except on ZFS their "
+            "newer files are kept beside them as .gantry-rollback-NAME until you roll "
+            "back again: ",
+            work->name, work->snapshot);
+    return FALSE;
+}
+
+/* From where the journal says. None stays, however it ends: a recovery at some later time would
+ * cost what the container has written since. */
+static gboolean finish_rollback(const Work *work, Rollback *rollback, Journal journal,
+                                gboolean good, GError **error)
+{
+    if (good && journal.staged && !journal.switched) {
+        journal.switched = true;
+        good = switch_over(work, rollback, error) && write_journal(work, journal, error);
+    }
+    if (good && journal.switched && journal.runs && !is_running(work))
+        good = act(work, GUEST_ACT_START, error);
+    good = (rollback->torn || unstage(rollback, FALSE, good ? error : NULL)) && good;
+    return job_note(work->job, NULL, good ? error : NULL) && good;
+}
+
+static gboolean roll_back(const Work *work, const GuestRollbackParams *params, GError **error)
+{
+    g_auto(Rollback) rollback = {.parts = parts_new()};
+    g_autoptr(json_t) staged = json_array();
+    g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
+    Journal journal = {.runs = is_running(work) || params->start};
+    if (!plan_rollback(work, &rollback, error))
+        return FALSE;
+    if (!check_rollback(work, &rollback, newer, error) ||
+        !storage_rollback_confirm(newer, params->discard_newer, error))
+        return wire_fail_prefix(error, "container '%s' can't go back to '%s': ", work->name,
+                                work->snapshot);
+    gboolean good =
+        write_journal(work, journal, error) && stage(work, &rollback, staged, error);
+    journal.staged = staged;
+    good = good && write_journal(work, journal, error);
+    return finish_rollback(work, &rollback, journal, good, error);
+}
+
+static gboolean recover_rollback(const Work *work, Journal journal, GError **error)
+{
+    g_auto(Rollback) rollback = {.parts = parts_new()};
+    if (!plan_rollback(work, &rollback, error)) {
+        if (journal.staged && !journal.switched)
+            g_prefix_error(error,
+                           "only some volumes of container '%s' may be back at '%s': roll it "
+                           "back again before you start it: ",
+                           work->name, work->snapshot);
+        return FALSE;
+    }
+    for (guint i = 0; i < rollback.parts->len; i++)
+        part_at(rollback.parts, i)->staged =
+            json_integer_value(json_array_get(journal.staged, i));
+    /* However that ends: volumes of two moments must not stay. */
+    lxc_act_settle(work->path, work->name);
+    journal.runs = journal.runs || is_running(work);
+    return finish_rollback(work, &rollback, journal, TRUE, error);
+}
+
+json_t *lxc_rollback_plan(const GuestSettings *settings, const char *native,
+                          const char *snapshot, GError **error)
+{
+    g_autofree char *name = NULL;
+    g_auto(Work)
+        work = {.settings = settings, .native = native, .snapshot = snapshot, .directory = -1};
+    g_auto(Rollback) rollback = {.parts = parts_new()};
+    g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
+    if (!work_open(&work, &name, "snapshot", error) || !plan_rollback(&work, &rollback, error))
+        return NULL;
+    if (check_rollback(&work, &rollback, newer, error))
+        return json_pack("{s:o,s:o}", "discards", storage_rollback_list(newer), "warnings",
+                         list_dropped(&work, &rollback));
+    return wire_fail_prefix_null(error, "container '%s' can't go back to '%s': ", name,
+                                 snapshot);
+}
+
+/* ---- for a clone ---- */
+
+/* It is what a rollback would make of the container. */
+gboolean lxc_read_snapshot(const GuestSettings *settings, const char *native,
+                           const char *snapshot, GuestOriginsRead read, gpointer user,
+                           GError **error)
+{
+    g_autofree char *name = NULL;
+    g_auto(Work)
+        work = {.settings = settings, .native = native, .snapshot = snapshot, .directory = -1};
+    g_auto(Rollback) then = {.parts = parts_new()};
+    if (!work_open(&work, &name, "snapshot", error) || !plan_rollback(&work, &then, error))
+        return FALSE;
+    g_autoptr(GuestSpec) spec = lxc_spec_read(then.config);
+    g_autoptr(GArray) origins = guest_origins_new();
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        for (guint i = 0; disk->own && i < then.parts->len; i++) {
+            Part *part = part_at(then.parts, i);
+            if (g_strcmp0(part->volume.address.path, disk->source) != 0)
+                continue;
+            GuestOrigin *origin = guest_origins_add(origins, disk->name);
+            origin->volume = part->volume;
+            origin->snapshot = g_steal_pointer(&part->name);
+            part->volume = (StorageHandle){0};
+        }
+    return read(spec, origins, user, error);
+}
+
+/* ---- the acts ---- */
+
+static gboolean forget(const Work *work, GError **error)
+{
+    if (access(work->place, F_OK) != 0)
+        return fail_unknown(work, error);
+    /* Nobody has come to use one that was never whole. */
+    g_autofree char *whole = lxc_snapshot_text(work->place, "config");
+    g_autoptr(GPtrArray) copies = lxc_snapshot_files(work->native, work->snapshot);
+    return (!whole || is_alone(work, copies, error)) &&
+           write_journal(work, (Journal){0}, error) && release(work, error) &&
+           job_note(work->job, NULL, error);
+}
+
+gboolean lxc_snapshot_act(const GuestSettings *settings, const char *native, GuestAct which,
+                          const json_t *params, const Job *job, GError **error)
+{
+    const GuestSnapshotParams taking = guest_snapshot_params(params);
+    const GuestRollbackParams back = guest_rollback_params(params);
+    gboolean takes = which == GUEST_ACT_SNAPSHOT;
+    g_autofree char *name = NULL;
+    g_auto(Work) work = {.settings = settings,
+                         .native = native,
+                         .snapshot = takes ? taking.name : back.snapshot,
+                         .job = job,
+                         .directory = -1};
+    if (!work_open(&work, &name, takes ? "name" : "snapshot", error))
+        return FALSE;
+    if (which == GUEST_ACT_SNAPSHOT_SET)
+        return access(work.place, F_OK) != 0
+                   ? fail_unknown(&work, error)
+                   : write_text(&work, "comment", WIRE_OR(taking, description, ""), error);
+    return takes                         ? take(&work, &taking, error)
+           : which == GUEST_ACT_ROLLBACK ? roll_back(&work, &back, error)
+                                         : forget(&work, error);
+}
+
+gboolean lxc_snapshot_recover(const GuestSettings *settings, const char *native, GuestAct which,
+                              const json_t *note, const Job *job, char **outcome,
+                              GError **error)
+{
+    const Journal journal = journal_from(note);
+    const char *snapshot = WIRE_OR(journal, snapshot, "");
+    g_autofree char *name = NULL, *base = g_path_get_basename(native), *whole = NULL;
+    g_autoptr(GError) failure = NULL;
+    g_auto(Work) work = {.settings = settings,
+                         .native = native,
+                         .snapshot = snapshot,
+                         .job = job,
+                         .directory = -1};
+    gboolean good = work_open(&work, &name, "snapshot", &failure);
+    if (good && which == GUEST_ACT_SNAPSHOT) {
+        if (journal.runs)
+            (void)act(&work, GUEST_ACT_RESUME, NULL);
+        whole = lxc_snapshot_text(work.place, "config");
+    }
+    if (good && !whole)
+        good = which == GUEST_ACT_ROLLBACK ? recover_rollback(&work, journal, &failure)
+                                           : forget(&work, &failure);
+    if (!good && !g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND)) {
+        if (which == GUEST_ACT_ROLLBACK)
+            (void)job_note(job, NULL, NULL); /* see finish_rollback() */
+        return wire_pass(error, &failure);
+    }
+    *outcome = g_strdup_printf(
+        whole                         ? "container '%s' has the snapshot '%s'"
+        : which != GUEST_ACT_ROLLBACK ? "container '%s' has nothing left of the snapshot '%s'"
+        : journal.staged && good      ? "container '%s' is back at '%s'"
+                                      : "container '%s' is unchanged, and not back at '%s'",
+        base, snapshot);
+    return job_note(job, NULL, error);
+}

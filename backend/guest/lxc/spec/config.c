@@ -1,0 +1,289 @@
+#include "backend/guest/lxc/spec/config.h"
+
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/guest/lxc/container.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define NEW_CONFIG ".config.gantry"
+
+/* ---- pure ---- */
+
+/* The key of a line (borrowed, with its length) and where its value begins; NULL
+ * for comments, empty lines and what is no setting. */
+static const char *line_value(const char *line, const char **key, gsize *length)
+{
+    while (*line == ' ' || *line == '\t')
+        line++;
+    if (*line == '#' || !*line)
+        return NULL;
+    const char *equals = strchr(line, '=');
+    if (!equals)
+        return NULL;
+    const char *end = equals;
+    while (end > line && g_ascii_isspace(end[-1]))
+        end--;
+    *key = line;
+    *length = (gsize)(end - line);
+    for (equals++; *equals == ' ' || *equals == '\t'; equals++)
+        ;
+    return equals;
+}
+
+static gboolean line_sets(const char *line, const char *key)
+{
+    const char *found;
+    gsize length;
+    return line_value(line, &found, &length) && length == strlen(key) &&
+           strncmp(found, key, length) == 0;
+}
+
+char *lxc_config_set(const char *text, const char *key, const char *value)
+{
+    g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
+    int place = -1;
+    for (int i = 0; lines[i]; i++) {
+        if (line_sets(lines[i], key))
+            place = i;
+        else if (line_sets(lines[i], "lxc.include"))
+            place = -1;
+    }
+    if (place >= 0) {
+        g_free(lines[place]);
+        lines[place] = g_strdup_printf("%s = %s", key, value);
+        return g_strjoinv("\n", lines);
+    }
+    return lxc_config_add(text, key, value);
+}
+
+char *lxc_config_add(const char *text, const char *key, const char *value)
+{
+    gboolean ended = !*text || g_str_has_suffix(text, "\n");
+    return g_strdup_printf("%s%s%s = %s\n", text, ended ? "" : "\n", key, value);
+}
+
+static char *value_of(const char *line)
+{
+    const char *name;
+    gsize length;
+    return g_strchomp(g_strdup(line_value(line, &name, &length)));
+}
+
+GStrv lxc_config_all(const char *text, const char *key)
+{
+    g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
+    GPtrArray *values = g_ptr_array_new();
+    for (char **line = lines; *line; line++)
+        if (line_sets(*line, key))
+            g_ptr_array_add(values, value_of(*line));
+    g_ptr_array_add(values, NULL);
+    return (GStrv)g_ptr_array_free(values, FALSE);
+}
+
+char *lxc_config_drop(const char *text, const char *key, const char *value)
+{
+    g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
+    g_autoptr(GPtrArray) kept = g_ptr_array_new();
+    for (char **line = lines; *line; line++) {
+        g_autofree char *has = line_sets(*line, key) ? value_of(*line) : NULL;
+        if (g_strcmp0(has, value) != 0)
+            g_ptr_array_add(kept, *line);
+    }
+    g_ptr_array_add(kept, NULL);
+    return g_strjoinv("\n", (char **)kept->pdata);
+}
+
+char *lxc_config_find(const char *text, const char *key)
+{
+    g_auto(GStrv) values = lxc_config_all(text, key);
+    return *values ? g_strdup(values[g_strv_length(values) - 1]) : NULL;
+}
+
+/* A path ends where a component ends: "/var/lib/lxc/c1" is not in "/var/lib/lxc/c10". */
+static gboolean ends_component(char c)
+{
+    return c == '\0' || c == '/' || c == ':' || c == '"' || c == ',' || g_ascii_isspace(c);
+}
+
+/* Nor is "/srv/mirror/var/lib/lxc/c1", which only ends like one. */
+static gboolean begins_path(const char *text, const char *at)
+{
+    return at == text || at[-1] == ':' || at[-1] == '=' || at[-1] == ',' || at[-1] == '"' ||
+           g_ascii_isspace(at[-1]);
+}
+
+char *lxc_text_move(const char *value, const char *old, const char *new)
+{
+    const char *text = value;
+    GString *result = g_string_new(NULL);
+    gsize length = strlen(old);
+    for (const char *found; (found = strstr(value, old)); value = found + length) {
+        gboolean whole = begins_path(text, found) && ends_component(found[length]);
+        g_string_append_len(result, value, found - value);
+        g_string_append(result, whole ? new : old);
+    }
+    g_string_append(result, value);
+    return g_string_free(result, FALSE);
+}
+
+static char *move_name(const char *value, const char *old, const char *new)
+{
+    g_autofree char *bare = g_strstrip(g_strdup(value));
+    gsize length = strlen(bare);
+    if (length > 1 && bare[0] == '"' && bare[length - 1] == '"') {
+        bare[length - 1] = '\0';
+        memmove(bare, bare + 1, length - 1);
+        return g_str_equal(bare, old) ? g_strdup_printf("\"%s\"", new) : g_strdup(value);
+    }
+    return g_strdup(g_str_equal(bare, old) ? new : value);
+}
+
+char *lxc_config_move(const char *text, const char *old_directory, const char *new_directory)
+{
+    g_autofree char *old_name = g_path_get_basename(old_directory);
+    g_autofree char *new_name = g_path_get_basename(new_directory);
+    g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
+    for (char **line = lines; *line; line++) {
+        const char *key;
+        gsize length;
+        const char *value = line_value(*line, &key, &length);
+        if (!value)
+            continue;
+        g_autofree char *moved = line_sets(*line, "lxc.uts.name")
+                                     ? move_name(value, old_name, new_name)
+                                     : lxc_text_move(value, old_directory, new_directory);
+        g_autofree char *before = g_strndup(*line, (gsize)(value - *line));
+        g_free(*line);
+        *line = g_strconcat(before, moved, NULL);
+    }
+    return g_strjoinv("\n", lines);
+}
+
+/* ---- files ---- */
+
+static char *read_plain(int file, GError **error)
+{
+    g_autoptr(GString) text = io_read_rest(file, LXC_CONFIG_LIMIT);
+    if (!text && errno == EFBIG)
+        return wire_fail_null(error, WIRE_ERROR_LIMIT,
+                              "the configuration is larger than %u bytes", LXC_CONFIG_LIMIT);
+    if (!text)
+        return wire_fail_null(error, WIRE_ERROR_FAILED,
+                              "the configuration could not be read: %s", g_strerror(errno));
+    if (strlen(text->str) != text->len)
+        return wire_fail_null(error, WIRE_ERROR_CONFIG, "the configuration holds a NUL byte");
+    return g_string_free(g_steal_pointer(&text), FALSE);
+}
+
+char *lxc_config_read(int directory, GError **error)
+{
+    int file = openat(directory, "config", O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (file < 0)
+        return wire_fail_null(error,
+                              errno == ENOENT  ? WIRE_ERROR_NOT_FOUND
+                              : errno == ELOOP ? WIRE_ERROR_CONFIG
+                                               : WIRE_ERROR_FAILED,
+                              "the configuration could not be opened: %s", g_strerror(errno));
+    struct stat status;
+    char *text = NULL;
+    if (fstat(file, &status) < 0 || !S_ISREG(status.st_mode))
+        wire_error_set(error, WIRE_ERROR_CONFIG, "the configuration is not a plain file");
+    else
+        text = read_plain(file, error);
+    close(file);
+    return text;
+}
+
+/* Owner and mode of the configuration that it is to replace. */
+static gboolean write_like_config(int directory, int file, const char *text)
+{
+    struct stat status;
+    return fstatat(directory, "config", &status, AT_SYMLINK_NOFOLLOW) == 0 &&
+           fchown(file, status.st_uid, status.st_gid) == 0 &&
+           fchmod(file, status.st_mode & 07777) == 0 && io_write_text(file, text) &&
+           fsync(file) == 0;
+}
+
+gboolean lxc_config_prepare(int directory, const char *name, const char *text, GError **error)
+{
+    (void)unlinkat(directory, name, 0); /* left by a crash */
+    int file =
+        openat(directory, name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
+    gboolean written = file >= 0 && write_like_config(directory, file, text);
+    int code = errno;
+    if (file >= 0)
+        close(file);
+    if (written)
+        return TRUE;
+    if (file >= 0)
+        (void)unlinkat(directory, name, 0);
+    return wire_fail(error, WIRE_ERROR_STORAGE,
+                     "the new configuration could not be written: %s; nothing was changed",
+                     g_strerror(code));
+}
+
+gboolean lxc_config_write(int directory, const char *before, const char *text, GError **error)
+{
+    if (!lxc_config_prepare(directory, NEW_CONFIG, text, error))
+        return FALSE;
+    g_autofree char *now = lxc_config_read(directory, NULL);
+    if (g_strcmp0(now, before) != 0) {
+        (void)unlinkat(directory, NEW_CONFIG, 0);
+        return wire_fail(error, WIRE_ERROR_CONFLICT,
+                         "the configuration was changed by somebody else just now; try again");
+    }
+    if (renameat(directory, NEW_CONFIG, directory, "config") < 0) {
+        wire_error_set(
+            error, WIRE_ERROR_STORAGE,
+            "the new configuration could not be put in place: %s; nothing was changed",
+            g_strerror(errno));
+        (void)unlinkat(directory, NEW_CONFIG, 0);
+        return FALSE;
+    }
+    (void)fsync(directory);
+    return TRUE;
+}
+
+#define UUID_COMMENT "# gantry uuid "
+#define UUID_LENGTH  36
+
+char *lxc_config_uuid(const char *text)
+{
+    const char *found = strstr(text, UUID_COMMENT);
+    g_autofree char *uuid = found ? g_strndup(found + strlen(UUID_COMMENT), UUID_LENGTH) : NULL;
+    return uuid && g_uuid_string_is_valid(uuid) ? g_steal_pointer(&uuid) : NULL;
+}
+
+char *lxc_config_set_uuid(const char *text, const char *uuid)
+{
+    g_autofree char *old = lxc_config_uuid(text);
+    if (!old)
+        return g_strconcat(UUID_COMMENT, uuid, "\n", text, NULL);
+    GString *changed = g_string_new(text);
+    (void)g_string_replace(changed, old, uuid, 1);
+    return g_string_free(changed, FALSE);
+}
+
+char *lxc_comment_find(const char *text, const char *name)
+{
+    g_autofree char *prefix = g_strdup_printf("\n# %s: ", name);
+    const char *line = strstr(text, prefix);
+    const char *value = line ? line + strlen(prefix) : NULL;
+    return value ? g_strndup(value, strcspn(value, "\n")) : NULL;
+}
+
+void lxc_comment_set(GString *text, const char *name, const char *value)
+{
+    g_autofree char *prefix = g_strdup_printf("\n# %s: ", name);
+    for (const char *line; (line = strstr(text->str, prefix));)
+        g_string_erase(text, line - text->str, (gssize)strcspn(line + 1, "\n") + 1);
+    if (value)
+        g_string_append_printf(text, "%s%s\n", prefix + g_str_has_suffix(text->str, "\n"),
+                               value);
+}

@@ -1,0 +1,257 @@
+/* Reading a container's spec, and changing it. Limits, mounts and what is set on the node's end
+ * of a NIC hold at once, all else from the next start on. */
+#include "backend/guest/lxc/act.h"
+#include "backend/guest/lxc/spec/config.h"
+#include "backend/guest/lxc/spec/hotplug.h"
+
+#include "backend/base/error.h"
+#include "backend/guest/lxc/identity.h"
+#include "backend/guest/lxc/network.h"
+#include "backend/guest/lxc/observe/describe.h"
+#include "backend/guest/lxc/ports.h"
+#include "backend/guest/lxc/process.h"
+#include "backend/guest/lxc/spec/devices.h"
+#include "backend/guest/lxc/spec/mounts.h"
+#include "backend/guest/lxc/spec/raw.h"
+#include "backend/guest/lxc/spec/spec.h"
+#include "backend/guest/nameservers.h"
+#include "backend/guest/spec/fields.h"
+#include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
+
+#include <string.h>
+#include <unistd.h>
+
+/* ---- network settings and raw lines that wait for the next start ---- */
+
+/* A comment in JSON: {"pid", "start", "fields"}. The fields (null: not set) are those that the
+ * container was started with. They hold as long as the process with that start time is the
+ * container's init or monitor: an earlier monitor may linger after a stop. */
+#define RUNNING "gantry.running"
+
+/* A new object. */
+static json_t *read_running(LxcHandle *handle, const char *config)
+{
+    LxcProcess process, init;
+    g_autofree char *text = lxc_comment_find(config, RUNNING);
+    g_autoptr(json_t) record = text ? json_loads(text, 0, NULL) : NULL;
+    json_t *fields = json_object_get(record, "fields");
+    pid_t pid = (pid_t)wire_get_integer(record, "pid", 0);
+    /* In the middle of a reboot there is no init. */
+    gboolean earlier = pid && lxc_process_read(handle->init_pid(handle), &init) &&
+                       pid != init.pid && pid != init.parent;
+    return json_is_object(fields) && !earlier && lxc_process_read(pid, &process) &&
+                   (gint64)process.start_ticks == wire_get_integer(record, "start", -1)
+               ? json_incref(fields)
+               : json_object();
+}
+
+/* handle: of the running container, or NULL. */
+static void record_running(LxcHandle *handle, const GuestSpec *old, const GuestSpec *spec,
+                           GString *config)
+{
+    LxcProcess process;
+    g_autofree char *path = handle ? lxc_mounts_root(old->definition) : NULL;
+    g_autoptr(LxcRootfs) root = path ? lxc_rootfs_open(path, NULL) : NULL;
+    lxc_comment_set(config, RUNNING, NULL);
+    /* LXC's monitor outlives a reboot, and assigns the addresses that it was started with. */
+    if (!root || !lxc_process_read(handle->init_pid(handle), &process) ||
+        ((lxc_network_is_set_by_lxc(root) || old->lxc || spec->lxc) &&
+         !lxc_process_read(process.parent, &process)))
+        return;
+    g_autoptr(json_t) running = read_running(handle, old->definition);
+    g_autoptr(json_t) changed = guest_fields_diff(old, spec, FALSE);
+    gboolean dns = lxc_network_manages_resolver(root);
+    JSON_MEMBERS (name, value, changed)
+        if ((dns ? lxc_spec_is_of_network(name) : guest_field_is_address(name)) &&
+            !json_object_get(running, name))
+            json_object_set(running, name, value);
+    if (g_strcmp0(old->lxc, spec->lxc) != 0 && !json_object_get(running, "lxc"))
+        json_object_set_new(running, "lxc", old->lxc ? wire_string(old->lxc) : json_null());
+    g_autoptr(json_t) record = json_pack("{s:i,s:I,s:O}", "pid", (int)process.pid, "start",
+                                         (json_int_t)process.start_ticks, "fields", running);
+    g_autofree char *text = json_dumps(record, JSON_SORT_KEYS);
+    if (json_object_size(running) > 0)
+        lxc_comment_set(config, RUNNING, text);
+}
+
+/* ---- reading and changing ---- */
+
+/* NULL: it does not run. */
+static LxcHandle *open_running(const char *native)
+{
+    g_autofree char *path = g_path_get_dirname(native), *name = g_path_get_basename(native);
+    return lxc_monitor_listens(path, name) ? lxc_handle_open(path, name, NULL) : NULL;
+}
+
+static char *ask_monitor(const char *key, gconstpointer user)
+{
+    LxcHandle *handle = (LxcHandle *)(gintptr)user;
+    return handle->get_running_config_item(handle, key);
+}
+
+/* The values of a key that is a list, without those of the raw lines, which are the last. */
+static GStrv ask_own(LxcHandle *handle, const char *key, const GuestSpec *spec)
+{
+    g_autofree char *text = ask_monitor(key, handle);
+    g_auto(GStrv) raw = lxc_config_all(spec->lxc ? spec->lxc : "", key);
+    GStrv values = g_strsplit(text ? text : "", "\n", -1);
+    for (char **one = raw; *one; one++)
+        for (guint i = g_strv_length(values); i-- > 0;)
+            if (g_str_equal(values[i], *one)) {
+                *values[i] = '\0';
+                break;
+            }
+    return values;
+}
+
+/* These hold from a start on, so the monitor knows what they are now. */
+static void read_features(LxcHandle *handle, GuestSpec *spec)
+{
+    g_autofree char *nesting = ask_monitor("lxc.apparmor.allow_nesting", handle);
+    g_autofree char *filter = ask_monitor("lxc.seccomp.profile", handle);
+    g_auto(GStrv) entries = ask_own(handle, LXC_MOUNT_KEY, spec);
+    g_auto(GStrv) rules = ask_own(handle, LXC_APPARMOR_RULE, spec);
+    lxc_devices_read(entries, spec);
+    lxc_spec_read_mount_types(rules, spec);
+    spec->keyctl = g_strcmp0(filter, LXC_NO_KEYCTL) != 0;
+    if (spec->given.nesting && nesting && *nesting)
+        spec->nesting = *nesting == '1';
+}
+
+GuestSpec *lxc_spec(const GuestSettings *settings, const char *native, gboolean saved,
+                    GError **error)
+{
+    g_autofree char *text = lxc_definition(settings, native, saved, error);
+    if (!text)
+        return NULL;
+    g_autoptr(LxcHandle) handle = saved ? NULL : open_running(native);
+    GuestSpec *spec =
+        handle ? lxc_spec_read_with(text, ask_monitor, handle) : lxc_spec_read(text);
+    g_autoptr(json_t) running = handle ? read_running(handle, text) : NULL;
+    guest_fields_overlay(spec, running);
+    if (handle)
+        read_features(handle, spec);
+    for (GuestNicSpec *nic = handle ? spec->nics : NULL; nic; nic = nic->next) {
+        g_autofree char *key = g_strdup_printf("lxc.net.%d.veth.pair", (int)nic->index);
+        if (g_strcmp0(nic->connection, "veth") == 0)
+            nic->tap = guest_spec_take(spec, ask_monitor(key, handle));
+    }
+    spec->name = guest_spec_take(spec, g_path_get_basename(native));
+    return spec;
+}
+
+/* The files as old has them, after a failure. */
+static void restore_network(const GuestSpec *old, const GuestSpec *spec)
+{
+    const GuestDiskSpec *root = guest_spec_disk(spec, "/");
+    g_autoptr(LxcRootfs) rootfs = root ? lxc_rootfs_open(root->source, NULL) : NULL;
+    g_autoptr(GString) unused = g_string_new(NULL);
+    if (rootfs)
+        (void)lxc_network_write(rootfs, spec, old, unused, NULL, NULL);
+}
+
+gboolean lxc_write_system(GString *config, const GuestSpec *old, const GuestSpec *spec,
+                          const Job *job, GError **error)
+{
+    const GuestDiskSpec *root = guest_spec_disk(spec, "/");
+    g_autoptr(json_t) changed = guest_fields_diff(old, spec, FALSE);
+    if (!root && guest_fields_tell_inside(changed))
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "the root file system of container '%s' is no directory: set that from inside",
+            spec->name);
+    lxc_spec_write(config, old, spec);
+    if (!lxc_raw_check(config->str, old, spec, job, error))
+        return FALSE;
+    g_autoptr(LxcHandle) tried = lxc_handle_try(config->str, error);
+    if (!tried || !root)
+        return tried != NULL;
+    g_autoptr(LxcRootfs) rootfs = lxc_rootfs_open(root->source, error);
+    if (!rootfs || !lxc_network_write(rootfs, old, spec, config, job, error))
+        return FALSE;
+    if ((g_strcmp0(old->timezone, spec->timezone) == 0 ||
+         lxc_identity_set_zone(rootfs, spec->timezone, job, error)) &&
+        lxc_identity_set_login(rootfs, spec, job, error) &&
+        (!old->hostname || g_strcmp0(old->hostname, spec->hostname) == 0 ||
+         lxc_identity_rename(rootfs, old->hostname, spec->hostname, job, error)))
+        return TRUE;
+    restore_network(old, spec);
+    return FALSE;
+}
+
+/* Mounts are made in their order, and new ones are the last. */
+static void warn_hidden(const GuestSpec *old, const GuestDiskSpec *disk, const Job *job)
+{
+    g_autofree char *prefix = g_strconcat(disk->path, "/", NULL);
+    for (const GuestDiskSpec *other = old->disks; other; other = other->next)
+        if (!guest_spec_disk(old, disk->path) && g_str_has_prefix(other->path, prefix))
+            job_warn(job,
+                     "the new disk at %s hides the one at %s: detach %s and attach it again",
+                     disk->path, other->path, other->path);
+}
+
+/* The mounts come first: no volume may count as unused while the container has it. */
+static gboolean change_in(int directory, LxcHandle *handle, const GuestSpec *old,
+                          const GuestSpec *spec, const Job *job, GError **error)
+{
+    g_autoptr(GString) config = g_string_new(old->definition);
+    if ((handle && !lxc_hotplug_mounts(handle, old, spec, error)) ||
+        !lxc_write_system(config, old, spec, job, error))
+        return FALSE;
+    if (g_str_equal(config->str, old->definition))
+        return TRUE;
+    record_running(handle, old, spec, config);
+    if (lxc_config_write(directory, old->definition, config->str, error))
+        return TRUE;
+    restore_network(old, spec);
+    return FALSE;
+}
+
+gboolean lxc_change(const GuestSettings *settings, const char *native, const GuestSpec *old,
+                    GuestSpec *spec, const Job *job, GError **error)
+{
+    if (!lxc_ports_check(old, spec, error))
+        return FALSE;
+    g_autofree char *path = g_path_get_dirname(native);
+    int directory = lxc_directory_open(path, old->name, error);
+    if (directory < 0)
+        return FALSE;
+    g_autoptr(LxcHandle) handle = open_running(native);
+    if (guest_spec_disk(spec, "/"))
+        guest_default_nameservers(spec, old, job);
+    gboolean done = change_in(directory, handle, old, spec, job, error);
+    (void)close(directory);
+    if (!done && handle)
+        (void)lxc_hotplug_mounts(handle, spec, old, NULL);
+    for (const GuestDiskSpec *disk = spec->disks; done && disk; disk = disk->next)
+        warn_hidden(old, disk, job);
+    return done;
+}
+
+gboolean lxc_hotplug(const GuestSettings *settings, const char *native, const GuestSpec *old,
+                     const GuestSpec *spec, const Job *job, GError **error)
+{
+    g_autoptr(LxcHandle) handle = open_running(native);
+    g_autofree char *config = handle ? lxc_definition(settings, native, TRUE, error) : NULL;
+    if (!config)
+        return !handle;
+    lxc_hotplug_limits(handle, old->definition, config, job);
+    g_autoptr(GuestSpec) running = lxc_spec(settings, native, FALSE, error);
+    return running && lxc_ports_change(running, old, spec, error);
+}
+
+gboolean lxc_define(const char *path, const char *name, const json_t *params, const Job *job,
+                    GError **error)
+{
+    const char *text = WIRE_OR(guest_define_params(params), text, "");
+    g_autoptr(LxcHandle) tried = lxc_handle_try(text, error);
+    int directory = tried ? lxc_directory_open(path, name, error) : -1;
+    g_autofree char *before = directory < 0 ? NULL : lxc_config_read(directory, error);
+    gboolean done = before && lxc_config_write(directory, before, text, error);
+    if (directory >= 0)
+        (void)close(directory);
+    if (done && lxc_monitor_listens(path, name))
+        job_log(job, "it runs: the configuration holds from its next start on");
+    return done;
+}

@@ -1,0 +1,21 @@
+/* spec/devices - a container's device files, for spec.c. Pure.
+ *
+ * A device is a file of /dev that an lxc.mount.entry binds, with its name, mapping and numbers
+ * in options that begin with x-. A privileged container also has a rule that allows those
+ * numbers. An unprivileged one has no list of rules, and a first rule would forbid all other
+ * devices. Owner and mode are options too, for guest/device_files.h. /dev/fuse without a name
+ * is the field `fuse`.
+ */
+#pragma once
+
+#include "backend/guest/spec/spec.h"
+
+gboolean lxc_entry_is_device(const char *entry);
+/* Sets `devices` and `fuse` by the values of lxc.mount.entry, ended by NULL. */
+void lxc_devices_read(char *const *entries, GuestSpec *spec);
+void lxc_devices_write(GString *config, const GuestSpec *old, const GuestSpec *spec);
+/* Whether the line of a configuration is the rule of one of its devices. */
+gboolean lxc_devices_have_rule(const GuestSpec *spec, const char *key, const char *value);
+
+/* The value of that option ("x-label=") of an entry, or NULL. The caller frees it. */
+char *lxc_entry_option(const char *entry, const char *prefix);

@@ -1,0 +1,164 @@
+#include "backend/guest/lxc/spec/hotplug.h"
+
+#include "backend/base/error.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sched.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* ---- mounts ---- */
+
+typedef struct {
+    int space;         /* its mounts */
+    int tree;          /* what is to be mounted; -1: to be taken away */
+    const char *place; /* as it sees it */
+    int failure;       /* an errno, or 0 */
+} Visit;
+
+/* Its directories are those of the container's root, whatever the task's umask is. */
+static int make_directory(const char *path)
+{
+    struct stat root;
+    if (mkdir(path, 0755) < 0)
+        return errno == EEXIST ? 0 : errno;
+    return stat("/", &root) == 0 && lchown(path, root.st_uid, root.st_gid) == 0 &&
+                   chmod(path, 0755) == 0
+               ? 0
+               : errno;
+}
+
+/* Paths lead where the container sees them lead, and nowhere else. */
+static int make_place(const char *place)
+{
+    for (const char *slash = strchr(place + 1, '/');; slash = strchr(slash + 1, '/')) {
+        g_autofree char *part = slash ? g_strndup(place, (gsize)(slash - place)) : NULL;
+        int failure = make_directory(part ? part : place);
+        if (failure || !slash)
+            return failure;
+    }
+}
+
+/* What is mounted there on the node later is not the container's. */
+static int mount_tree(int tree, const char *place)
+{
+    struct stat wanted, there;
+    int failure = make_place(place);
+    if (failure || (fstat(tree, &wanted) == 0 && stat(place, &there) == 0 &&
+                    wanted.st_dev == there.st_dev && wanted.st_ino == there.st_ino))
+        return failure;
+    return move_mount(tree, "", AT_FDCWD, place, MOVE_MOUNT_F_EMPTY_PATH) == 0 &&
+                   mount(NULL, place, NULL, MS_PRIVATE, NULL) == 0
+               ? 0
+               : errno;
+}
+
+/* A thread of its own: it ends where it went, so nothing has to find back. */
+static gpointer visit(gpointer data)
+{
+    Visit *visit = data;
+    if (unshare(CLONE_FS) < 0 || setns(visit->space, CLONE_NEWNS) < 0)
+        visit->failure = errno;
+    else if (visit->tree < 0)
+        visit->failure =
+            umount2(visit->place, UMOUNT_NOFOLLOW) < 0 && errno != EINVAL && errno != ENOENT
+                ? errno
+                : 0;
+    else
+        visit->failure = mount_tree(visit->tree, visit->place);
+    return NULL;
+}
+
+static gboolean change_mount(LxcHandle *handle, const GuestDiskSpec *disk, gboolean mounts,
+                             GError **error)
+{
+    g_autofree char *space = g_strdup_printf("/proc/%d/ns/mnt", (int)handle->init_pid(handle));
+    Visit work = {.space = open(space, O_RDONLY | O_CLOEXEC), .tree = -1, .place = disk->path};
+    struct mount_attr readonly = {.attr_set = MOUNT_ATTR_RDONLY};
+    if (work.space >= 0 && mounts)
+        work.tree = open_tree(AT_FDCWD, disk->source, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+    if (work.space < 0 || (mounts && work.tree < 0) ||
+        (mounts && disk->readonly &&
+         mount_setattr(work.tree, "", AT_EMPTY_PATH, &readonly, sizeof readonly) < 0))
+        work.failure = errno;
+    else
+        g_thread_join(g_thread_new("lxc-mount", visit, &work));
+    if (work.space >= 0)
+        (void)close(work.space);
+    if (work.tree >= 0)
+        (void)close(work.tree);
+    if (work.failure == EBUSY)
+        return wire_fail(error, WIRE_ERROR_BUSY,
+                         "container '%s' uses %s: end what runs there, or stop it first",
+                         handle->name, disk->path);
+    return !work.failure || wire_fail(error, WIRE_ERROR_FAILED,
+                                      "container '%s' runs, and its %s can't be changed: %s",
+                                      handle->name, disk->path, g_strerror(work.failure));
+}
+
+static gboolean has_mount(const GuestSpec *spec, const GuestDiskSpec *disk)
+{
+    const GuestDiskSpec *other = spec->disks;
+    while (other &&
+           !(g_str_equal(other->path, disk->path) && g_str_equal(other->source, disk->source) &&
+             other->readonly == disk->readonly))
+        other = other->next;
+    return other != NULL;
+}
+
+/* The last first, since it may be mounted inside of an earlier one. */
+static gboolean unmount_from(LxcHandle *handle, const GuestDiskSpec *disk,
+                             const GuestSpec *spec, GError **error)
+{
+    return !disk || (unmount_from(handle, disk->next, spec, error) &&
+                     (has_mount(spec, disk) || change_mount(handle, disk, FALSE, error)));
+}
+
+gboolean lxc_hotplug_mounts(LxcHandle *handle, const GuestSpec *old, const GuestSpec *spec,
+                            GError **error)
+{
+    gboolean done = unmount_from(handle, old->disks, spec, error);
+    for (const GuestDiskSpec *disk = spec->disks; done && disk; disk = disk->next)
+        done = has_mount(old, disk) || change_mount(handle, disk, TRUE, error);
+    return done;
+}
+
+/* ---- limits ---- */
+
+/* "lxc.cgroup.memory.limit_in_bytes" -> "memory.limit_in_bytes"; NULL: no control group's. */
+static const char *group_of(const char *key)
+{
+    static const char *const prefixes[] = {"lxc.cgroup2.", "lxc.cgroup."};
+    for (size_t i = 0; i < G_N_ELEMENTS(prefixes); i++)
+        if (g_str_has_prefix(key, prefixes[i]))
+            return key + strlen(prefixes[i]);
+    return NULL;
+}
+
+/* One limit may only be higher than another when that has been raised, so those that are
+ * refused are tried once more. */
+void lxc_hotplug_limits(LxcHandle *handle, const char *before, const char *after,
+                        const Job *job)
+{
+    g_auto(GStrv) lines = g_strsplit(after, "\n", -1);
+    g_auto(GStrv) old = g_strsplit(before, "\n", -1);
+    g_autoptr(GHashTable) done = g_hash_table_new(g_str_hash, g_str_equal);
+    for (int pass = 0; pass < 2; pass++)
+        for (char **line = lines; *line; line++) {
+            g_auto(GStrv) halves = g_strsplit(*line, "=", 2);
+            if (g_strv_contains((const char *const *)old, *line) ||
+                g_strv_length(halves) != 2 || g_hash_table_contains(done, *line))
+                continue;
+            const char *key = g_strstrip(halves[0]), *value = g_strstrip(halves[1]);
+            const char *group = group_of(key);
+            gboolean now = group && handle->set_cgroup_item(handle, group, value);
+            if (now)
+                g_hash_table_add(done, *line);
+            else if (group && pass == 1)
+                job_log(job, "the kernel refuses %s = %s now: it holds from the next start on",
+                        key, value);
+        }
+}

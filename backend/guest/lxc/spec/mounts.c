@@ -1,0 +1,155 @@
+#include "backend/guest/lxc/spec/mounts.h"
+
+#include "backend/base/error.h"
+#include "backend/guest/lxc/spec/config.h"
+
+#include <string.h>
+
+/* The directory that a line of fstab(5) mounts, and where it does (NULL: it mounts none). */
+static char *read_entry(const char *entry, char **source)
+{
+    g_auto(GStrv) words = g_regex_split_simple("[ \t]+", entry, G_REGEX_RAW, 0);
+    if (g_strv_length(words) < 4 || *words[0] != '/' || !strstr(words[3], "bind"))
+        return NULL;
+    g_autofree char *inside = g_strcompress(words[1]), *path = g_strcompress(words[0]);
+    *source = g_canonicalize_filename(path, "/");
+    return g_strconcat("/", inside + strspn(inside, "/"), NULL);
+}
+
+char *lxc_mounts_root(const char *config)
+{
+    g_autofree char *value = lxc_config_find(config, "lxc.rootfs.path");
+    const char *path = value ? value : "";
+    if (g_str_has_prefix(path, "dir:") || g_str_has_prefix(path, "btrfs:"))
+        path = strchr(path, ':') + 1;
+    return *path == '/' && !strchr(path, ':') ? g_canonicalize_filename(path, "/") : NULL;
+}
+
+gboolean lxc_mounts_is_volume(const char *source)
+{
+    return g_regex_match_simple("/(rootdir/[^/]+|ct-[0-9]+-disk-[0-9]+)$", source, 0, 0);
+}
+
+static void mount_free(gpointer data)
+{
+    LxcMount *mount = data;
+    g_free(mount->inside);
+    g_free(mount->source);
+    g_free(mount->entry);
+    g_free(mount);
+}
+
+GPtrArray *lxc_mounts_read(const char *config)
+{
+    GPtrArray *mounts = g_ptr_array_new_with_free_func(mount_free);
+    g_auto(GStrv) entries = lxc_config_all(config, LXC_MOUNT_KEY);
+    LxcMount mount = {.source = lxc_mounts_root(config), .own = TRUE};
+    if (mount.source) {
+        mount.inside = g_strdup("/");
+        g_ptr_array_add(mounts, g_memdup2(&mount, sizeof mount));
+    }
+    for (char **entry = entries; *entry; entry++) {
+        if (!(mount.inside = read_entry(*entry, &mount.source)))
+            continue;
+        mount.entry = g_strdup(*entry);
+        mount.own = lxc_mounts_is_volume(mount.source);
+        g_ptr_array_add(mounts, g_memdup2(&mount, sizeof mount));
+    }
+    return mounts;
+}
+
+const LxcMount *lxc_mounts_find(const GPtrArray *mounts, const char *inside)
+{
+    for (guint i = 0; i < mounts->len; i++)
+        if (strcmp(((const LxcMount *)mounts->pdata[i])->inside, inside) == 0)
+            return mounts->pdata[i];
+    return NULL;
+}
+
+const LxcMount *lxc_mounts_find_source(const GPtrArray *mounts, const char *source)
+{
+    for (guint i = 0; i < mounts->len; i++)
+        if (strcmp(((const LxcMount *)mounts->pdata[i])->source, source) == 0)
+            return mounts->pdata[i];
+    return NULL;
+}
+
+/* Where a path of the container is on the node while the entries up to `entry` are mounted. */
+static char *find_on_node(const GPtrArray *mounts, const char *entry, const char *inside)
+{
+    char *found = NULL;
+    for (guint i = 0; i < mounts->len; i++) {
+        const LxcMount *mount = mounts->pdata[i];
+        g_autofree char *top = g_build_filename(mount->inside, "/", NULL);
+        if (g_strcmp0(mount->entry, entry) == 0)
+            break;
+        if (!g_str_has_prefix(inside, top))
+            continue;
+        g_free(found);
+        found = g_build_filename(mount->source, inside + strlen(top), NULL);
+    }
+    return found;
+}
+
+static gboolean check_target(const GPtrArray *mounts, const LxcMount *mount, GError **error)
+{
+    g_auto(GStrv) names = g_strsplit(mount->inside, "/", -1);
+    g_autoptr(GString) inside = g_string_new(NULL);
+    /* LXC mounts an empty /dev first, which hides the links in the container's own. */
+    for (char **name = names; *name && !g_str_equal(inside->str, "/dev"); name++) {
+        if (!**name)
+            continue;
+        g_string_append_printf(inside, "/%s", *name);
+        g_autofree char *path = find_on_node(mounts, mount->entry, inside->str);
+        if (path && g_file_test(path, G_FILE_TEST_IS_SYMLINK))
+            return wire_fail(error, WIRE_ERROR_STATE,
+                             "cannot mount %s in the container: %s is a symbolic link there; "
+                             "remove the link, or change the mount point",
+                             mount->inside, inside->str);
+    }
+    return TRUE;
+}
+
+gboolean lxc_mounts_check_targets(const char *config, GError **error)
+{
+    g_autofree char *map = lxc_config_find(config, "lxc.idmap");
+    g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
+    for (guint i = 0; !map && i < mounts->len; i++) {
+        const LxcMount *mount = mounts->pdata[i];
+        if (mount->entry && strstr(mount->entry, "create=") &&
+            !check_target(mounts, mount, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+char *lxc_mounts_escape(const char *path)
+{
+    GString *text = g_string_new(NULL);
+    for (const char *c = path; *c; c++)
+        if (*c == ' ' || *c == '\t' || *c == '\\' || *c == '#')
+            g_string_append_printf(text, "\\%03o", (unsigned char)*c);
+        else
+            g_string_append_c(text, *c);
+    return g_string_free(text, FALSE);
+}
+
+char *lxc_mounts_add(const char *config, const char *inside, const char *source)
+{
+    g_autofree char *from = lxc_mounts_escape(source), *to = lxc_mounts_escape(inside + 1);
+    g_autofree char *entry = g_strdup_printf("%s %s none bind,create=dir 0 0", from, to);
+    return lxc_config_add(config, LXC_MOUNT_KEY, entry);
+}
+
+void lxc_mounts_move(GString *config, const LxcMount *mount, const char *source)
+{
+    if (mount->entry) {
+        g_autofree char *from = lxc_mounts_escape(source);
+        g_autofree char *entry = g_strconcat(from, strpbrk(mount->entry, " \t"), NULL);
+        (void)g_string_replace(config, mount->entry, entry, 0);
+        return;
+    }
+    g_autofree char *root = g_strconcat("dir:", source, NULL);
+    g_autofree char *text = lxc_config_set(config->str, "lxc.rootfs.path", root);
+    g_string_assign(config, text);
+}

@@ -1,0 +1,35 @@
+/* A container's configuration for people who may see the guest, but no secrets. */
+#include "backend/guest/lxc/observe/describe.h"
+#include "backend/guest/lxc/spec/raw.h"
+
+/* Not here: lxc.environment, hooks and the command of init, where people put passwords, and
+ * comments. */
+static const char *const shown[] = {
+    "lxc.apparmor.", "lxc.arch",    "lxc.cap.",    "lxc.cgroup", "lxc.console.",
+    "lxc.group",     "lxc.idmap",   "lxc.include", "lxc.mount.", "lxc.net.",
+    "lxc.pty.",      "lxc.rootfs.", "lxc.start.",  "lxc.tty.",   "lxc.uts.",
+};
+
+static GString *filter(const char *definition)
+{
+    GString *text = g_string_new(NULL);
+    g_auto(GStrv) lines = g_strsplit(definition, "\n", -1);
+    for (char **line = lines; *line; line++) {
+        const char *key = *line + strspn(*line, " \t");
+        for (size_t i = 0; i < G_N_ELEMENTS(shown); i++)
+            if (g_str_has_prefix(key, shown[i])) {
+                g_string_append_printf(text, "%s\n", *line);
+                break;
+            }
+    }
+    return text;
+}
+
+char *lxc_public_definition(const char *definition)
+{
+    g_autofree char *raw = NULL, *own = lxc_raw_split(definition, &raw);
+    g_autoptr(GString) lines = filter(raw ? raw : "");
+    GString *text = filter(own);
+    lxc_raw_append(text, lines->len ? g_strchomp(lines->str) : NULL);
+    return g_string_free(text, FALSE);
+}

@@ -1,0 +1,104 @@
+#include "backend/guest/lxc/spec/raw.h"
+
+#include "backend/base/error.h"
+#include "backend/guest/lxc/spec/config.h"
+#include "backend/guest/lxc/spec/mounts.h"
+
+#include <string.h>
+
+#define BEGIN    "# gantry.raw begin"
+#define END      "# gantry.raw end"
+#define REPLACED "# gantry.raw replaces "
+#define RUNTIME  "# gantry.raw runtime\nlxc.environment"
+#define ID_MAP   "lxc.idmap"
+#define ALLOW    "lxc.cgroup2.devices.allow"
+/* An unprivileged container has no list of devices, and a first rule would begin one that
+ * forbids all others. */
+#define ALL_DEVICES "# gantry.raw keeps all devices\n" ALLOW " = a\n"
+
+char *lxc_raw_split(const char *config, char **raw)
+{
+    *raw = NULL;
+    if (!strstr(config, BEGIN))
+        return g_strdup(config);
+    g_autoptr(GString) text = g_string_new(config);
+    (void)g_string_replace(text, ALL_DEVICES, "", 0);
+    (void)g_string_replace(text, "\n" RUNTIME, "\n" GUEST_ENV_KEY, 0);
+    g_auto(GStrv) lines = g_strsplit(text->str, "\n", -1);
+    GString *own = g_string_new(NULL), *block = g_string_new(NULL);
+    gboolean inside = FALSE;
+    for (char **line = lines; *line; line++) {
+        const char *start = *line + strspn(*line, " \t");
+        if (g_str_equal(*line, BEGIN) || g_str_equal(*line, END))
+            inside = g_str_equal(*line, BEGIN);
+        else if (inside && *start && *start != '#')
+            g_string_append_printf(block, "%s%s", block->len ? "\n" : "", start);
+        else
+            g_string_append_printf(
+                own, line[1] ? "%s\n" : "%s",
+                *line + (g_str_has_prefix(*line, REPLACED) ? strlen(REPLACED) : 0));
+    }
+    *raw = g_string_free(block, block->len == 0);
+    return g_string_free(own, FALSE);
+}
+
+static gboolean sets(const char *text, const char *key)
+{
+    g_autofree char *value = lxc_config_find(text, key);
+    return value != NULL;
+}
+
+void lxc_raw_append(GString *config, const char *raw)
+{
+    if (!raw)
+        return;
+    gboolean unlisted =
+        strstr(config->str, "/userns.conf\n") && !sets(config->str, "lxc.cgroup2.devices.deny");
+    g_autoptr(GRegex) map =
+        g_regex_new("^[ \t]*lxc\\.idmap[ \t]*=", G_REGEX_MULTILINE | G_REGEX_RAW, 0, NULL);
+    g_autofree char *without =
+        sets(raw, ID_MAP) ? g_regex_replace(map, config->str, -1, 0, REPLACED "\\0", 0, NULL)
+                          : NULL;
+    if (without)
+        g_string_assign(config, without);
+    g_autoptr(GString) lines = g_string_prepend_c(g_string_new(raw), '\n');
+    (void)g_string_replace(lines, "\n" GUEST_ENV_KEY, "\n" RUNTIME, 0);
+    g_string_append_printf(config, "%s%s" BEGIN "%s\n" END "\n",
+                           g_str_has_suffix(config->str, "\n") ? "" : "\n",
+                           unlisted && sets(raw, ALLOW) ? ALL_DEVICES : "", lines->str);
+}
+
+/* The node's user that the container's root is. */
+static guint64 root_of(const char *config)
+{
+    g_auto(GStrv) maps = lxc_config_all(config, ID_MAP);
+    for (char **map = maps; *map; map++) {
+        g_auto(GStrv) words = g_regex_split_simple("[ \t]+", *map, G_REGEX_RAW, 0);
+        if (g_strv_length(words) == 4 && **map == 'u' && g_str_equal(words[1], "0"))
+            return g_ascii_strtoull(words[2], NULL, 10);
+    }
+    return 0;
+}
+
+gboolean lxc_raw_check(const char *config, const GuestSpec *old, const GuestSpec *spec,
+                       const Job *job, GError **error)
+{
+    if (!spec->lxc || (old && g_strcmp0(old->lxc, spec->lxc) == 0))
+        return TRUE;
+    g_autoptr(GPtrArray) mounts = lxc_mounts_read(spec->lxc);
+    for (guint i = 0; i < mounts->len; i++) {
+        const LxcMount *mount = mounts->pdata[i];
+        if (mount->own)
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "lxc",
+                                   "%s is a volume of a storage, which snapshots and backups "
+                                   "must know: attach it as a mount point",
+                                   mount->source);
+    }
+    g_autofree char *raw = NULL, *own = lxc_raw_split(config, &raw);
+    if (root_of(config) != root_of(own))
+        job_warn(job,
+                 "lxc.idmap makes its root the node's user %" G_GUINT64_FORMAT
+                 ", but its files were made for %" G_GUINT64_FORMAT ": they keep their owners",
+                 root_of(config), root_of(own));
+    return TRUE;
+}

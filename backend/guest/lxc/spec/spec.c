@@ -1,0 +1,628 @@
+#include "backend/guest/lxc/spec/spec.h"
+
+#include "backend/guest/lxc/cpuset.h"
+#include "backend/guest/lxc/observe/cgroup.h"
+#include "backend/guest/lxc/spec/config.h"
+#include "backend/guest/lxc/spec/devices.h"
+#include "backend/guest/lxc/spec/mounts.h"
+#include "backend/guest/lxc/spec/raw.h"
+#include "backend/guest/spec/fields.h"
+#include "backend/guest/spec/words.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#define INSIDE    "gantry.inside"
+#define V1_PERIOD "lxc.cgroup.cpu.cfs_period_us"
+#define LABEL     "x-label="
+#define MAPPING   "x-mapping="
+#define PROFILE   "lxc.apparmor.profile"
+#define TRUNKS    "veth.vlan.tagged.id"
+#define MAY_MOUNT "mount fstype="
+
+enum { PERIOD = 100000 /* microseconds, of a CPU limit */ };
+
+typedef struct {
+    WireMember field;
+    const char *key, *v1; /* v1: the key under control groups of version 1, if that differs */
+    /* For a field that is more than the key's value. read() gets that, or NULL. */
+    void (*read)(const char *value, const char *config, GuestSpec *spec);
+    void (*write)(GString *config, const char *key, const GuestSpec *spec);
+} Row;
+
+/* On the line that sets the key already, or on a new one. NULL removes all that do. */
+static void set_key(GString *config, const char *key, const char *value)
+{
+    g_auto(GStrv) values = lxc_config_all(config->str, key);
+    for (char **one = values; !value && *one; one++) {
+        g_autofree char *text = lxc_config_drop(config->str, key, *one);
+        g_string_assign(config, text);
+    }
+    g_autofree char *text = value ? lxc_config_set(config->str, key, value) : NULL;
+    if (text)
+        g_string_assign(config, text);
+}
+
+static void set_number(GString *config, const char *key, gint64 number)
+{
+    g_autofree char *text = g_strdup_printf("%" G_GINT64_FORMAT, number);
+    set_key(config, key, text);
+}
+
+static gboolean has_key(const GString *config, const char *key)
+{
+    g_autofree char *value = lxc_config_find(config->str, key);
+    return value != NULL;
+}
+
+static gboolean is_v1(const char *key)
+{
+    return g_str_has_prefix(key, "lxc.cgroup.");
+}
+
+static gint64 number_of(const char *text)
+{
+    return text ? CLAMP(g_ascii_strtoll(text, NULL, 10), 0, G_MAXINT32) : 0;
+}
+
+/* ---- limits ---- */
+
+/* Version 1 limits memory and swap together, where the kernel counts swap at all. */
+#define V1_SWAP "lxc.cgroup.memory.memsw.limit_in_bytes"
+
+static void read_swap(const char *value, const char *config, GuestSpec *spec)
+{
+    gint64 bytes = (gint64)lxc_cgroup_parse_size(value);
+    if (bytes || g_strcmp0(value, "0") == 0)
+        GUEST_SET(spec, swap,
+                  lxc_cgroup_is_v1("memory") ? MAX(bytes - spec->memory, 0) : bytes);
+}
+
+static void write_swap(GString *config, const char *key, const GuestSpec *spec)
+{
+    if (!(spec->given.swap || spec->swap) || (is_v1(key) && !spec->memory))
+        set_key(config, key, NULL);
+    else if (!is_v1(key))
+        set_number(config, key, spec->swap);
+    else if (has_key(config, key) ||
+             access("/sys/fs/cgroup/memory/memory.memsw.limit_in_bytes", F_OK) == 0)
+        set_number(config, key, spec->memory + spec->swap);
+}
+
+static void write_memory(GString *config, const char *key, const GuestSpec *spec)
+{
+    gboolean first = !has_key(config, key);
+    if (spec->memory)
+        set_number(config, key, spec->memory);
+    else
+        set_key(config, key, NULL);
+    /* The kernel takes the sum only after the limit. */
+    if (is_v1(key) && first)
+        set_key(config, V1_SWAP, NULL);
+    if (is_v1(key))
+        write_swap(config, V1_SWAP, spec);
+}
+
+/* "QUOTA PERIOD" in version 2, where the quota may be "max". */
+static void read_limit(const char *value, const char *config, GuestSpec *spec)
+{
+    g_autofree char *v1 = lxc_cgroup_is_v1("cpu") ? lxc_config_find(config, V1_PERIOD) : NULL;
+    gint64 period = number_of(v1 || !value ? v1 : strchr(value, ' '));
+    if (value)
+        GUEST_SET(spec, millicpus, number_of(value) * 1000 / (period ? period : PERIOD));
+}
+
+static void write_limit(GString *config, const char *key, const GuestSpec *spec)
+{
+    gint64 quota = spec->millicpus * PERIOD / 1000;
+    g_autofree char *v2 = quota ? g_strdup_printf("%" G_GINT64_FORMAT " %d", quota, PERIOD)
+                                : g_strdup_printf("max %d", PERIOD);
+    if (!quota && !has_key(config, key))
+        return;
+    if (!is_v1(key)) {
+        set_key(config, key, v2);
+        return;
+    }
+    if (has_key(config, V1_PERIOD))
+        set_number(config, V1_PERIOD, PERIOD);
+    set_number(config, key, quota ? quota : -1);
+}
+
+/* Version 1 counts from 1024, version 2 from 100. */
+static void read_units(const char *value, const char *config, GuestSpec *spec)
+{
+    if (value)
+        GUEST_SET(spec, cpuunits,
+                  lxc_cgroup_is_v1("cpu") ? (number_of(value) * 100 + 512) / 1024
+                                          : number_of(value));
+}
+
+static void write_units(GString *config, const char *key, const GuestSpec *spec)
+{
+    gint64 units = spec->cpuunits ? spec->cpuunits : 100;
+    if (units != 100 || has_key(config, key))
+        set_number(config, key, is_v1(key) ? MAX(2, units * 1024 / 100) : units);
+}
+
+static void read_cores(const char *value, const char *config, GuestSpec *spec)
+{
+    spec->cores = lxc_cpuset_cores(config);
+}
+
+static void write_cores(GString *config, const char *key, const GuestSpec *spec)
+{
+    LxcCpus cpus;
+    lxc_cpus_read(&cpus, spec->name ? spec->name : "");
+    if (spec->cores) {
+        lxc_cpuset_assign(config, (int)spec->cores, &cpus);
+    } else {
+        set_key(config, key, NULL);
+        lxc_comment_set(config, LXC_CORES_COMMENT, NULL);
+    }
+}
+
+/* ---- the rest ---- */
+
+static void write_nesting(GString *config, const char *key, const GuestSpec *spec)
+{
+    set_key(config, PROFILE, "generated");
+    set_number(config, key, spec->nesting);
+}
+
+/* The rules that Gantry writes; all others are unknown settings. */
+static gboolean is_mount_rule(const char *rule)
+{
+    return g_regex_match_simple("^" MAY_MOUNT "[A-Za-z0-9_.]+,$", rule, G_REGEX_RAW, 0);
+}
+
+void lxc_spec_read_mount_types(char *const *rules, GuestSpec *spec)
+{
+    g_autoptr(GString) types = g_string_new(NULL);
+    for (; *rules; rules++) {
+        if (!is_mount_rule(*rules))
+            continue;
+        const char *type = *rules + strlen(MAY_MOUNT);
+        g_string_append_printf(types, "%s%.*s", types->len ? " " : "", (int)strlen(type) - 1,
+                               type);
+    }
+    spec->mount_types = types->len ? guest_spec_keep(spec, types->str) : NULL;
+}
+
+static void read_mount_types(const char *value, const char *config, GuestSpec *spec)
+{
+    g_auto(GStrv) rules = lxc_config_all(config, LXC_APPARMOR_RULE);
+    lxc_spec_read_mount_types(rules, spec);
+}
+
+/* Only the generated profile takes rules. One that somebody has chosen stays. */
+static void write_mount_types(GString *config, const char *key, const GuestSpec *spec)
+{
+    g_auto(GStrv) rules = lxc_config_all(config->str, key);
+    g_auto(GStrv) types = g_strsplit(spec->mount_types ? spec->mount_types : "", " ", -1);
+    for (char **rule = rules; *rule; rule++) {
+        g_autofree char *text =
+            is_mount_rule(*rule) ? lxc_config_drop(config->str, key, *rule) : NULL;
+        if (text)
+            g_string_assign(config, text);
+    }
+    if (*types && !has_key(config, PROFILE))
+        set_key(config, PROFILE, "generated");
+    for (char **type = types; *type; type++) {
+        g_autofree char *rule = g_strconcat(MAY_MOUNT, *type, ",", NULL);
+        g_autofree char *text = lxc_config_add(config->str, key, rule);
+        g_string_assign(config, text);
+    }
+}
+
+static void read_keyctl(const char *value, const char *config, GuestSpec *spec)
+{
+    GUEST_SET(spec, keyctl, g_strcmp0(value, LXC_NO_KEYCTL) != 0);
+}
+
+static void write_keyctl(GString *config, const char *key, const GuestSpec *spec)
+{
+    g_autofree char *text = lxc_config_drop(config->str, key, LXC_NO_KEYCTL);
+    g_string_assign(config, text);
+    if (spec->given.keyctl && !spec->keyctl)
+        set_key(config, key, LXC_NO_KEYCTL);
+}
+
+static void read_unprivileged(const char *value, const char *config, GuestSpec *spec)
+{
+    GUEST_SET(spec, unprivileged, value != NULL);
+}
+
+#define AT(member) GUEST_FIELD(GuestSpec, member)
+static const Row rows[] = {
+    {AT(hostname), "lxc.uts.name"},
+    {AT(arch), "lxc.arch"},
+    {AT(unprivileged), "lxc.idmap", .read = read_unprivileged},
+    {AT(cores), "lxc.cgroup2.cpuset.cpus", "lxc.cgroup.cpuset.cpus", read_cores, write_cores},
+    {AT(memory), "lxc.cgroup2.memory.max", "lxc.cgroup.memory.limit_in_bytes",
+     .write = write_memory},
+    {AT(swap), "lxc.cgroup2.memory.swap.max", V1_SWAP, read_swap, write_swap},
+    {AT(millicpus), "lxc.cgroup2.cpu.max", "lxc.cgroup.cpu.cfs_quota_us", read_limit,
+     write_limit},
+    {AT(cpuunits), "lxc.cgroup2.cpu.weight", "lxc.cgroup.cpu.shares", read_units, write_units},
+    {AT(onboot), "lxc.start.auto"},
+    {AT(nesting), "lxc.apparmor.allow_nesting", .write = write_nesting},
+    {AT(mount_types), LXC_APPARMOR_RULE, NULL, read_mount_types, write_mount_types},
+    {AT(keyctl), "lxc.seccomp.profile", NULL, read_keyctl, write_keyctl},
+    {{NULL}},
+};
+
+/* The key stands behind lxc.net.INDEX. */
+#define NIC(member) GUEST_FIELD(GuestNicSpec, member)
+static const Row nic_rows[] = {
+    {NIC(connection), "type"},
+    {NIC(ifname), "name"},
+    {NIC(mac), "hwaddr"},
+    {NIC(bridge), "link"},
+    {NIC(mtu), "mtu"},
+    {NIC(vlan), "veth.vlan.id"},
+    {{NULL}},
+};
+
+static const char *key_of(const Row *row)
+{
+    const char *name = row->v1 ? row->v1 + strlen("lxc.cgroup.") : "";
+    g_autofree char *controller = g_strndup(name, strcspn(name, "."));
+    return row->v1 && lxc_cgroup_is_v1(controller) ? row->v1 : row->key;
+}
+
+static char *nic_key(gint64 index, const char *key)
+{
+    return g_strdup_printf("lxc.net.%" G_GINT64_FORMAT ".%s", index, key);
+}
+
+gboolean lxc_spec_is_of_network(const char *name)
+{
+    return guest_field_is_address(name) || g_str_equal(name, "nameserver") ||
+           g_str_equal(name, "searchdomain");
+}
+
+static gboolean is_in_comment(const char *name)
+{
+    return lxc_spec_is_of_network(name) || g_str_equal(name, "remembered") ||
+           g_str_equal(name, "timezone") || g_str_equal(name, "hookscript") ||
+           g_str_equal(name, "distribution") || g_str_equal(name, "node_nameserver") ||
+           g_str_has_suffix(name, ".no_backup") ||
+           g_strv_contains((const char *const[]){"no_firewall", "rate", "disconnect", NULL},
+                           guest_field_base(name));
+}
+
+/* ---- reading ---- */
+
+static void read_value(const Row *row, const char *text, GuestSpec *spec, void *object)
+{
+    guint64 number = lxc_cgroup_parse_size(text);
+    if (!text || !*text || (row->field.type == WIRE_MEMBER_INTEGER && !number))
+        return;
+    (void)guest_field_set(
+        spec, &row->field, object,
+        row->field.type == WIRE_MEMBER_INTEGER   ? json_integer((json_int_t)number)
+        : row->field.type == WIRE_MEMBER_BOOLEAN ? json_boolean(g_str_equal(text, "1"))
+                                                 : wire_string(text));
+}
+
+/* known gets the keys that have been read. */
+static void read_nic(int index, LxcSpecFind find, gconstpointer user, GuestSpec *spec,
+                     GHashTable *known)
+{
+    g_autofree char *type_key = nic_key(index, "type"), *type = find(type_key, user);
+    g_autofree char *link_key = nic_key(index, "link"), *link = find(link_key, user);
+    if (type && *type ? g_str_equal(type, "none") : !link || !*link)
+        return;
+    GuestNicSpec *nic = g_strcmp0(type, "empty") == 0 ? NULL : guest_spec_add_nic(spec, index);
+    g_hash_table_add(known, nic_key(index, "flags"));
+    for (const Row *row = nic_rows; row->key; row++) {
+        char *key = nic_key(index, row->key);
+        g_autofree char *value = nic ? find(key, user) : NULL;
+        read_value(row, value, spec, nic);
+        g_hash_table_add(known, key);
+    }
+    char *trunks_key = nic_key(index, TRUNKS);
+    g_autofree char *trunks = nic ? find(trunks_key, user) : NULL;
+    g_hash_table_add(known, trunks_key);
+    if (!nic)
+        return;
+    nic->source = nic->bridge;
+    nic->trunks = guest_spec_take(spec, guest_vlans_tidy(trunks));
+}
+
+/* The fields of fstab(5); the fourth has the options. */
+static GStrv split_entry(const char *entry)
+{
+    return g_regex_split_simple("[ \t]+", entry, G_REGEX_RAW, 0);
+}
+
+static void read_disk(const LxcMount *mount, GuestSpec *spec)
+{
+    if (mount->entry && lxc_entry_is_device(mount->entry))
+        return;
+    GuestDiskSpec *disk = guest_spec_add_disk(spec);
+    g_auto(GStrv) fields = mount->entry ? split_entry(mount->entry) : NULL;
+    g_auto(GStrv) options = g_strsplit(fields ? fields[3] : "", ",", -1);
+    disk->name = disk->path = guest_spec_keep(spec, mount->inside);
+    disk->own = mount->own;
+    disk->passthrough = !mount->own;
+    guest_spec_set_address(
+        spec, disk, &(StorageAddress){STORAGE_AT_FILE, mount->source, NULL, STORAGE_TREE});
+    if (!mount->entry)
+        return;
+    disk->readonly = g_strv_contains((const char *const *)options, "ro");
+    disk->optional = strstr(mount->entry, "optional");
+    disk->label = guest_spec_take(spec, lxc_entry_option(mount->entry, LABEL));
+    disk->mapping =
+        mount->own ? NULL : guest_spec_take(spec, lxc_entry_option(mount->entry, MAPPING));
+}
+
+static gboolean is_mounted(const GPtrArray *mounts, const char *key, const char *value)
+{
+    for (guint i = 0; i < mounts->len; i++) {
+        const char *entry = ((const LxcMount *)mounts->pdata[i])->entry;
+        if (entry ? g_str_equal(key, LXC_MOUNT_KEY) && g_str_equal(entry, value)
+                  : g_str_equal(key, "lxc.rootfs.path"))
+            return TRUE;
+    }
+    return FALSE;
+}
+
+static void read_unknown(const char *config, GHashTable *known, const GPtrArray *mounts,
+                         GuestSpec *spec)
+{
+    json_t *unknown = guest_spec_take_json(spec, json_array());
+    g_auto(GStrv) lines = g_strsplit(config, "\n", -1);
+    for (char **line = lines; *line; line++) {
+        g_auto(GStrv) halves = g_strsplit(*line, "=", 2);
+        if (g_strv_length(halves) != 2 || *g_strstrip(halves[0]) == '#' ||
+            g_hash_table_contains(known, halves[0]) ||
+            is_mounted(mounts, halves[0], g_strstrip(halves[1])) ||
+            lxc_devices_have_rule(spec, halves[0], halves[1]) ||
+            (g_str_equal(halves[0], LXC_APPARMOR_RULE) && is_mount_rule(halves[1])))
+            continue;
+        g_autofree char *text = g_strjoinv(" = ", halves);
+        json_array_append_new(unknown, wire_string(text));
+    }
+    GUEST_SET(spec, unknown, wire_strings(unknown));
+}
+
+/* As the monitor does, it gives all values of the key that is a list. */
+static char *find_in_text(const char *key, gconstpointer config)
+{
+    if (!strstr(config, key))
+        return NULL;
+    g_auto(GStrv) all = g_str_has_suffix(key, TRUNKS) ? lxc_config_all(config, key) : NULL;
+    return all ? g_strjoinv("\n", all) : lxc_config_find(config, key);
+}
+
+static gboolean is_raw_nic(const char *config, const char *raw, int index)
+{
+    g_autofree char *type = nic_key(index, "type"), *flags = nic_key(index, "flags");
+    return raw && strstr(raw, type) && !strstr(config, flags);
+}
+
+GuestSpec *lxc_spec_read_with(const char *whole, LxcSpecFind find, gconstpointer user)
+{
+    GuestSpec *spec = guest_spec_new(GUEST_KIND_CT);
+    char *raw;
+    g_autofree char *config = lxc_raw_split(whole, &raw);
+    g_autoptr(GHashTable) known = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
+    g_autofree char *inside = lxc_comment_find(config, INSIDE);
+    spec->definition = guest_spec_keep(spec, whole);
+    spec->lxc = guest_spec_take(spec, raw);
+    spec->uuid = guest_spec_take(spec, lxc_config_uuid(config));
+    for (const Row *row = rows; row->key; row++) {
+        g_autofree char *value = lxc_config_find(config, key_of(row));
+        if (row->read)
+            row->read(value && *value ? value : NULL, config, spec);
+        else
+            read_value(row, value, spec, spec);
+        /* A map of IDs says more than its field, and so do another's rules and profile. */
+        if (row->read != read_unprivileged && row->read != read_mount_types &&
+            (row->read != read_keyctl || !spec->keyctl))
+            g_hash_table_add(known, g_strdup(key_of(row)));
+    }
+    for (int index = 0; index < GUEST_NICS_MAX; index++)
+        if (!is_raw_nic(config, raw, index))
+            read_nic(index, find ? find : find_in_text, find ? user : config, spec, known);
+    for (guint i = 0; i < mounts->len; i++)
+        read_disk(mounts->pdata[i], spec);
+    g_auto(GStrv) entries = lxc_config_all(config, LXC_MOUNT_KEY);
+    lxc_devices_read(entries, spec);
+    read_unknown(config, known, mounts, spec);
+    guest_fields_unpack(spec, inside, is_in_comment);
+    return spec;
+}
+
+GuestSpec *lxc_spec_read(const char *config)
+{
+    return lxc_spec_read_with(config, NULL, NULL);
+}
+
+/* ---- writing ---- */
+
+static void write_value(GString *config, const char *key, const Row *row, const void *object)
+{
+    g_autoptr(json_t) value = guest_field_get(&row->field, object);
+    if (json_is_integer(value) || row->field.type == WIRE_MEMBER_BOOLEAN)
+        set_number(config, key, json_integer_value(value) + json_is_true(value));
+    else
+        set_key(config, key, json_string_value(value));
+}
+
+void lxc_spec_write_nic_key(GString *config, gint64 index, const char *key, const char *value)
+{
+    g_autofree char *whole = nic_key(index, key);
+    set_key(config, whole, value);
+}
+
+/* The lines whose keys begin so. */
+static void remove_nic_keys(GString *config, gint64 index, const char *key)
+{
+    g_autofree char *prefix = nic_key(index, key);
+    g_auto(GStrv) lines = g_strsplit(config->str, "\n", -1);
+    g_string_truncate(config, 0);
+    for (char **one = lines; *one; one++)
+        if (!g_str_has_prefix(*one + strspn(*one, " \t"), prefix))
+            g_string_append_printf(config, one[1] ? "%s\n" : "%s", *one);
+}
+
+static void remove_nic(GString *config, int index)
+{
+    remove_nic_keys(config, index, "");
+    if (index == 0)
+        lxc_spec_write_nic_key(config, index, "type", "empty");
+}
+
+/* liblxc takes no ranges. */
+static void write_trunks(GString *config, const GuestNicSpec *nic)
+{
+    GuestVlans vlans;
+    g_autofree char *key = nic_key(nic->index, TRUNKS);
+    remove_nic_keys(config, nic->index, TRUNKS);
+    (void)guest_vlans_parse(nic->trunks, &vlans);
+    for (int vlan = 1; vlan <= GUEST_VLAN_MAX; vlan++)
+        if (vlans.has[vlan])
+            g_string_append_printf(config, "%s%s = %d\n",
+                                   config->str[config->len - 1] == '\n' ? "" : "\n", key, vlan);
+}
+
+static void write_nic(GString *config, const GuestNicSpec *old, const GuestNicSpec *nic)
+{
+    if (!old) {
+        lxc_spec_write_nic_key(config, nic->index, "type", "veth");
+        lxc_spec_write_nic_key(config, nic->index, "flags", "up");
+    }
+    for (const Row *row = nic_rows; row->key; row++) {
+        g_autofree char *key = nic_key(nic->index, row->key);
+        if (guest_field_differs(&row->field, old ? old : &(const GuestNicSpec){0}, nic) &&
+            !g_strv_contains(guest_spec_part_nic.fixed, row->field.name))
+            write_value(config, key, row, nic);
+    }
+    if (g_strcmp0(old ? old->trunks : NULL, nic->trunks) != 0)
+        write_trunks(config, nic);
+}
+
+/* In its place, since mounts are made in their order. */
+static void write_options(GString *config, const char *entry, const GuestDiskSpec *disk)
+{
+    g_auto(GStrv) fields = split_entry(entry);
+    g_auto(GStrv) options = g_strsplit(fields[3], ",", -1);
+    GString *kept = g_string_new(NULL);
+    for (char **option = options; *option; option++)
+        if (!g_str_equal(*option, "ro") && !g_str_equal(*option, "rw") &&
+            !g_str_has_prefix(*option, LABEL) && !g_str_has_prefix(*option, MAPPING))
+            g_string_append_printf(kept, "%s%s", kept->len ? "," : "", *option);
+    g_string_append(kept, disk->readonly ? ",ro" : "");
+    if (disk->label)
+        g_string_append_uri_escaped(g_string_append(kept, "," LABEL), disk->label, NULL, FALSE);
+    if (disk->mapping)
+        g_string_append_uri_escaped(g_string_append(kept, "," MAPPING), disk->mapping, NULL,
+                                    FALSE);
+    g_free(fields[3]);
+    fields[3] = g_string_free(kept, FALSE);
+    g_autofree char *changed = g_strjoinv(" ", fields);
+    (void)g_string_replace(config, entry, changed, 0);
+}
+
+static void write_disk(GString *config, const GuestDiskSpec *old, const GuestDiskSpec *disk)
+{
+    const char *path = old ? old->path : disk->path;
+    if (!old) {
+        g_autofree char *text = lxc_mounts_add(config->str, path, disk->source);
+        g_string_assign(config, text);
+    }
+    g_autoptr(GPtrArray) mounts = lxc_mounts_read(config->str);
+    const LxcMount *mount = lxc_mounts_find(mounts, path);
+    if (!mount || !mount->entry) {
+        if (disk && old && !g_str_equal(old->source, disk->source))
+            lxc_mounts_move(config, &(LxcMount){0}, disk->source);
+    } else if (!disk) {
+        g_autofree char *text = lxc_config_drop(config->str, LXC_MOUNT_KEY, mount->entry);
+        g_string_assign(config, text);
+    } else if (old && !g_str_equal(old->source, disk->source)) {
+        lxc_mounts_move(config, mount, disk->source);
+        GuestDiskSpec moved = *old;
+        moved.source = disk->source;
+        write_disk(config, &moved, disk);
+    } else if (!old || old->readonly != disk->readonly ||
+               g_strcmp0(old->label, disk->label) != 0) {
+        write_options(config, mount->entry, disk);
+    }
+}
+
+/* Of the disks that are mounted at one place, the one with the same source, else the first. */
+static const GuestDiskSpec *counterpart(const GuestSpec *spec, const GuestDiskSpec *disk)
+{
+    for (const GuestDiskSpec *other = spec->disks; other; other = other->next)
+        if (g_str_equal(other->path, disk->path) && g_str_equal(other->source, disk->source))
+            return other;
+    return guest_spec_disk(spec, disk->path);
+}
+
+static void write_fields(GString *config, const GuestSpec *old, const GuestSpec *spec)
+{
+    for (const Row *row = rows; row->key; row++) {
+        if (!guest_field_differs(&row->field, old, spec) || (row->read && !row->write) ||
+            g_strv_contains(guest_spec_part_guest.fixed, row->field.name))
+            continue;
+        if (row->write)
+            row->write(config, key_of(row), spec);
+        else
+            write_value(config, key_of(row), row, spec);
+    }
+    for (int index = 0; index < GUEST_NICS_MAX; index++)
+        if (guest_spec_nic(spec, index))
+            write_nic(config, guest_spec_nic(old, index), guest_spec_nic(spec, index));
+        else if (guest_spec_nic(old, index))
+            remove_nic(config, index);
+    for (const GuestDiskSpec *disk = old->disks; disk; disk = disk->next)
+        if (!counterpart(spec, disk))
+            write_disk(config, disk, NULL);
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        write_disk(config, counterpart(old, disk), disk);
+    lxc_devices_write(config, old, spec);
+    g_autofree char *before = lxc_comment_find(config->str, INSIDE);
+    g_autofree char *inside = guest_fields_pack(spec, before, is_in_comment);
+    if (g_strcmp0(before, inside) != 0)
+        lxc_comment_set(config, INSIDE, inside);
+}
+
+void lxc_spec_write(GString *config, const GuestSpec *old, const GuestSpec *spec)
+{
+    g_autofree char *raw = NULL, *before = lxc_raw_split(config->str, &raw);
+    g_autoptr(GString) own = g_string_new(before);
+    write_fields(own, old, spec);
+    if (g_str_equal(own->str, before) && g_strcmp0(raw, spec->lxc) == 0)
+        return;
+    lxc_raw_append(own, spec->lxc);
+    g_string_assign(config, own->str);
+}
+
+GString *lxc_spec_write_new(const GuestSpec *spec, guint first, guint count)
+{
+    GString *config = g_string_new("lxc.include = /usr/share/lxc/config/common.conf\n");
+    /* With a writable /sys, network managers wait for udev, which hears of no device. */
+    if (first)
+        g_string_append_printf(config,
+                               "lxc.include = /usr/share/lxc/config/userns.conf\n"
+                               "lxc.idmap = u 0 %u %u\n"
+                               "lxc.idmap = g 0 %u %u\n"
+                               "lxc.mount.auto = sys:mixed\n",
+                               first, count, first, count);
+    set_key(config, "lxc.uts.name", spec->name);
+    lxc_mounts_move(config, &(LxcMount){0}, guest_spec_disk(spec, "/")->source);
+    if (!guest_spec_nic(spec, 0))
+        remove_nic(config, 0);
+    g_autoptr(GuestSpec) plain = lxc_spec_read(config->str);
+    plain->hostname = spec->hostname ? plain->hostname : NULL;
+    lxc_spec_write(config, plain, spec);
+    if (spec->uuid) {
+        g_autofree char *text = lxc_config_set_uuid(config->str, spec->uuid);
+        g_string_assign(config, text);
+    }
+    return config;
+}

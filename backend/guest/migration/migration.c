@@ -1,0 +1,567 @@
+#include "backend/guest/migration/migration.h"
+
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+#include "backend/wire/struct.h"
+
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { WORD_MAX = 255, PATH_BYTES = 4095, TOKEN_MAX = 128, OBSTACLES_MAX = 256 };
+
+static const char *const modes[] = {"live", "offline", "restart"};
+
+const char *migration_mode_name(MigrationMode mode)
+{
+    return (unsigned)mode < MIGRATION_MODE_COUNT ? modes[mode] : "?";
+}
+
+gboolean migration_mode_from_name(const char *name, MigrationMode *out)
+{
+    for (int i = 0; name && i < MIGRATION_MODE_COUNT; i++)
+        if (strcmp(modes[i], name) == 0) {
+            *out = (MigrationMode)i;
+            return TRUE;
+        }
+    return FALSE;
+}
+
+/* ---- making and freeing ---- */
+
+static void disk_free(gpointer data)
+{
+    MigrationDisk *disk = data;
+    g_free(disk->target);
+    g_free(disk->path);
+    g_free(disk->format);
+    g_free(disk->probe);
+    g_free(disk->token);
+    storage_address_clear(&disk->address);
+    g_free(disk->storage);
+    g_free(disk->volume);
+    g_ptr_array_unref(disk->snapshots);
+    g_free(disk);
+}
+
+MigrationOffer *migration_offer_new(void)
+{
+    MigrationOffer *offer = g_new0(MigrationOffer, 1);
+    offer->disks = g_ptr_array_new_with_free_func(disk_free);
+    offer->snapshots = json_array();
+    return offer;
+}
+
+gboolean migration_target_goes_along(const char *target)
+{
+    return g_strcmp0(target, "nvram") == 0 || g_strcmp0(target, "tpm") == 0;
+}
+
+gboolean migration_disk_is_state(const MigrationDisk *disk)
+{
+    return disk->of_snapshot || migration_target_goes_along(disk->target);
+}
+
+void migration_offer_free(MigrationOffer *offer)
+{
+    if (!offer)
+        return;
+    g_free(offer->id);
+    g_free(offer->name);
+    g_free(offer->native);
+    g_free(offer->from);
+    g_free(offer->storage);
+    g_free(offer->definition);
+    g_free(offer->live);
+    g_free(offer->lxc);
+    g_free(offer->host);
+    json_decref(offer->document);
+    json_decref(offer->snapshots);
+    g_ptr_array_unref(offer->disks);
+    g_free(offer);
+}
+
+MigrationDisk *migration_offer_add_disk(MigrationOffer *offer)
+{
+    MigrationDisk *disk = g_new0(MigrationDisk, 1);
+    disk->snapshots = g_ptr_array_new_with_free_func(g_free);
+    g_ptr_array_add(offer->disks, disk);
+    return disk;
+}
+
+const MigrationDisk *migration_offer_tree(const MigrationOffer *offer)
+{
+    const MigrationDisk *first = offer->disks->len ? offer->disks->pdata[0] : NULL;
+    return first && strcmp(first->format, "tree") == 0 ? first : NULL;
+}
+
+const MigrationDisk *migration_offer_find(const MigrationOffer *offer, const char *target)
+{
+    for (guint i = 0; i < offer->disks->len; i++)
+        if (g_strcmp0(((const MigrationDisk *)offer->disks->pdata[i])->target, target) == 0)
+            return offer->disks->pdata[i];
+    return NULL;
+}
+
+gboolean migration_disk_is_shared(const MigrationDisk *disk)
+{
+    char text[TOKEN_MAX];
+    int file = disk->probe ? open(disk->probe, O_RDONLY | O_NOFOLLOW | O_CLOEXEC) : -1;
+    if (file < 0)
+        return FALSE;
+    ssize_t got = read(file, text, sizeof text);
+    (void)close(file);
+    return got > 0 && (size_t)got == strlen(disk->token) &&
+           memcmp(text, disk->token, (size_t)got) == 0;
+}
+
+gboolean migration_disk_is_within(const MigrationOffer *offer, const MigrationDisk *disk)
+{
+    g_autofree char *usual = g_build_filename(offer->native, "rootfs", NULL);
+    return strcmp(disk->path, usual) == 0;
+}
+
+/* ---- the offer as text ---- */
+
+/* clang-format off */
+#define DISK_FORM(X)                                                                           \
+    X(STRING, target) X(STRING, path) X(STRING, format) X(INTEGER, size)                       \
+    X(INTEGER, allocation) X(BOOLEAN, readonly) X(BOOLEAN, seed) X(BOOLEAN, of_snapshot)       \
+    X(INTEGER, owner) X(STRING, probe) X(STRING, token) X(BOOLEAN, block) X(STRING, storage)   \
+    X(STRING, volume) X(INTEGER, limit) X(STRINGS, snapshots) X(BOOLEAN, replicated)
+WIRE_STRUCT(DiskForm, disk_form, DISK_FORM)
+
+/* network_disks stand apart, since 0.1.0 would take them for files. */
+#define OFFER_FORM(X)                                                                          \
+    X(INTEGER, version) X(STRING, id) X(STRING, kind) X(INTEGER, number) X(STRING, name)       \
+    X(STRING, native) X(STRING, from) X(STRING, mode) X(BOOLEAN, with_disks)                   \
+    X(BOOLEAN, paused) X(BOOLEAN, persistent) X(BOOLEAN, autostart) X(STRING, storage)         \
+    X(STRING, definition) X(STRING, live) X(INTEGER, memory) X(INTEGER, libvirt)               \
+    X(INTEGER, qemu) X(STRING, lxc) X(STRING, host) X(BOOLEAN, cgroup_v2) X(JSON, document)    \
+    X(JSON, disks) X(JSON, network_disks) X(JSON, snapshots) X(BOOLEAN, streams)
+WIRE_STRUCT(OfferForm, offer_form, OFFER_FORM)
+
+/* at or network: the address of a copy that is made. */
+#define DESTINATION_FORM(X)                                                                    \
+    X(STRING, target) X(BOOLEAN, copy) X(STRING, path) X(STRING, storage) X(STRING, name)      \
+    X(STRING, kind) X(STRING, format) X(STRING, at) X(BOOLEAN, block) X(JSON, network)         \
+    X(INTEGER, stale_block) X(INTEGER, size)
+WIRE_STRUCT(DestinationForm, destination_form, DESTINATION_FORM)
+
+#define OBSTACLE_FORM(X) X(STRING, text) X(STRING, fix)
+WIRE_STRUCT(ObstacleForm, obstacle_form, OBSTACLE_FORM)
+
+#define VERDICT_FORM(X) X(JSON, obstacles) X(JSON, disks) X(BOOLEAN, streams)
+WIRE_STRUCT(VerdictForm, verdict_form, VERDICT_FORM)
+/* clang-format on */
+
+json_t *migration_disk_snapshots(const MigrationDisk *disk)
+{
+    json_t *names = json_array();
+    for (guint i = 0; i < disk->snapshots->len; i++)
+        json_array_append_new(names, wire_string(disk->snapshots->pdata[i]));
+    return names;
+}
+
+static json_t *disk_json(const MigrationDisk *disk)
+{
+    g_autoptr(json_t) snapshots = migration_disk_snapshots(disk);
+    return disk_form_json(&(DiskForm){.target = disk->target,
+                                      .path = disk->path,
+                                      .format = disk->format,
+                                      .size = (gint64)disk->size,
+                                      .allocation = (gint64)disk->allocation,
+                                      .readonly = disk->readonly,
+                                      .seed = disk->seed,
+                                      .of_snapshot = disk->of_snapshot,
+                                      .replicated = disk->replicated,
+                                      .owner = disk->owner,
+                                      .probe = disk->probe,
+                                      .token = disk->token,
+                                      .block = disk->address.kind == STORAGE_AT_BLOCK,
+                                      .storage = disk->storage,
+                                      .volume = disk->volume,
+                                      .limit = (gint64)disk->limit,
+                                      .snapshots = wire_strings(snapshots),
+                                      .given = {.size = true, .allocation = true}});
+}
+
+char *migration_offer_text(const MigrationOffer *offer)
+{
+    g_autoptr(json_t) disks = json_array(), network_disks = json_array();
+    for (guint i = 0; i < offer->disks->len; i++) {
+        const MigrationDisk *disk = offer->disks->pdata[i];
+        json_array_append_new(disk->address.kind == STORAGE_AT_NETWORK ? network_disks : disks,
+                              disk_json(disk));
+    }
+    g_autoptr(json_t) object =
+        offer_form_json(&(OfferForm){.version = MIGRATION_VERSION,
+                                     .id = offer->id,
+                                     .kind = guest_kind_name(offer->kind),
+                                     .number = offer->number,
+                                     .name = offer->name,
+                                     .native = offer->native,
+                                     .from = offer->from,
+                                     .mode = migration_mode_name(offer->mode),
+                                     .with_disks = offer->with_disks,
+                                     .paused = offer->paused,
+                                     .persistent = offer->persistent,
+                                     .autostart = offer->autostart,
+                                     .storage = offer->storage,
+                                     .definition = offer->definition,
+                                     .live = offer->live,
+                                     .memory = (gint64)offer->memory,
+                                     .libvirt = (gint64)offer->libvirt,
+                                     .qemu = (gint64)offer->qemu,
+                                     .lxc = offer->lxc,
+                                     .host = offer->host,
+                                     .cgroup_v2 = offer->cgroup_v2,
+                                     .document = offer->document,
+                                     .disks = disks,
+                                     .network_disks = network_disks,
+                                     .snapshots = offer->snapshots,
+                                     .streams = offer->streams,
+                                     .given = {.persistent = true, .memory = true}});
+    char *dumped = json_dumps(object, WIRE_DUMP);
+    char *text = g_strdup(dumped);
+    free(dumped);
+    return text;
+}
+
+/* ---- reading what another node wrote ---- */
+
+static gboolean wrong(GError **error, const char *what)
+{
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "offer",
+                           "the offer of the other node makes no sense: %s", what);
+}
+
+static gboolean is_word(const char *text)
+{
+    return text && *text && strlen(text) <= WORD_MAX && !strchr(text, '/') &&
+           strcmp(text, ".") != 0 && strcmp(text, "..") != 0;
+}
+
+static gboolean is_path(const char *text)
+{
+    return text && *text == '/' && strlen(text) <= PATH_BYTES && !strstr(text, "/../") &&
+           !g_str_has_suffix(text, "/..") && !strchr(text, '\n');
+}
+
+static gboolean is_token(const char *text)
+{
+    return strlen(text) <= TOKEN_MAX && strspn(text, "0123456789abcdef") == strlen(text);
+}
+
+static gboolean read_disk(MigrationOffer *offer, DiskForm form, gboolean network,
+                          GError **error)
+{
+    if (!is_word(form.target) || !is_path(form.path) || !is_word(form.format))
+        return wrong(error, "a disk without target, path or format");
+    if (!form.probe != !form.token ||
+        (form.probe && (!is_path(form.probe) || !is_token(form.token))))
+        return wrong(error, "a probe that is none");
+    if (!form.given.size || !form.given.allocation || form.size < 0 || form.allocation < 0 ||
+        form.limit < 0)
+        return wrong(error, "a disk without a size");
+    if (migration_offer_find(offer, form.target) || offer->disks->len >= MIGRATION_DISKS_MAX)
+        return wrong(error, "two disks of one name, or too many");
+    MigrationDisk *disk = migration_offer_add_disk(offer);
+    disk->target = g_strdup(form.target);
+    disk->path = g_strdup(form.path);
+    disk->format = g_strdup(form.format);
+    disk->size = (guint64)form.size;
+    disk->allocation = (guint64)form.allocation;
+    disk->readonly = form.readonly;
+    disk->seed = form.seed;
+    disk->of_snapshot = form.of_snapshot;
+    disk->replicated = form.replicated;
+    disk->owner = (unsigned)form.owner;
+    disk->probe = g_strdup(form.probe);
+    disk->token = g_strdup(form.token);
+    disk->address.kind = network      ? STORAGE_AT_NETWORK
+                         : form.block ? STORAGE_AT_BLOCK
+                                      : STORAGE_AT_FILE;
+    disk->storage = g_strdup(form.storage);
+    disk->volume = g_strdup(form.volume);
+    disk->limit = (guint64)form.limit;
+    for (gsize i = 0; i < form.snapshots.count; i++) {
+        const char *name = wire_strings_at(form.snapshots, i);
+        if (!name || (g_str_equal(form.format, "tree") && !is_word(name)))
+            return wrong(error, "a snapshot without a name");
+        g_ptr_array_add(disk->snapshots, g_strdup(name));
+    }
+    return TRUE;
+}
+
+static gboolean read_disks(MigrationOffer *offer, const json_t *list, gboolean network,
+                           GError **error)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (!read_disk(offer, disk_form(json_array_get(list, i)), network, error))
+            return FALSE;
+    return TRUE;
+}
+
+static gboolean read_guest(MigrationOffer *offer, const OfferForm *form, GError **error)
+{
+    if (!guest_kind_from_name(form->kind, &offer->kind) ||
+        !migration_mode_from_name(form->mode, &offer->mode) ||
+        form->number < GUEST_NUMBER_MIN || form->number > GUEST_NUMBER_MAX ||
+        (form->document && !json_is_object(form->document)) || !form->given.memory ||
+        form->memory < 0 || !json_is_array(form->disks))
+        return wrong(error, "kind, number, mode, memory, disks or document");
+    if (!is_word(form->id) || !is_word(form->name) || !is_word(form->from) ||
+        (form->storage && !is_word(form->storage)))
+        return wrong(error, "a name that is none");
+    if (!form->definition ||
+        (offer->kind == GUEST_KIND_VM ? !is_word(form->native) : !is_path(form->native)))
+        return wrong(error, "no definition, or no native identifier");
+    offer->id = g_strdup(form->id);
+    offer->number = (int)form->number;
+    offer->name = g_strdup(form->name);
+    offer->native = g_strdup(form->native);
+    offer->from = g_strdup(form->from);
+    offer->with_disks = form->with_disks;
+    offer->paused = form->paused;
+    offer->persistent = WIRE_OR(*form, persistent, true);
+    offer->autostart = form->autostart;
+    offer->storage = g_strdup(form->storage);
+    offer->definition = g_strdup(form->definition);
+    offer->live = g_strdup(form->live);
+    offer->memory = (guint64)form->memory;
+    /* An older agent does not tell of versions: then they are not compared. */
+    offer->libvirt = (guint64)MAX(form->libvirt, 0);
+    offer->qemu = (guint64)MAX(form->qemu, 0);
+    offer->lxc = is_word(form->lxc) ? g_strdup(form->lxc) : NULL;
+    offer->host = is_word(form->host) ? g_strdup(form->host) : NULL;
+    offer->cgroup_v2 = form->cgroup_v2;
+    offer->document = form->document ? json_deep_copy(form->document) : json_object();
+    offer->streams = form->streams;
+    for (size_t i = 0; i < json_array_size(form->snapshots); i++)
+        json_array_append(offer->snapshots, json_array_get(form->snapshots, i));
+    return TRUE;
+}
+
+MigrationOffer *migration_offer_parse(const char *text, size_t length, GError **error)
+{
+    g_autoptr(json_t) object = length <= MIGRATION_OFFER_MAX
+                                   ? json_loadb(text, length, JSON_REJECT_DUPLICATES, NULL)
+                                   : NULL;
+    g_autoptr(MigrationOffer) offer = migration_offer_new();
+    if (!json_is_object(object)) {
+        wrong(error, "it is no JSON object");
+        return NULL;
+    }
+    const OfferForm form = offer_form(object);
+    if (form.version > MIGRATION_VERSION)
+        return wire_fail_null(
+            error, WIRE_ERROR_VERSION,
+            "the guest comes from a newer Gantry, by version %" G_GINT64_FORMAT
+            " of the migration protocol, and this node knows version %d: upgrade it first",
+            form.version, MIGRATION_VERSION);
+    return read_guest(offer, &form, error) && read_disks(offer, form.disks, FALSE, error) &&
+                   read_disks(offer, form.network_disks, TRUE, error)
+               ? g_steal_pointer(&offer)
+               : NULL;
+}
+
+/* ---- the verdict ---- */
+
+static void obstacle_free(gpointer data)
+{
+    MigrationObstacle *obstacle = data;
+    g_free(obstacle->text);
+    g_free(obstacle->fix);
+    g_free(obstacle);
+}
+
+static void destination_free(gpointer data)
+{
+    MigrationDestination *to = data;
+    g_free(to->target);
+    g_free(to->path);
+    g_free(to->storage);
+    g_free(to->name);
+    g_free(to->kind);
+    g_free(to->format);
+    storage_address_clear(&to->address);
+    g_free(to);
+}
+
+MigrationVerdict *migration_verdict_new(void)
+{
+    MigrationVerdict *verdict = g_new0(MigrationVerdict, 1);
+    verdict->obstacles = g_ptr_array_new_with_free_func(obstacle_free);
+    verdict->destinations = g_ptr_array_new_with_free_func(destination_free);
+    return verdict;
+}
+
+void migration_verdict_free(MigrationVerdict *verdict)
+{
+    if (!verdict)
+        return;
+    g_ptr_array_unref(verdict->obstacles);
+    g_ptr_array_unref(verdict->destinations);
+    g_free(verdict);
+}
+
+void migration_verdict_add(MigrationVerdict *verdict, const char *fix, const char *format, ...)
+{
+    va_list arguments;
+    MigrationObstacle *obstacle = g_new0(MigrationObstacle, 1);
+    va_start(arguments, format);
+    obstacle->text = g_strdup_vprintf(format, arguments);
+    va_end(arguments);
+    obstacle->fix = g_strdup(fix);
+    g_ptr_array_add(verdict->obstacles, obstacle);
+}
+
+MigrationDestination *migration_verdict_place(MigrationVerdict *verdict, const char *target,
+                                              gboolean copy, const char *path)
+{
+    MigrationDestination *to = g_new(MigrationDestination, 1);
+    *to = (MigrationDestination){g_strdup(target), copy, g_strdup(path)};
+    g_ptr_array_add(verdict->destinations, to);
+    return to;
+}
+
+MigrationDestination *migration_verdict_find(const MigrationVerdict *verdict,
+                                             const char *target)
+{
+    for (guint i = 0; i < verdict->destinations->len; i++) {
+        MigrationDestination *to = verdict->destinations->pdata[i];
+        if (g_strcmp0(to->target, target) == 0)
+            return to;
+    }
+    return NULL;
+}
+
+MigrationDestination *migration_verdict_copy(const MigrationVerdict *verdict,
+                                             const char *target)
+{
+    MigrationDestination *to = migration_verdict_find(verdict, target);
+    return to && to->copy ? to : NULL;
+}
+
+void migration_verdict_merge(MigrationVerdict *verdict, const MigrationVerdict *other)
+{
+    for (guint i = 0; i < other->obstacles->len; i++) {
+        const MigrationObstacle *obstacle = other->obstacles->pdata[i];
+        migration_verdict_add(verdict, obstacle->fix, "%s", obstacle->text);
+    }
+    g_ptr_array_unref(verdict->destinations);
+    verdict->destinations = g_ptr_array_ref(other->destinations);
+    verdict->streams = other->streams;
+}
+
+/* libvirt copies nothing that is read-only. */
+gboolean migration_is_mirrored(const MigrationOffer *offer, const MigrationVerdict *verdict,
+                               const MigrationDisk *disk)
+{
+    return offer->mode == MIGRATION_LIVE && migration_verdict_copy(verdict, disk->target) &&
+           !disk->seed && !migration_disk_is_state(disk);
+}
+
+const char *migration_destination_path(const MigrationDestination *to)
+{
+    return to->address.path ? to->address.path : to->path;
+}
+
+guint64 migration_verdict_bytes(const MigrationVerdict *verdict, const MigrationOffer *offer)
+{
+    guint64 bytes = 0;
+    for (guint i = 0; i < offer->disks->len; i++) {
+        const MigrationDisk *disk = offer->disks->pdata[i];
+        if (migration_verdict_copy(verdict, disk->target))
+            bytes += disk->allocation;
+    }
+    return bytes;
+}
+
+static json_t *destination_json(const MigrationDestination *to)
+{
+    return destination_form_json(
+        &(DestinationForm){.target = to->target,
+                           .copy = to->copy,
+                           .path = to->path,
+                           .storage = to->storage,
+                           .name = to->name,
+                           .kind = to->kind,
+                           .format = to->format,
+                           .at = to->address.path,
+                           .block = to->address.kind == STORAGE_AT_BLOCK,
+                           .network = to->address.network,
+                           .stale_block = (gint64)to->address.stale_block,
+                           .size = (gint64)to->size,
+                           .given.copy = true});
+}
+
+json_t *migration_verdict_json(const MigrationVerdict *verdict)
+{
+    g_autoptr(json_t) obstacles = json_array(), disks = json_array();
+    for (guint i = 0; i < verdict->obstacles->len; i++) {
+        const MigrationObstacle *one = verdict->obstacles->pdata[i];
+        json_array_append_new(obstacles,
+                              obstacle_form_json(&(ObstacleForm){one->text, one->fix}));
+    }
+    for (guint i = 0; i < verdict->destinations->len; i++)
+        json_array_append_new(disks, destination_json(verdict->destinations->pdata[i]));
+    return verdict_form_json(&(VerdictForm){obstacles, disks, verdict->streams});
+}
+
+static gboolean read_destination(MigrationVerdict *verdict, DestinationForm form)
+{
+    if (!is_word(form.target) || !is_path(form.path) || (form.at && !is_path(form.at)) ||
+        form.size < 0)
+        return FALSE;
+    MigrationDestination *to =
+        migration_verdict_place(verdict, form.target, form.copy, form.path);
+    to->storage = g_strdup(form.storage);
+    to->name = g_strdup(form.name);
+    to->kind = g_strdup(form.kind);
+    to->format = g_strdup(form.format);
+    to->size = (guint64)form.size;
+    to->address = (StorageAddress){.kind = form.network ? STORAGE_AT_NETWORK
+                                           : form.block ? STORAGE_AT_BLOCK
+                                                        : STORAGE_AT_FILE,
+                                   .path = g_strdup(form.at),
+                                   .network = json_deep_copy(form.network),
+                                   .stale_block = (guint64)form.stale_block};
+    return !form.format || storage_format_from_name(form.format, &to->address.format);
+}
+
+MigrationVerdict *migration_verdict_parse(const json_t *json, GError **error)
+{
+    const VerdictForm form = verdict_form(json);
+    g_autoptr(MigrationVerdict) verdict = migration_verdict_new();
+    if (!json_is_array(form.obstacles) || !json_is_array(form.disks) ||
+        json_array_size(form.obstacles) > OBSTACLES_MAX ||
+        json_array_size(form.disks) > MIGRATION_DISKS_MAX)
+        return wire_fail_null(error, WIRE_ERROR_PARSE, "the other node's verdict is none");
+    verdict->streams = form.streams;
+    for (size_t i = 0; i < json_array_size(form.obstacles); i++) {
+        const ObstacleForm one = obstacle_form(json_array_get(form.obstacles, i));
+        migration_verdict_add(verdict, WIRE_OR(one, fix, ""), "%s", WIRE_OR(one, text, "?"));
+    }
+    for (size_t i = 0; i < json_array_size(form.disks); i++)
+        if (!read_destination(verdict, destination_form(json_array_get(form.disks, i))))
+            return wire_fail_null(error, WIRE_ERROR_PARSE,
+                                  "the other node's verdict names no disk");
+    return g_steal_pointer(&verdict);
+}
+
+gboolean migration_verdict_allows(const MigrationVerdict *verdict, const char *what,
+                                  GError **error)
+{
+    if (verdict->obstacles->len == 0)
+        return TRUE;
+    g_autoptr(GString) text = g_string_new(NULL);
+    for (guint i = 0; i < verdict->obstacles->len; i++) {
+        const MigrationObstacle *obstacle = verdict->obstacles->pdata[i];
+        g_string_append_printf(text, "%s%s%s%s%s", i ? "; " : "", obstacle->text,
+                               *obstacle->fix ? " (" : "", obstacle->fix,
+                               *obstacle->fix ? ")" : "");
+    }
+    return wire_fail(error, WIRE_ERROR_STATE, "%s: %s", what, text->str);
+}

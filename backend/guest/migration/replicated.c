@@ -1,0 +1,71 @@
+#include "backend/guest/migration/replicated.h"
+
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+
+#include <unistd.h>
+
+char *replica_path(const char *directory, int number, const char *ending)
+{
+    return g_strdup_printf("%s/%d.%s", directory, number, ending);
+}
+
+static json_t *read_claims(void)
+{
+    json_t *claims = json_array();
+    g_autoptr(GDir) listing = g_dir_open(REPLICA_DIRECTORY, 0, NULL);
+    for (const char *name; listing && (name = g_dir_read_name(listing));) {
+        g_autofree char *path = g_build_filename(REPLICA_DIRECTORY, name, NULL);
+        if (g_str_has_suffix(name, ".claim"))
+            (void)json_array_append_new(claims, json_load_file(path, 0, NULL));
+    }
+    return claims;
+}
+
+void guest_replicas_need(GuestNeeds *needs)
+{
+    g_autoptr(json_t) claims = read_claims();
+    for (size_t i = 0; i < json_array_size(claims); i++) {
+        const ReplicaClaim claim = replica_claim(json_array_get(claims, i));
+        g_autofree char *name = g_strdup_printf("%s (its replica)", WIRE_OR(claim, name, "?"));
+        GuestKind kind;
+        if (!claim.paths.count || !claim.native || !guest_kind_from_name(claim.kind, &kind) ||
+            !guest_needs_begin(needs, kind, claim.native, name))
+            continue;
+        for (gsize k = 0; k < claim.paths.count; k++)
+            guest_needs_add(needs, wire_strings_at(claim.paths, k));
+    }
+}
+
+void guest_replica_unreached(int number, GPtrArray *paths)
+{
+    g_autofree char *file = replica_path(REPLICA_DIRECTORY, number, "claim");
+    g_autoptr(json_t) claim = json_load_file(file, 0, NULL);
+    const char *path;
+    for (gsize i = 0; (path = wire_strings_at(replica_claim(claim).shared, i)); i++)
+        if (!guest_needs_reaches(NULL, path))
+            g_ptr_array_add(paths, g_strdup(path));
+}
+
+gboolean guest_replicas_let_start(const char *native, gboolean starting, GError **error)
+{
+    g_autoptr(json_t) claims = read_claims();
+    for (size_t i = 0; i < json_array_size(claims); i++) {
+        const ReplicaClaim claim = replica_claim(json_array_get(claims, i));
+        g_autofree char *open = replica_path(REPLICA_RUN, (int)claim.number, "open");
+        g_autofree char *rest = replica_path(REPLICA_RUN, (int)claim.number, "rest");
+        /* Beside a replica, a container with the same path is another guest. */
+        if (g_strcmp0(claim.native, native) != 0 || (!claim.source && *native == '/'))
+            continue;
+        if (access(open, F_OK) != 0)
+            return wire_fail(
+                error, WIRE_ERROR_STATE,
+                claim.source ? "it is replicated, and may have been started from its replica "
+                               "while this node was away: it can start once this node is in "
+                               "touch with a majority of the cluster"
+                             : "this node has only a replica of it: see 'gantry replica ls'");
+        if (starting)
+            (void)unlink(rest);
+    }
+    return TRUE;
+}

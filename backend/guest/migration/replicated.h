@@ -1,0 +1,34 @@
+/* migration/replicated - what this node has of replicated guests, for those who ask no agent:
+ * who is about to start a guest, or to remove a volume. agent/replication writes these files.
+ *
+ *   REPLICA_DIRECTORY/NUMBER.claim   a ReplicaClaim
+ *   REPLICA_RUN/NUMBER.open          the cluster has said, since this node last had no quorum,
+ *                                    that the guest is still this node's
+ *   REPLICA_RUN/NUMBER.rest          a random word, removed by whatever may change its disks
+ */
+#pragma once
+
+#include "backend/guest/needs.h"
+#include "backend/wire/struct.h"
+
+#define REPLICA_DIRECTORY "/var/lib/gantry/replicas"
+#define REPLICA_RUN       "/run/gantry-replicas"
+
+/* source: the guest ran here last, as far as this node knows. paths: of a replica's volumes.
+ * shared: of the guest's disks that are not replicated, as they are on shared storage. */
+#define REPLICA_CLAIM(X)                                                                       \
+    X(INTEGER, number)                                                                         \
+    X(STRING, kind)                                                                            \
+    X(STRING, native) X(STRING, name) X(BOOLEAN, source) X(STRINGS, paths) X(STRINGS, shared)
+WIRE_STRUCT(ReplicaClaim, replica_claim, REPLICA_CLAIM)
+
+/* DIRECTORY/NUMBER.ENDING; the caller frees it. */
+char *replica_path(const char *directory, int number, const char *ending);
+
+/* Adds the volumes of this node's replicas. */
+void guest_replicas_need(GuestNeeds *needs);
+/* Adds the shared disks that this node's replica of a guest needs and does not reach. Blocks.
+ */
+void guest_replica_unreached(int number, GPtrArray *paths);
+/* Whether a guest may start here; WIRE_ERROR_STATE. starting: it is about to. */
+gboolean guest_replicas_let_start(const char *native, gboolean starting, GError **error);

@@ -1,0 +1,16 @@
+#include "backend/guest/migration/replicator.h"
+
+void guest_description_clear(GuestDescription *description)
+{
+    g_free(description->definition);
+    json_decref(description->snapshots);
+    json_decref(description->records);
+    if (description->files)
+        g_ptr_array_unref(description->files);
+    *description = (GuestDescription){0};
+}
+
+const GuestReplicator *guest_replicator_of(GuestKind kind)
+{
+    return kind == GUEST_KIND_VM ? &guest_replicator_kvm : &guest_replicator_lxc;
+}

@@ -1,0 +1,470 @@
+#include "backend/guest/spec/check.h"
+
+#include "backend/base/error.h"
+#include "backend/guest/spec/fields.h"
+#include "backend/guest/spec/words.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+enum { DISK_MIN = 1 << 20 };
+
+static gboolean is_same(const char *text, const char *other)
+{
+    return text && g_strcmp0(text, other) == 0;
+}
+
+static gboolean continues(const GuestDiskSpec *disk, const GuestDiskSpec *old)
+{
+    if (disk->cdrom != old->cdrom || disk->seed != old->seed ||
+        (disk->bus && !is_same(disk->bus, old->bus)) || g_strcmp0(disk->path, old->path) != 0)
+        return FALSE;
+    if (disk->cdrom)
+        return disk->name ? is_same(disk->name, old->name) : is_same(disk->label, old->label);
+    return disk->seed || is_same(disk->volume, old->volume) ||
+           (!disk->volume && is_same(disk->mapping, old->mapping)) ||
+           (!disk->volume && !old->volume && is_same(disk->name, old->name));
+}
+
+const GuestDiskSpec *guest_spec_disk_before(const GuestSpec *old, const GuestDiskSpec *disk)
+{
+    const GuestDiskSpec *before = guest_spec_disk(old, disk->name);
+    if (before && continues(disk, before))
+        return before;
+    for (before = old ? old->disks : NULL; before && !continues(disk, before);)
+        before = before->next;
+    return before;
+}
+
+/* ---- completing ---- */
+
+static void inherit(GuestSpec *spec, const GuestSpecPart *part, const char *const *names,
+                    const void *old, void *object)
+{
+    for (; old && *names; names++) {
+        const WireMember *field = guest_spec_field(part, *names);
+        g_autoptr(json_t) value = guest_field_get(field, object);
+        if (!value)
+            (void)guest_field_set(spec, field, object, guest_field_get(field, old));
+    }
+}
+
+/* Gives them their rows' initial values, unless the guest has done without. */
+static void fill(GuestSpec *spec, const GuestSpecPart *part, const char *const *names,
+                 const void *old, void *object)
+{
+    for (; *names; names++) {
+        const WireMember *field = guest_spec_field(part, *names);
+        const WireParameter *row = &part->rows[field - part->fields];
+        g_autoptr(json_t) value = guest_field_get(field, object);
+        if (!value && (!old || guest_field_differs(field, old, object)))
+            (void)guest_field_set(spec, field, object,
+                                  wire_parameter_from_text(row, row->initial, NULL));
+    }
+}
+
+#define NAMES(...) ((const char *const[]){__VA_ARGS__, NULL})
+
+static void complete_disk(GuestSpec *spec, GuestDiskSpec *disk, const GuestSpec *old)
+{
+    const GuestDiskSpec *before = guest_spec_disk_before(old, disk);
+    if (!before && guest_spec_disk(old, disk->name)) /* it takes that one's place */
+        disk->boot_order = guest_spec_disk(old, disk->name)->boot_order;
+    if (disk->path)
+        disk->name = disk->path;
+    else if (before || guest_spec_disk(old, disk->name))
+        disk->name = before ? guest_spec_keep(spec, before->name) : NULL;
+    inherit(spec, &guest_spec_part_disk, guest_spec_part_disk.fixed, before, disk);
+    inherit(spec, &guest_spec_part_disk,
+            NAMES("bus", "format", "size", "passthrough", "mapping"), before, disk);
+    if (disk->mapping) {
+        disk->passthrough = true;
+        inherit(spec, &guest_spec_part_disk, NAMES("volume"), before, disk);
+    }
+    if ((disk->cdrom || disk->seed) && !disk->given.readonly)
+        GUEST_SET(disk, readonly, true);
+    if (!before || !is_same(disk->volume, before->volume))
+        return;
+    const char *volume = disk->volume;
+    guest_spec_set_address(spec, disk, &before->address);
+    disk->source = guest_spec_keep(spec, before->source);
+    disk->volume = volume;
+}
+
+static void complete_nic(GuestSpec *spec, GuestNicSpec *nic, const GuestSpec *old)
+{
+    const GuestNicSpec *before = guest_spec_nic_before(old, spec, nic);
+    inherit(spec, &guest_spec_part_nic, guest_spec_part_nic.fixed, before, nic);
+    inherit(spec, &guest_spec_part_nic, NAMES("mac", "ifname"), before, nic);
+    const char *trunks = guest_spec_take(spec, guest_vlans_tidy(nic->trunks));
+    nic->trunks = trunks ? trunks : nic->trunks;
+    if (!nic->mac && !before)
+        nic->mac = guest_spec_take(spec, guest_mac_new());
+    if (spec->kind == GUEST_KIND_CT && !nic->ifname && !before)
+        nic->ifname = guest_spec_take(spec, g_strdup_printf("eth%d", (int)nic->index));
+    if (spec->kind != GUEST_KIND_VM)
+        return;
+    if (nic->mac) /* as libvirt writes it */
+        nic->mac = guest_spec_take(spec, g_ascii_strdown(nic->mac, -1));
+    fill(spec, &guest_spec_part_nic, NAMES("model"), before, nic);
+}
+
+static void complete_device(GuestSpec *spec, GuestDeviceSpec *device, const GuestSpec *old)
+{
+    const GuestDeviceSpec *before = guest_spec_device(old, device->name);
+    if (spec->kind == GUEST_KIND_CT && !device->mode &&
+        (device->uid || device->gid || device->readonly))
+        device->mode = "0660";
+    if (!before)
+        return;
+    inherit(spec, &guest_spec_part_device, NAMES("kind", "id", "managed"), before, device);
+    if (is_same(device->mapping, before->mapping))
+        inherit(spec, &guest_spec_part_device, NAMES("source", "target"), before, device);
+}
+
+static void complete_vm(GuestSpec *spec, const GuestSpec *old)
+{
+    if (!spec->machine && spec->machine_type)
+        spec->machine = strstr(spec->machine_type, "q35") ? "q35" : "pc";
+    fill(spec, &guest_spec_part_guest,
+         NAMES("memory", "sockets", "cores", "cpu", "cpuunits", "machine", "bios", "vga"), old,
+         spec);
+    if (old && is_same(spec->machine, old->machine))
+        inherit(spec, &guest_spec_part_guest, NAMES("machine_type"), old, spec);
+    if (spec->ostype && !spec->given.localtime)
+        GUEST_SET(spec, localtime, g_str_has_prefix(spec->ostype, "win"));
+}
+
+void guest_spec_complete(GuestSpec *spec, const GuestSpec *old)
+{
+    const GuestSpecPart *guest = &guest_spec_part_guest;
+    inherit(spec, guest, guest->fixed, old, spec);
+    inherit(spec, guest,
+            NAMES("name", "uuid", "hostname", "unprivileged", "emulated", "acpi",
+                  "scsi_controller", "keyctl", "identity"),
+            old, spec);
+    if (is_same(spec->password, GUEST_PASSWORD_HIDDEN))
+        spec->password = old ? guest_spec_keep(spec, old->password) : NULL;
+    if (is_same(spec->userdata, GUEST_PASSWORD_HIDDEN))
+        spec->userdata = old ? guest_spec_keep(spec, old->userdata) : NULL;
+    if (is_same(spec->args, GUEST_PASSWORD_HIDDEN))
+        spec->args = old ? guest_spec_keep(spec, old->args) : NULL;
+    if (is_same(spec->lxc, GUEST_PASSWORD_HIDDEN))
+        spec->lxc = old ? guest_spec_keep(spec, old->lxc) : NULL;
+    if (spec->kind == GUEST_KIND_VM)
+        complete_vm(spec, old);
+    else
+        fill(spec, guest, NAMES("unprivileged", "keyctl"), old, spec);
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        complete_disk(spec, disk, old);
+    for (GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
+        complete_nic(spec, nic, old);
+    for (GuestDeviceSpec *device = spec->devices; device; device = device->next)
+        complete_device(spec, device, old);
+    guest_spec_name_devices(spec);
+}
+
+/* ---- checking ---- */
+
+/* item: "net1", or NULL for the guest itself. */
+static gboolean refuse(const char *item, const char *field, const char *why, GError **error)
+{
+    g_autofree char *name = item ? g_strconcat(item, ".", field, NULL) : g_strdup(field);
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, name, "%s: %s", name, why);
+}
+
+static gboolean check_fields(const GuestSpec *spec, const GuestSpecPart *part, const void *old,
+                             const void *object, const char *item, GError **error)
+{
+    const WireMethod rows = {.name = "spec", .parameters = part->rows};
+    for (const WireMember *field = part->fields; field->name; field++) {
+        g_autoptr(GError) failure = NULL;
+        g_autoptr(json_t) one =
+            json_pack("{s:o*}", field->name, guest_field_get(field, object));
+        g_autoptr(json_t) before = guest_field_get(field, old);
+        if (!guest_field_differs(field, old, object) ||
+            (!before && json_is_false(json_object_get(one, field->name))))
+            continue;
+        if (g_strv_contains(part->fixed, field->name))
+            return refuse(item, field->name,
+                          "Gantry only reads this; change it with 'gantry guest edit'", error);
+        if (!guest_field_applies(part, field, spec->kind))
+            return refuse(item, field->name,
+                          spec->kind == GUEST_KIND_VM ? "a VM has no such field"
+                                                      : "a container has no such field",
+                          error);
+        g_autofree char *expected = wire_parameter_describe(&part->rows[field - part->fields]);
+        g_autofree char *why = g_strconcat(
+            "it must be ", expected,
+            field->type == WIRE_MEMBER_STRING ? ", without control characters" : "", NULL);
+        if (!wire_method_check(&rows, one, NULL))
+            return refuse(item, field->name, why, error);
+        if (!guest_fields_check(one, &failure))
+            return refuse(item, field->name, failure->message, error);
+    }
+    return TRUE;
+}
+
+static gboolean check_nic(const GuestSpec *spec, const GuestSpec *old, const GuestNicSpec *nic,
+                          GError **error)
+{
+    const GuestNicSpec *before = guest_spec_nic_before(old, spec, nic);
+    g_autofree char *item = g_strdup_printf("net%" G_GINT64_FORMAT, nic->index);
+    if (guest_spec_nic(spec, nic->index) != nic)
+        return refuse(item, "index", "two NICs have this index", error);
+    /* A new one does without a bridge by naming the connection that needs none. */
+    const GuestNicSpec fresh = {.connection = spec->kind == GUEST_KIND_VM ? "user" : "veth"};
+    gboolean alone = !before && is_same(nic->connection, fresh.connection);
+    if (!nic->bridge && before && before->bridge)
+        return refuse(item, "bridge", "a NIC needs a bridge once it has had one", error);
+    if (nic->bridge ? is_same(nic->bridge, "none") : !before && !alone)
+        return refuse(item, "bridge", "a NIC needs a bridge", error);
+    if (spec->kind == GUEST_KIND_CT && (nic->rate || nic->disconnect) && nic->connection &&
+        !is_same(nic->connection, "veth"))
+        return refuse(item, nic->rate ? "rate" : "disconnect",
+                      "that is set on the node's end of a veth, and this NIC is none", error);
+    const GuestNicSpec *there = guest_spec_nic(old, nic->index);
+    for (const GuestNicSpec *other = spec->nics; other; other = other->next)
+        if (other != nic && is_same(nic->mac, other->mac) &&
+            !(there && is_same(nic->mac, there->mac)))
+            return refuse(item, "mac", "another NIC of the guest has this address", error);
+    return check_fields(spec, &guest_spec_part_nic,
+                        before  ? before
+                        : alone ? &fresh
+                                : &(GuestNicSpec){0},
+                        nic, item, error);
+}
+
+/* What a disk that is new, or has a new label, has in common with another one. */
+static gboolean check_unique(const GuestSpec *spec, const GuestDiskSpec *disk, const char *item,
+                             GError **error)
+{
+    for (const GuestDiskSpec *other = spec->disks; other; other = other->next) {
+        if (other == disk)
+            continue;
+        if (is_same(disk->path, other->path))
+            return refuse(item, "path", "a disk is mounted there already", error);
+        if (is_same(disk->label, other->label))
+            return refuse(item, "label", "another disk has this label", error);
+        if (disk->seed && other->seed)
+            return refuse(item, "seed", "a VM has only one seed", error);
+    }
+    return TRUE;
+}
+
+static gboolean check_new_disk(const GuestSpec *spec, const GuestDiskSpec *disk,
+                               const char *item, GError **error)
+{
+    g_autofree char *clean = disk->path ? g_canonicalize_filename(disk->path, "/") : NULL;
+    if (spec->kind == GUEST_KIND_CT && !disk->path)
+        return refuse(item, "path", "say where inside it is to be mounted, as --path=/srv",
+                      error);
+    /* GLib keeps two slashes in front, as POSIX allows; LXC would mount that on the node's
+     * side. */
+    if (disk->path && (!is_same(disk->path, clean) || g_str_has_prefix(clean, "//")))
+        return refuse(item, "path", "its mount point must be a whole path, as /srv", error);
+    if (disk->passthrough &&
+        (disk->cdrom || disk->seed || disk->image || is_same(disk->path, "/")))
+        return refuse(item, "passthrough", "that is only for a further disk or mount point",
+                      error);
+    if (disk->passthrough)
+        return disk->mapping || (disk->volume && *disk->volume == '/') ||
+               refuse(item, "volume", "give a path on the node, or a mapping", error);
+    if (disk->volume || disk->cdrom || disk->seed)
+        return TRUE;
+    if (disk->size > 0 && disk->size < DISK_MIN)
+        return refuse(item, "size", "the disk is too small: give its unit, as in 32G", error);
+    if (spec->kind == GUEST_KIND_VM)
+        return disk->size || disk->image ||
+               refuse(item, "size", "a disk needs a size, an image or a volume", error);
+    return is_same(disk->path, "/") == (disk->image != NULL) ||
+           refuse(item, "image",
+                  "a container's root, and no other disk, is made from a template", error);
+}
+
+static gboolean check_disk(const GuestSpec *spec, const GuestSpec *old,
+                           const GuestDiskSpec *disk, const char *item, GError **error)
+{
+    const GuestDiskSpec *before = guest_spec_disk_before(old, disk);
+    gboolean drive = disk->cdrom || disk->seed;
+    if (!check_fields(spec, &guest_spec_part_disk, before ? before : &(GuestDiskSpec){0}, disk,
+                      item, error) ||
+        ((!before || g_strcmp0(before->label, disk->label) != 0) &&
+         !check_unique(spec, disk, item, error)))
+        return FALSE;
+    for (const GuestDiskSpec *other = disk->next; other; other = other->next)
+        if (!drive && is_same(disk->volume, other->volume) &&
+            (!before || before == guest_spec_disk_before(old, other) ||
+             !guest_spec_disk_before(old, other)))
+            return refuse(item, "volume", "the guest has this volume already", error);
+        else if (!disk->path && is_same(disk->name, other->name))
+            return refuse(item, "name", "two disks have this name", error);
+    if (disk->wwn && !(before && before->wwn) &&
+        (is_same(disk->bus, "sata") || is_same(disk->bus, "virtio")))
+        return refuse(item, "wwn", "libvirt gives one only to a disk on scsi", error);
+    if (disk->seed && (disk->cdrom || disk->label))
+        return refuse(item, "seed", "cloud-init's seed is no CD drive and has no label", error);
+    if ((disk->volume || drive) && (disk->image || (disk->storage && !disk->seed)))
+        return refuse(item, disk->image ? "image" : "storage", "that is only for a new disk",
+                      error);
+    if (!before)
+        return check_new_disk(spec, disk, item, error);
+    if (disk->passthrough != before->passthrough ||
+        g_strcmp0(disk->mapping, before->mapping) != 0)
+        return refuse(item, "passthrough", "remove the disk, and add it again", error);
+    if (!drive && disk->size != before->size)
+        return refuse(item, "size", "change it with 'gantry guest disk-resize'", error);
+    return drive || g_strcmp0(disk->format, before->format) == 0 ||
+           refuse(item, "format", "change it with 'gantry guest disk-move'", error);
+}
+
+static gboolean check_boot(const GuestSpec *spec, GError **error)
+{
+    const char *name;
+    for (gsize i = 0; (name = wire_strings_at(spec->boot, i)); i++)
+        if (!guest_spec_disk(spec, name) && !guest_spec_nic(spec, guest_nic_index(name)))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "boot",
+                                   "vm %s has no '%s' to be started from: 'gantry guest disks' "
+                                   "lists its disks, net0 is its first network card",
+                                   spec->name, name);
+    return TRUE;
+}
+
+static gboolean check_root(const GuestSpec *spec, const GuestSpec *old, GError **error)
+{
+    const GuestDiskSpec *root = guest_spec_disk(spec, "/");
+    if (root ? guest_spec_disk_before(old, root) && !root->readonly && !root->label
+             : !guest_spec_disk(old, "/"))
+        return TRUE;
+    return wire_fail_field(
+        error, WIRE_ERROR_PARAMS, "disk",
+        "container '%s' can't part with /, its root file system, or change it", old->name);
+}
+
+static gboolean check_target(const GuestSpec *spec, const GuestDeviceSpec *device,
+                             GError **error)
+{
+    const char *pattern = is_same(device->kind, "device") ? "^/dev(/[\\w:+@-][\\w.:+@-]*)+$"
+                          : is_same(device->kind, "directory") ? "^[\\w.-]{1,36}$"
+                                                               : NULL;
+    for (const GuestDeviceSpec *other = spec->devices; other; other = other->next)
+        if (other != device && is_same(other->target, device->target))
+            return refuse(device->name, "target", "another device has this target", error);
+    if (!pattern)
+        return refuse(device->name, "target", "a PCI or USB device has no target", error);
+    return g_regex_match_simple(pattern, device->target, G_REGEX_RAW, 0) ||
+           refuse(device->name, "target",
+                  spec->kind == GUEST_KIND_CT
+                      ? "it must be a path in /dev"
+                      : "a virtiofs tag has at most 36 letters, digits, '.', '-' and '_'",
+                  error);
+}
+
+static gboolean check_device(const GuestSpec *spec, const GuestSpec *old,
+                             const GuestDeviceSpec *device, GError **error)
+{
+    const GuestDeviceSpec *before = guest_spec_device(old, device->name);
+    const char *item = device->name;
+    g_autofree char *form =
+        g_strconcat("^", guest_device_stem(device->kind), "[0-9]{1,3}$", NULL);
+    if (guest_spec_device(spec, item) != device)
+        return refuse(item, "name", "two devices have this name", error);
+    if (!guest_device_differs(before, device))
+        return TRUE;
+    if (!check_fields(spec, &guest_spec_part_device,
+                      device->located ? device
+                      : before        ? before
+                                      : &(GuestDeviceSpec){0},
+                      device, item, error))
+        return FALSE;
+    if (g_str_equal(guest_device_stem(device->kind), "hostdev"))
+        return refuse(item, "kind", "it must be pci, usb, directory or device", error);
+    if (is_same(device->kind, "device") != (spec->kind == GUEST_KIND_CT))
+        return refuse(item, "kind",
+                      spec->kind == GUEST_KIND_CT
+                          ? "a container gets a PCI or USB device by its file in /dev"
+                          : "a VM gets a character device by its PCI or USB address",
+                      error);
+    if (!g_regex_match_simple(form, item, 0, 0))
+        return refuse(item, "name",
+                      "it must be as hostpci0, usb0, virtiofs0 or dev0, by its kind", error);
+    if (!device->source && !device->mapping)
+        return refuse(item, "source", "a device needs a source or a mapping", error);
+    if (device->readonly && spec->kind == GUEST_KIND_VM && !is_same(device->kind, "directory"))
+        return refuse(item, "readonly", "that is only for a disk or a directory", error);
+    if (device->readonly && spec->unprivileged && device->uid)
+        return refuse(item, "uid",
+                      "its owner could make a read-only device writable in an unprivileged "
+                      "container: give it a gid instead",
+                      error);
+    if ((device->rom || device->primary) && !is_same(device->kind, "pci"))
+        return refuse(item, device->rom ? "rom" : "primary", "that is only for a PCI device",
+                      error);
+    if (device->optional && !is_same(device->kind, "usb") && !(before && before->optional))
+        return refuse(item, "optional", "that is only for a USB device", error);
+    return !device->target || check_target(spec, device, error);
+}
+
+/* QEMU would only say so at the next start. */
+static gboolean check_pages(const GuestSpec *spec, GError **error)
+{
+    gint64 unit = guest_spec_page_size(spec) * (spec->numa ? MAX(spec->sockets, 1) : 1);
+    return !unit || spec->memory % unit == 0 ||
+           refuse(NULL, "hugepages",
+                  spec->numa ? "each socket's memory must be a whole number of huge pages"
+                             : "the memory must be a whole number of huge pages",
+                  error);
+}
+
+#define DIFFERS(member)                                                                        \
+    guest_field_differs(&(const WireMember)GUEST_FIELD(GuestSpec, member), before, spec)
+
+gboolean guest_spec_check(const GuestSpec *spec, const GuestSpec *old, GError **error)
+{
+    const GuestSpec *before = old ? old : &(const GuestSpec){0};
+    if (!check_fields(spec, &guest_spec_part_guest, before, spec, NULL, error) ||
+        ((DIFFERS(memory) || DIFFERS(hugepages) || DIFFERS(numa) || DIFFERS(sockets)) &&
+         !check_pages(spec, error)) ||
+        (DIFFERS(boot) && !check_boot(spec, error)))
+        return FALSE;
+    if (old && (DIFFERS(uuid) || spec->unprivileged != old->unprivileged))
+        return refuse(NULL, DIFFERS(uuid) ? "uuid" : "unprivileged",
+                      "that is fixed when the guest is created", error);
+    for (gsize i = 0; old && old->keyctl && DIFFERS(keyctl) && wire_strings_at(old->unknown, i);
+         i++)
+        if (g_str_has_prefix(wire_strings_at(old->unknown, i), "lxc.seccomp.profile "))
+            return refuse(NULL, "keyctl", "it has its own lxc.seccomp.profile: forbid it there",
+                          error);
+    if ((DIFFERS(iommu) || DIFFERS(machine)) && spec->iommu && is_same(spec->machine, "pc"))
+        return refuse(NULL, "iommu", "an IOMMU needs the machine q35", error);
+    if ((DIFFERS(memory) || DIFFERS(balloon)) && spec->balloon > spec->memory)
+        return refuse(NULL, "balloon", "it cannot be more than the memory", error);
+    for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
+        if (!check_nic(spec, old, nic, error))
+            return FALSE;
+    for (const GuestDeviceSpec *device = spec->devices; device; device = device->next)
+        if (!check_device(spec, old, device, error))
+            return FALSE;
+    if (spec->kind == GUEST_KIND_CT && old && !check_root(spec, old, error))
+        return FALSE;
+    int place = 0;
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        g_autofree char *unnamed = g_strdup_printf("disks[%d]", place++);
+        const char *item = disk->label ? disk->label : disk->name ? disk->name : unnamed;
+        if (!check_disk(spec, old, disk, item, error))
+            return FALSE;
+    }
+    return spec->kind != GUEST_KIND_CT || old || guest_spec_disk(spec, "/") ||
+           refuse(NULL, "disks", "a container needs a disk with the path /", error);
+}
+
+const char *guest_spec_find_hooked(const GuestSpec *spec)
+{
+    for (const GuestDeviceSpec *device = spec->devices; device; device = device->next)
+        if (device->mode)
+            return "devices' owner and mode";
+    for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
+        if (nic->trunks && spec->kind == GUEST_KIND_VM)
+            return "trunks";
+    return spec->hookscript ? "hookscript" : NULL;
+}

@@ -1,0 +1,167 @@
+#include "backend/guest/spec/cloud_init.h"
+
+#include "backend/guest/spec/fields.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+static void put(json_t *files, const char *name, const char *first_line, const json_t *content)
+{
+    char *text = json_dumps(content, JSON_INDENT(1));
+    g_autofree char *whole = g_strconcat(first_line, text, "\n", NULL);
+    json_object_set_new(files, name, wire_string(whole));
+    free(text);
+}
+
+/* A system without bash, such as Alpine, may have doas in the place of sudo. cloud-init's own
+ * key for that is newer than many images. */
+static void permit_doas(json_t *data, const char *user)
+{
+    static const char script[] =
+        "[ ! -d /etc/doas.d ] || echo \"permit nopass $0\" >/etc/doas.d/gantry.conf";
+    json_object_set_new(data, "runcmd",
+                        json_pack("[[s,s,s,o]]", "sh", "-c", script, wire_string(user)));
+}
+
+/* The image's own user ("debian"), unless another is named. */
+static json_t *user_data(const GuestSpec *spec)
+{
+    const char *user = spec->user, *password = spec->password, *shell = spec->shell;
+    g_autoptr(json_t) keys = json_deep_copy(spec->sshkeys.items);
+    json_t *data =
+        json_pack("{s:s,s:b,s:b,s:{s:b}}", "hostname", spec->name, "manage_etc_hosts", 1,
+                  "package_upgrade", spec->upgrade, "chpasswd", "expire", 0);
+    if (!user) {
+        json_object_set_new(data, "users", json_pack("[s]", "default"));
+        if (password)
+            json_object_set_new(data, "password", wire_string(password));
+        if (keys)
+            json_object_set(data, "ssh_authorized_keys", keys);
+        return data;
+    }
+    if (shell)
+        permit_doas(data, user);
+    json_t *who = json_pack("{s:o,s:s,s:s,s:b}", "name", wire_string(user), "shell",
+                            shell ? shell : "/bin/bash", "sudo", "ALL=(ALL) NOPASSWD:ALL",
+                            "lock_passwd", password == NULL);
+    /* useradd refuses to make the user's group if the image has one of that name, as Ubuntu has
+     * admin and Debian has staff. Named in both keys, it is made only if it is missing. */
+    json_object_set_new(who, "primary_group", wire_string(user));
+    json_object_set_new(who, "groups", wire_string(user));
+    if (password)
+        json_object_set_new(who, "hashed_passwd", wire_string(password));
+    if (keys)
+        json_object_set(who, "ssh_authorized_keys", keys);
+    json_object_set_new(data, "users", json_pack("[o]", who));
+    return data;
+}
+
+/* The disk of a clone has the original's machine id and SSH host keys. It gets new ones once
+ * for each guest, as early as cloud-init can. By itself cloud-init would make new keys for each
+ * new seed, and everybody's SSH would warn of an attack after a change of the name server.
+ * An imported guest has its own already. */
+static void renew_identity(json_t *user_data, const GuestSpec *spec, const char *native)
+{
+    static const char script[] =
+        "rm -f /etc/ssh/ssh_host_*key* /etc/machine-id /var/lib/dbus/machine-id && "
+        "systemd-machine-id-setup";
+    json_object_set_new(user_data, "ssh_deletekeys", json_false());
+    if (spec->identity && g_strcmp0(spec->identity, native) == 0)
+        return;
+    json_object_set_new(user_data, "bootcmd",
+                        json_pack("[[s,s,o,s,s,s]]", "cloud-init-per", "once",
+                                  json_sprintf("gantry-%s", native), "sh", "-c", script));
+}
+
+static void put_list(json_t *object, const char *key, const char *text)
+{
+    g_auto(GStrv) words = g_strsplit(text ? text : "", " ", -1);
+    if (*words)
+        json_object_set_new(object, key, wire_array_of(words));
+}
+
+/* The first NIC asks for an address unless it is told one; the others are left alone then.
+ * The route is spelled out: Debian 12's cloud-init fails on "default", and 13's warns of
+ * gateway4. */
+static json_t *nic_config(const GuestSpec *spec, const GuestNicSpec *nic)
+{
+    GuestIp ips[] = {guest_nic_ip(nic, GUEST_IPV4), guest_nic_ip(nic, GUEST_IPV6)};
+    const GuestIp *v6 = &ips[GUEST_IPV6];
+    gboolean dhcp = ips[GUEST_IPV4].mode == GUEST_IP_DHCP || guest_nic_defaults_to_dhcp(nic);
+    if (!nic->mac || !(dhcp || ips[GUEST_IPV4].mode || v6->mode))
+        return NULL;
+    g_autofree char *lower = g_ascii_strdown(nic->mac, -1);
+    json_t *config = json_pack("{s:{s:s},s:b}", "match", "macaddress", lower, "dhcp4", dhcp);
+    if (v6->mode == GUEST_IP_DHCP)
+        json_object_set_new(config, "dhcp6", json_true());
+    if (v6->mode)
+        json_object_set_new(config, "accept-ra", json_boolean(!v6->address || !v6->gateway));
+    g_autoptr(json_t) addresses = json_array(), routes = json_array();
+    for (const GuestIp *ip = ips; ip <= v6; ip++) {
+        if (ip->address)
+            json_array_append_new(addresses, json_string(ip->address));
+        if (ip->address && ip->gateway)
+            json_array_append_new(routes,
+                                  json_pack("{s:s,s:s,s:o*}", "to",
+                                            ip == v6 ? "::/0" : "0.0.0.0/0", "via", ip->gateway,
+                                            "on-link", ip->on_link ? json_true() : NULL));
+    }
+    if (json_array_size(addresses) > 0)
+        json_object_set(config, "addresses", addresses);
+    if (json_array_size(addresses) > 0 && nic->mtu) /* no DHCP server tells it */
+        json_object_set_new(config, "mtu", json_integer(nic->mtu));
+    if (json_array_size(routes) > 0)
+        json_object_set(config, "routes", routes);
+    g_autoptr(json_t) names = json_object();
+    put_list(names, "addresses", spec->nameserver);
+    put_list(names, "search", spec->searchdomain);
+    if (json_object_size(names) > 0)
+        json_object_set(config, "nameservers", names);
+    return config;
+}
+
+json_t *cloud_init_snippets(const GuestSpec *spec)
+{
+    return json_pack("{s:s*,s:s*,s:s*,s:s*}", "user-data", spec->snippet_user, "vendor-data",
+                     spec->snippet_vendor, "network-config", spec->snippet_network, "meta-data",
+                     spec->snippet_meta);
+}
+
+json_t *cloud_init_files(const GuestSpec *spec, const char *native)
+{
+    g_autoptr(json_t) names = cloud_init_snippets(spec);
+    return cloud_init_arrange(spec, cloud_init_files_with(spec, native, names));
+}
+
+json_t *cloud_init_files_with(const GuestSpec *spec, const char *native, const json_t *texts)
+{
+    json_t *files = json_object();
+    g_autoptr(json_t) user = user_data(spec), nics = json_object();
+    renew_identity(user, spec, native);
+    put(files, spec->userdata ? "vendor-data" : "user-data", "#cloud-config\n", user);
+    if (spec->userdata)
+        json_object_set_new(files, "user-data", wire_string(spec->userdata));
+    for (int index = 0; index < GUEST_NICS_MAX; index++) {
+        const GuestNicSpec *nic = guest_spec_nic(spec, index);
+        g_autofree char *key = g_strdup_printf("net%d", index);
+        json_t *config = nic ? nic_config(spec, nic) : NULL;
+        if (config)
+            json_object_set_new(nics, key, config);
+    }
+    g_autoptr(json_t) network = json_pack("{s:i,s:O}", "version", 2, "ethernets", nics);
+    if (json_object_size(nics) > 0)
+        put(files, "network-config", "", network);
+    JSON_MEMBERS (name, text, texts)
+        json_object_set(files, name, text);
+    g_autofree char *said = json_dumps(files, JSON_SORT_KEYS);
+    /* Snippets are the same for all clones, and say nothing of the name. */
+    g_autofree char *all = json_object_size(texts) > 0
+                               ? g_strdup_printf("%s %s %s", said, native, spec->name)
+                               : g_strdup(said);
+    g_autofree char *instance = g_compute_checksum_for_string(G_CHECKSUM_SHA1, all, -1);
+    g_autoptr(json_t) meta =
+        json_pack("{s:s,s:s}", "instance-id", instance, "local-hostname", spec->name);
+    if (!json_object_get(files, "meta-data"))
+        put(files, "meta-data", "", meta);
+    return files;
+}

@@ -1,0 +1,479 @@
+#include "backend/guest/spec/fields.h"
+
+#include "backend/base/error.h"
+#include "backend/guest/spec/words.h"
+#include "backend/wire/message.h"
+
+#include <arpa/inet.h>
+#include <string.h>
+
+const char *guest_field_base(const char *name)
+{
+    const char *dot = strrchr(name, '.');
+    return dot ? dot + 1 : name;
+}
+
+const char *guest_field_of_nic(gint64 index, const char *base)
+{
+    g_autofree char *name =
+        index ? g_strdup_printf("net%d.%s", (int)index, base) : g_strdup(base);
+    return g_intern_string(name);
+}
+
+gboolean guest_field_is_address(const char *name)
+{
+    static const char *const bases[] = {"address", "gateway", "address6", "gateway6", NULL};
+    return g_strv_contains(bases, guest_field_base(name));
+}
+
+gboolean guest_field_is_inside(const char *name)
+{
+    static const char *const inside[] = {"nameserver", "searchdomain", "user",
+                                         "password",   "sshkeys",      "upgrade",
+                                         "shell",      "userdata",     NULL};
+    return guest_field_is_address(name) || g_strv_contains(inside, guest_field_base(name));
+}
+
+gboolean guest_fields_tell_inside(const json_t *fields)
+{
+    JSON_MEMBERS (name, value, fields)
+        if (guest_field_is_inside(name))
+            return TRUE;
+    return FALSE;
+}
+
+/* ---- addresses ---- */
+
+typedef struct {
+    guint8 bytes[16];
+    guint64 prefix; /* bits */
+} Address;
+
+static gboolean parse_host(const char *text, GuestIpFamily family, Address *address)
+{
+    return inet_pton(family == GUEST_IPV6 ? AF_INET6 : AF_INET, text, address->bytes) == 1;
+}
+
+static gboolean parse_cidr(const char *text, GuestIpFamily family, Address *address)
+{
+    g_auto(GStrv) halves = g_strsplit(text, "/", 2);
+    return g_strv_length(halves) == 2 && parse_host(halves[0], family, address) &&
+           g_ascii_string_to_unsigned(halves[1], 10, 1, family == GUEST_IPV6 ? 128 : 32,
+                                      &address->prefix, NULL);
+}
+
+static gboolean is_in_subnet(const Address *host, const Address *subnet)
+{
+    for (guint bit = 0; bit < subnet->prefix; bit++)
+        if ((host->bytes[bit / 8] ^ subnet->bytes[bit / 8]) & (0x80 >> bit % 8))
+            return FALSE;
+    return TRUE;
+}
+
+GuestIp guest_nic_ip(const GuestNicSpec *nic, GuestIpFamily family)
+{
+    static const Address link_local = {{0xfe, 0x80}, 10};
+    gboolean v6 = family == GUEST_IPV6;
+    const char *address = !nic ? NULL : v6 ? nic->address6 : nic->address;
+    const char *gateway = !nic ? NULL : v6 ? nic->gateway6 : nic->gateway;
+    Address subnet = {0}, router = {0};
+    GuestIp ip = {.gateway = gateway && parse_host(gateway, family, &router) ? gateway : NULL};
+    if (address && parse_cidr(address, family, &subnet)) {
+        ip.mode = GUEST_IP_STATIC;
+        ip.address = address;
+        ip.on_link = ip.gateway && !is_in_subnet(&router, &subnet) &&
+                     !(v6 && is_in_subnet(&router, &link_local));
+    } else if (g_strcmp0(address, "dhcp") == 0) {
+        ip.mode = GUEST_IP_DHCP;
+    } else if (v6 && g_strcmp0(address, "auto") == 0) {
+        ip.mode = GUEST_IP_AUTO;
+    }
+    return ip;
+}
+
+gboolean guest_nic_defaults_to_dhcp(const GuestNicSpec *nic)
+{
+    return nic->index == 0 && !nic->address && !guest_nic_ip(nic, GUEST_IPV6).address;
+}
+
+/* ---- the forms of values ---- */
+
+static gboolean is_host(const char *text)
+{
+    return parse_host(text, GUEST_IPV4, &(Address){0});
+}
+
+static gboolean is_host6(const char *text)
+{
+    return parse_host(text, GUEST_IPV6, &(Address){0});
+}
+
+static gboolean is_address(const char *text)
+{
+    return strcmp(text, "dhcp") == 0 || parse_cidr(text, GUEST_IPV4, &(Address){0});
+}
+
+static gboolean is_address6(const char *text)
+{
+    return strcmp(text, "dhcp") == 0 || strcmp(text, "auto") == 0 ||
+           parse_cidr(text, GUEST_IPV6, &(Address){0});
+}
+
+static gboolean are_servers(const char *text)
+{
+    g_auto(GStrv) servers = g_strsplit(text, " ", -1);
+    for (char **server = servers; *server; server++)
+        if (!g_hostname_is_ip_address(*server))
+            return FALSE;
+    return TRUE;
+}
+
+/* A wrong key shows only when the guest lets nobody in. The message does not repeat the line,
+ * which may be part of a private key. For the format see sshd(8), AUTHORIZED_KEYS FILE FORMAT.
+ */
+static gboolean check_keys(WireStrings keys, GError **error)
+{
+    static const char line[] =
+        "^\\s*(#|$)|(^|\\s)(ssh|ecdsa|sk|rsa|webauthn)-[\\w@.-]+\\s+AAAA";
+    for (gsize i = 0; i < keys.count; i++)
+        if (!g_regex_match_simple(line, wire_strings_at(keys, i), 0, 0))
+            return wire_fail_field(
+                error, WIRE_ERROR_PARAMS, "sshkeys",
+                "SSH key %zu is no public key: give a line such as 'ssh-ed25519 "
+                "AAAA...', or the path of a .pub file that begins with /, ./ or ~/",
+                i + 1);
+    return TRUE;
+}
+
+/* cloud-init passes over user data whose first line it does not know, and says nothing. */
+static gboolean check_user_data(const char *text, GError **error)
+{
+    static const char known[] =
+        "^\\s*(#cloud-(config|boothook)|#!|#include|#part-handler|## ?template: ?jinja|"
+        "Content-Type:|MIME-Version:)";
+    return !text || g_str_equal(text, GUEST_PASSWORD_HIDDEN) ||
+           g_regex_match_simple(known, text, G_REGEX_CASELESS, 0) ||
+           wire_fail_field(error, WIRE_ERROR_PARAMS, "userdata",
+                           "user data must be a file that begins with #cloud-config, #! or "
+                           "another first line that cloud-init knows");
+}
+
+static gboolean is_command_line(const char *text)
+{
+    g_auto(GStrv) words = guest_words_split(text);
+    return words && *words && !g_regex_match_simple("[\\x01-\\x08\\x0a-\\x1f]", text, 0, 0);
+}
+
+static gboolean are_vlans(const char *text)
+{
+    return guest_vlans_parse(text, &(GuestVlans){0});
+}
+
+/* Which keys there are, liblxc says. */
+static gboolean check_lxc_lines(const char *text, GError **error)
+{
+    g_auto(GStrv) lines = g_strsplit(text ? text : "", "\n", -1);
+    for (char **line = lines; *line && g_strcmp0(text, GUEST_PASSWORD_HIDDEN) != 0; line++) {
+        if (!g_regex_match_simple("^lxc(\\.[\\w-]+)+ *=[^\\x01-\\x08\\x0a-\\x1f]*\\z", *line, 0,
+                                  0))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "lxc",
+                                   "'%.200s' is no line such as 'lxc.cap.drop = mknod'", *line);
+        if (g_regex_match_simple("^lxc\\.(rootfs\\.(path|options)|start\\.auto) *=", *line, 0,
+                                 0))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "lxc",
+                                   "'%.200s' is for Gantry to write: set rootfs or onboot",
+                                   *line);
+    }
+    return TRUE;
+}
+
+#define SNIPPET_FORM "^[\\w.-]+:(?-i)snippets/[^/.][^/]*$"
+#define SNIPPET(name)                                                                          \
+    {                                                                                          \
+        "snippet_" name, "local:snippets/" name ".yaml", .pattern = SNIPPET_FORM               \
+    }
+#define NUMBERS "^[0-9]{1,4}(-[0-9]{1,4})?(,[0-9]{1,4}(-[0-9]{1,4})?)*$"
+
+gboolean guest_fields_check(const json_t *fields, GError **error)
+{
+    static const struct {
+        const char *name, *example;
+        gboolean (*fits)(const char *text);
+        const char *pattern; /* where there is no function */
+    } forms[] = {
+        {"address", "192.0.2.5/24, or dhcp", is_address},
+        {"gateway", "192.0.2.1", is_host},
+        {"address6", "2001:db8::5/64, auto or dhcp", is_address6},
+        {"gateway6", "2001:db8::1", is_host6},
+        {"nameserver", "192.0.2.1", are_servers},
+        {"uuid", "0c5e8f2a-6a35-4d0c-9d55-0123456789ab", g_uuid_string_is_valid},
+        /* The lowest bit of the first byte would make it the address of a group. */
+        {"mac", "52:54:00:12:34:56",
+         .pattern = "^(?![0:]*$)[0-9a-f][02468ace](:[0-9a-f]{2}){5}$"},
+        {"user", "anna", .pattern = "^[a-z0-9_][a-z0-9_.@$-]*$"},
+        {"affinity", "0-3,8", .pattern = NUMBERS},
+        {"hostnodes", "0 or 0-1", .pattern = NUMBERS},
+        {"machine_type", "pc-q35-7.2 or pc-i440fx-7.2", .pattern = "^[a-z][\\w.-]*$"},
+        {"cpu_flags", "+aes -pcid", .pattern = "^[+-][\\w.-]+( [+-][\\w.-]+)*$"},
+        {"mount_types", "nfs cifs", .pattern = "^[a-z0-9_.]+( [a-z0-9_.]+)*$"},
+        {"timezone", "Europe/Berlin, or host", .pattern = "^[\\w+-]+(/[\\w+-]+)*$"},
+        SNIPPET("user"),
+        SNIPPET("vendor"),
+        SNIPPET("network"),
+        SNIPPET("meta"),
+        {"hookscript", "local:snippets/hook.sh", .pattern = SNIPPET_FORM},
+        {"smbios_uuid", "0c5e8f2a-6a35-4d0c-9d55-0123456789ab", g_uuid_string_is_valid},
+        {"args", "-cpu host -name 'a b', on one line and with each quote closed",
+         is_command_line},
+        {"trunks", "10,20-30, of VLANs from 1 to 4094", are_vlans},
+        {"wwn", "0x5000c50015ea71ac", .pattern = "^(0x)?[0-9a-f]{16}$"},
+        {"hv_vendor", "proxmox", .pattern = "^[a-z0-9]+$"},
+        {"rom", "/usr/share/kvm/card.rom", .pattern = "^/(?!(.*/)?\\.\\.(/|$))"},
+        {"mode", "0660", .pattern = "^0?[0-7]{3}$"},
+        {"ifname", "eth1", .pattern = "^[a-z][a-z0-9_-]*$"},
+        {"label", "data or scsi1",
+         .pattern = "^(?!(cloudinit|net[0-9]+|[hsv]d[a-z]{1,2}|/.*)$)"},
+    };
+    for (size_t i = 0; i < G_N_ELEMENTS(forms); i++) {
+        const char *name = forms[i].name, *text = wire_get_string(fields, name, NULL);
+        if (!text ||
+            (forms[i].fits ? forms[i].fits(text)
+                           : g_regex_match_simple(forms[i].pattern, text, G_REGEX_CASELESS, 0)))
+            continue;
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, name, "%s must be as %s, not '%s'%s",
+                               name, forms[i].example, text,
+                               guest_field_is_address(name) && !strchr(name, '6') &&
+                                       strchr(text, ':')
+                                   ? "; for IPv6 use address6 and gateway6"
+                                   : "");
+    }
+    return check_lxc_lines(wire_get_string(fields, "lxc", NULL), error) &&
+           check_user_data(wire_get_string(fields, "userdata", NULL), error) &&
+           check_keys(wire_strings(json_object_get(fields, "sshkeys")), error);
+}
+
+char *guest_mac_new(void)
+{
+    guint32 random = g_random_int();
+    return g_strdup_printf("52:54:00:%02x:%02x:%02x", random & 0xff, random >> 8 & 0xff,
+                           random >> 16 & 0xff);
+}
+
+/* ---- from a spec ---- */
+
+/* only: the method whose parameters are wanted, or NULL. A VM's switches are always there. */
+static void add_part(json_t *fields, const GuestSpec *spec, const GuestSpecPart *part,
+                     const void *object, const char *prefix, const char *only)
+{
+    const WireMethod *method = only ? wire_method_find(only) : NULL;
+    for (const WireMember *field = part->fields; field->name; field++) {
+        if (method && !wire_parameter_find(method, field->name))
+            continue;
+        g_autofree char *name = g_strconcat(prefix, field->name, NULL);
+        json_t *value = guest_field_get(field, object);
+        if (!value && field->type == WIRE_MEMBER_BOOLEAN && spec->kind == GUEST_KIND_VM &&
+            object != spec)
+            value = json_false();
+        /* Else every definition would get metadata for it. */
+        if (json_is_false(value) &&
+            (g_strv_contains((const char *const[]){"no_backup", "no_firewall", "primary",
+                                                   "config_drive", NULL},
+                             field->name) ||
+             (spec->kind == GUEST_KIND_CT && g_str_equal(field->name, "disconnect"))))
+            continue;
+        (void)json_object_set_new(fields, name, value);
+    }
+}
+
+static gboolean is_written(const GuestDiskSpec *disk)
+{
+    return !disk->path && !disk->cdrom && !disk->seed && !disk->readonly &&
+           g_strcmp0(disk->device, "lun") != 0;
+}
+
+json_t *guest_fields_of(const GuestSpec *spec, gboolean all)
+{
+    json_t *fields = json_object();
+    add_part(fields, spec, &guest_spec_part_guest, spec, "", all ? NULL : "guest.configure");
+    if (!all && (spec->given.millicpus || spec->millicpus))
+        json_object_set_new(fields, "cpulimit",
+                            spec->millicpus % 1000 ? json_real((double)spec->millicpus / 1000)
+                                                   : json_integer(spec->millicpus / 1000));
+    if (spec->kind == GUEST_KIND_CT && spec->given.onboot)
+        json_object_set_new(fields, "onboot", json_boolean(spec->onboot));
+    if (!guest_spec_nic(spec, 0))
+        json_object_set_new(fields, "bridge", json_string("none"));
+    for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
+        add_part(fields, spec, &guest_spec_part_nic, nic, guest_field_of_nic(nic->index, ""),
+                 all ? NULL : "guest.nic_set");
+    gboolean first = !all;
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        if (!disk->name || !(all || is_written(disk)))
+            continue;
+        g_autofree char *prefix = g_strconcat(disk->name, ".", NULL);
+        if (first)
+            add_part(fields, spec, &guest_spec_part_disk, disk, "", "guest.disk_set");
+        add_part(fields, spec, &guest_spec_part_disk, disk, prefix,
+                 all ? NULL : "guest.disk_set");
+        first = FALSE;
+    }
+    for (const GuestDeviceSpec *device = all ? spec->devices : NULL; device;
+         device = device->next) {
+        g_autofree char *prefix = g_strconcat(device->name, ".", NULL);
+        if (prefix)
+            add_part(fields, spec, &guest_spec_part_device, device, prefix, NULL);
+    }
+    return fields;
+}
+
+json_t *guest_fields_diff(const GuestSpec *old, const GuestSpec *spec, gboolean all)
+{
+    g_autoptr(json_t) before = guest_fields_of(old, all), after = guest_fields_of(spec, all);
+    g_autoptr(json_t) both = json_copy(after);
+    json_t *diff = json_object();
+    (void)json_object_update(both, before);
+    JSON_MEMBERS (name, unused, both) {
+        json_t *value = json_object_get(before, name), *other = json_object_get(after, name);
+        json_t *only = value && other ? NULL : value ? value : other;
+        if (!json_equal(value, other) && !(all && json_is_false(only)))
+            json_object_set(diff, name, value ? value : json_null());
+    }
+    return diff;
+}
+
+/* ---- into a spec ---- */
+
+static gboolean set_field(GuestSpec *spec, const char *name, json_t *value, GError **error)
+{
+    const char *base = guest_field_base(name);
+    g_autofree char *device = base == name ? NULL : g_strndup(name, (gsize)(base - name - 1));
+    int index = device ? guest_nic_index(device) : 0;
+    const GuestSpecPart *part = &guest_spec_part_disk;
+    void *object = guest_spec_disk(spec, device);
+    if (strcmp(name, "cpulimit") == 0) {
+        double cpus = CLAMP(json_number_value(value), 0, G_MAXINT32);
+        GUEST_SET(spec, millicpus, (gint64)(cpus * 1000 + 0.5));
+        return TRUE;
+    }
+    if (!device && guest_spec_field(&guest_spec_part_guest, base)) {
+        part = &guest_spec_part_guest;
+        object = spec;
+    } else if (index >= 0 && guest_spec_field(&guest_spec_part_nic, base)) {
+        part = &guest_spec_part_nic;
+        object = guest_spec_nic(spec, index);
+    } else if (!object && guest_spec_device(spec, device)) {
+        part = &guest_spec_part_device;
+        object = guest_spec_device(spec, device);
+    }
+    const WireMember *field = guest_spec_field(part, base);
+    if (!field || !guest_field_applies(part, field, spec->kind))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, name, "%s has no field '%s'",
+                               spec->name, name);
+    if (object)
+        (void)guest_field_set(spec, field, object, json_incref(value));
+    else if (device || part == &guest_spec_part_nic)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, name,
+                               "%s has no %s: 'gantry guest fields' shows what it has",
+                               spec->name, device ? device : "net0");
+    for (GuestDiskSpec *disk = object ? NULL : spec->disks; disk; disk = disk->next)
+        if (is_written(disk))
+            (void)guest_field_set(spec, field, disk, json_incref(value));
+    return TRUE;
+}
+
+void guest_fields_overlay(GuestSpec *spec, const json_t *fields)
+{
+    JSON_MEMBERS (name, value, fields)
+        (void)set_field(spec, name, value, NULL);
+}
+
+static gboolean removes_nic(const json_t *changes, int index)
+{
+    const json_t *bridge = json_object_get(changes, guest_field_of_nic(index, "bridge"));
+    return json_is_null(bridge) || g_strcmp0(json_string_value(bridge), "none") == 0;
+}
+
+static void remove_nic(GuestSpec *spec, int index)
+{
+    const GuestNicSpec *removed = guest_spec_nic(spec, index);
+    guest_spec_remove(spec, removed);
+    for (GuestNicSpec *nic = spec->nics; removed && nic; nic = nic->next)
+        if (spec->kind == GUEST_KIND_VM && nic->index > index)
+            nic->index--;
+}
+
+/* The fields that guest.configure lacks go with those that it has. */
+static void follow(GuestSpec *spec, const GuestSpec *before, const json_t *changes)
+{
+    if (spec->memory != before->memory && !json_object_get(changes, "balloon"))
+        GUEST_UNSET(spec, balloon);
+    /* Without a topology each vCPU reads as a socket, which new cores would multiply. */
+    if (spec->kind == GUEST_KIND_VM && !before->threads && json_object_get(changes, "cores") &&
+        !json_object_get(changes, "sockets"))
+        GUEST_SET(spec, sockets, 1);
+    if (spec->sockets != before->sockets || spec->cores != before->cores) {
+        GUEST_UNSET(spec, vcpus);
+        GUEST_UNSET(spec, threads);
+    }
+    /* A version says its chipset. Without one, libvirt pins the newest. */
+    if (spec->machine_type && g_strcmp0(spec->machine_type, before->machine_type) != 0)
+        spec->machine = strstr(spec->machine_type, "q35") ? "q35" : "pc";
+    else if (g_strcmp0(spec->machine, before->machine) != 0)
+        GUEST_UNSET(spec, machine_type);
+    else if (!spec->machine_type && before->machine_type)
+        spec->machine_type = spec->machine;
+    if (!spec->scsi_controller && before->scsi_controller)
+        spec->scsi_controller = "virtio-scsi";
+    if (g_strcmp0(spec->ostype, before->ostype) != 0)
+        GUEST_UNSET(spec, localtime);
+}
+
+gboolean guest_fields_apply(GuestSpec *spec, const json_t *changes, GError **error)
+{
+    const GuestSpec before = *spec;
+    for (int index = 0; index < GUEST_NICS_MAX; index++)
+        if (json_object_get(changes, guest_field_of_nic(index, "bridge")) &&
+            !guest_spec_nic(spec, index) &&
+            (index == 0 || (!removes_nic(changes, index) &&
+                            (spec->kind == GUEST_KIND_CT || guest_spec_nic(spec, index - 1)))))
+            (void)guest_spec_add_nic(spec, index);
+    JSON_MEMBERS (name, value, changes)
+        if (!set_field(spec, name, value, error))
+            return FALSE;
+    for (int index = GUEST_NICS_MAX - 1; index >= 0; index--)
+        if (removes_nic(changes, index))
+            remove_nic(spec, index);
+    follow(spec, &before, changes);
+    return TRUE;
+}
+
+/* ---- kept in a definition ---- */
+
+/* Those of the fields, which are taken over, that are kept or are not. A new object. */
+static json_t *filter(json_t *fields, GuestFieldFilter is_kept, gboolean kept)
+{
+    json_t *chosen = json_object();
+    JSON_MEMBERS (name, value, fields)
+        if (!is_kept(name) == !kept)
+            json_object_set(chosen, name, value);
+    json_decref(fields);
+    return chosen;
+}
+
+static json_t *parse(const char *text)
+{
+    return text ? json_loads(text, JSON_DISABLE_EOF_CHECK, NULL) : NULL;
+}
+
+void guest_fields_unpack(GuestSpec *spec, const char *text, GuestFieldFilter is_kept)
+{
+    g_autoptr(json_t) fields = filter(parse(text), is_kept, TRUE);
+    guest_fields_overlay(spec, fields);
+}
+
+char *guest_fields_pack(const GuestSpec *spec, const char *text, GuestFieldFilter is_kept)
+{
+    g_autoptr(json_t) fields = filter(parse(text), is_kept, FALSE);
+    (void)json_object_update_new(fields, filter(guest_fields_of(spec, TRUE), is_kept, TRUE));
+    return json_object_size(fields) > 0 ? json_dumps(fields, JSON_SORT_KEYS) : NULL;
+}

@@ -1,0 +1,187 @@
+#include "backend/guest/spec/pending.h"
+
+#include "backend/base/error.h"
+#include "backend/guest/spec/fields.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+/* The guest itself, or one of its disks, NICs or devices, in both specs. */
+typedef struct {
+    const GuestSpecPart *part;
+    char *name; /* NULL: the guest */
+    const void *now;
+    void *next;
+} Pair;
+
+static void pair_clear(gpointer pair)
+{
+    g_free(((Pair *)pair)->name);
+}
+
+static void add_pair(GArray *pairs, Pair pair)
+{
+    g_array_append_val(pairs, pair);
+}
+
+static GArray *pair_up(const GuestSpec *running, const GuestSpec *saved)
+{
+    GArray *pairs = g_array_new(FALSE, FALSE, sizeof(Pair));
+    g_array_set_clear_func(pairs, pair_clear);
+    add_pair(pairs, (Pair){&guest_spec_part_guest, NULL, running, (void *)(gintptr)saved});
+    for (int turn = 0; turn < 2; turn++) {
+        const GuestSpec *spec = turn ? running : saved;
+        for (const GuestDiskSpec *one = spec->disks; one; one = one->next)
+            if (one->name && !(turn && guest_spec_disk(saved, one->name)))
+                add_pair(pairs, (Pair){&guest_spec_part_disk, g_strdup(one->name),
+                                       guest_spec_disk(running, one->name),
+                                       guest_spec_disk(saved, one->name)});
+        for (const GuestNicSpec *one = spec->nics; one; one = one->next)
+            if (!(turn && guest_spec_nic(saved, one->index)))
+                add_pair(pairs,
+                         (Pair){&guest_spec_part_nic, g_strdup_printf("net%d", (int)one->index),
+                                guest_spec_nic(running, one->index),
+                                guest_spec_nic(saved, one->index)});
+        for (const GuestDeviceSpec *one = spec->devices; one; one = one->next)
+            if (one->name && !(turn && guest_spec_device(saved, one->name)))
+                add_pair(pairs, (Pair){&guest_spec_part_device, g_strdup(one->name),
+                                       guest_spec_device(running, one->name),
+                                       guest_spec_device(saved, one->name)});
+    }
+    return pairs;
+}
+
+/* The others are measured, or follow from a field that is listed. */
+static gboolean waits(const Pair *pair, const WireMember *field)
+{
+    static const char *const passed[] = {"size",    "format",     "nvram",   "id",
+                                         "unknown", "remembered", "managed", NULL};
+    return !g_strv_contains(passed, field->name) &&
+           guest_field_differs(field, pair->now, pair->next) &&
+           guest_field_differs(field, pair->next, pair->now);
+}
+
+static char *item_of(const Pair *pair, const WireMember *field)
+{
+    return pair->name ? g_strconcat(pair->name, ".", field->name, NULL) : g_strdup(field->name);
+}
+
+static json_t *show_field(const Pair *pair, const WireMember *field, const void *object)
+{
+    const WireParameter *row = &pair->part->rows[field - pair->part->fields];
+    g_autoptr(json_t) value = guest_field_get(field, object);
+    g_autofree char *text = value ? wire_parameter_to_text(row, value) : NULL;
+    return text ? wire_string(row->secret ? GUEST_PASSWORD_HIDDEN : text) : NULL;
+}
+
+/* What it is connected to. */
+static json_t *show_whole(const Pair *pair, const void *object)
+{
+    static const char *const names[] = {"mapping", "source", "volume", "bridge", "network"};
+    for (size_t i = 0; object && i < G_N_ELEMENTS(names); i++) {
+        const WireMember *field = guest_spec_field(pair->part, names[i]);
+        json_t *text = field ? show_field(pair, field, object) : NULL;
+        if (text)
+            return text;
+    }
+    return object ? json_string("present") : NULL;
+}
+
+static void add_change(json_t *list, const char *item, json_t *now, json_t *next)
+{
+    json_array_append_new(list, json_pack("{s:o,s:o*,s:o*}", "item", wire_string(item), "now",
+                                          now, "next", next));
+}
+
+json_t *guest_pending(const GuestSpec *running, const GuestSpec *saved)
+{
+    g_autoptr(GArray) pairs = pair_up(running, saved);
+    json_t *list = json_array();
+    for (guint i = 0; i < pairs->len; i++) {
+        const Pair *pair = &g_array_index(pairs, Pair, i);
+        if (!pair->now || !pair->next) {
+            add_change(list, pair->name, show_whole(pair, pair->now),
+                       show_whole(pair, pair->next));
+            continue;
+        }
+        for (const WireMember *field = pair->part->fields; field->name; field++) {
+            g_autofree char *item = item_of(pair, field);
+            if (waits(pair, field))
+                add_change(list, item, show_field(pair, field, pair->now),
+                           show_field(pair, field, pair->next));
+        }
+    }
+    return list;
+}
+
+/* ---- taking back ---- */
+
+static gboolean is_chosen(WireStrings items, const char *name, GHashTable *met)
+{
+    if (name && wire_strings_contain(items, name))
+        g_hash_table_add(met, g_strdup(name));
+    return items.count == 0 || (name && wire_strings_contain(items, name));
+}
+
+static void put_back(GuestSpec *spec, const Pair *pair)
+{
+    if (pair->part == &guest_spec_part_disk) {
+        GuestDiskSpec *disk = guest_spec_add_disk(spec);
+        *disk = *(const GuestDiskSpec *)pair->now;
+        disk->next = NULL;
+    } else if (pair->part == &guest_spec_part_nic) {
+        GuestNicSpec *nic = guest_spec_add_nic(spec, 0);
+        *nic = *(const GuestNicSpec *)pair->now;
+        nic->next = NULL;
+        /* That is only read, and what a new NIC on a bridge gets anyway. */
+        if (g_strcmp0(nic->connection, "veth") == 0 ||
+            g_strcmp0(nic->connection, "bridge") == 0)
+            nic->connection = NULL;
+    } else {
+        GuestDeviceSpec *device = guest_spec_add_device(spec);
+        *device = *(const GuestDeviceSpec *)pair->now;
+        device->next = NULL;
+    }
+}
+
+static void revert_fields(GuestSpec *spec, const Pair *pair, WireStrings items, GHashTable *met)
+{
+    for (const WireMember *field = pair->part->fields; field->name; field++) {
+        g_autofree char *item = item_of(pair, field);
+        if (!waits(pair, field) ||
+            !(is_chosen(items, pair->name, met) || is_chosen(items, item, met)) ||
+            g_strv_contains(pair->part->fixed, field->name))
+            continue;
+        (void)guest_field_set(spec, field, pair->next, guest_field_get(field, pair->now));
+        if (g_str_equal(field->name, "volume"))
+            guest_spec_set_address(spec, pair->next,
+                                   &((const GuestDiskSpec *)pair->now)->address);
+    }
+}
+
+gboolean guest_pending_revert(GuestSpec *spec, const GuestSpec *running, WireStrings items,
+                              GError **error)
+{
+    g_autoptr(GArray) pairs = pair_up(running, spec);
+    g_autoptr(GHashTable) met = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    const char *chipset = spec->machine, *item;
+    for (guint i = 0; i < pairs->len; i++) {
+        const Pair *pair = &g_array_index(pairs, Pair, i);
+        if (pair->now && pair->next)
+            revert_fields(spec, pair, items, met);
+        else if (pair->next && is_chosen(items, pair->name, met))
+            guest_spec_remove(spec, pair->next);
+        else if (pair->now && is_chosen(items, pair->name, met))
+            put_back(spec, pair);
+    }
+    if (g_strcmp0(chipset, spec->machine) != 0)
+        spec->machine_type = running->machine_type;
+    for (gsize i = 0; (item = wire_strings_at(items, i)); i++)
+        if (!g_hash_table_contains(met, item))
+            return wire_fail_field(
+                error, WIRE_ERROR_NOT_FOUND, "items",
+                "%s has no pending change of %s: 'gantry guest pending' lists "
+                "them",
+                spec->name, item);
+    return TRUE;
+}

@@ -1,0 +1,181 @@
+/* spec/spec - the one description of a VM or container.
+ *
+ *     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+ *         if (disk->own) ...
+ *     GUEST_SET(spec, memory, 2 * GIB);
+ *
+ * A field is a row of wire/spec_rows.h, which has its type, limits and meaning, and becomes a
+ * member here. A number or switch is set when it is not zero or has its flag in `given`; a text
+ * when it is not NULL. Each driver has one reader that makes a spec from its native definition,
+ * and one writer that puts into a definition the fields in which two specs differ. So what a
+ * spec cannot say is never touched.
+ *
+ * A spec owns its disks, NICs, devices and values. A text that is assigned must outlive the
+ * spec, or go through guest_spec_keep(). Copies share that memory, so they belong to one
+ * thread.
+ *
+ * Pure: nothing here needs libvirt, LXC or a storage.
+ */
+#pragma once
+
+#include "backend/storage/driver.h"
+#include "backend/wire/params/spec.h"
+#include "backend/wire/spec_rows.h"
+
+#define GUEST_NICS_MAX  32
+#define GUEST_DISKS_MAX 256
+/* What clients read in the place of a password's hash, and those who are no admins in the place
+ * of user data, `args` and `lxc`. Sent back, it changes nothing. */
+#define GUEST_PASSWORD_HIDDEN "**********"
+/* The key of those lines of the field `lxc` that are variables for the container's init. */
+#define GUEST_ENV_KEY "lxc.environment.runtime"
+
+#define GUEST_SPEC_MEMBERS(FIELDS)                                                             \
+    FIELDS(WIRE_STRUCT_VALUE)                                                                  \
+    struct {                                                                                   \
+        FIELDS(WIRE_STRUCT_GIVEN)                                                              \
+    } given
+
+/* A VM's disk, CD drive or cloud-init seed; a container's root file system or mount point. */
+typedef struct GuestDiskSpec {
+    struct GuestDiskSpec *next;
+    GUEST_SPEC_MEMBERS(SPEC_DISK_FIELDS);
+
+    /* The rest is not in the JSON form. A reader fills it, and sets `volume` to `source`. */
+    const char *source; /* a path, pool/image, or a volume of `pool`; NULL: no medium */
+    StorageAddress
+        address;        /* the same for a storage driver; never cleared. No path in a pool */
+    const char *pool;   /* libvirt's */
+    const char *type;   /* libvirt's: file, block, network, volume */
+    const char *device; /* libvirt's: disk, cdrom, floppy, lun */
+    bool own;           /* the guest's data or seed: snapshots, clones and backups have it */
+    bool optional;      /* the guest starts without it too */
+    gint64 boot_order;  /* 0: none */
+    struct GuestDiskSpec *backing; /* the image below, if the definition names it */
+    const char *archive; /* for GuestDriver.create: the path of the template for this root */
+} GuestDiskSpec;
+
+typedef struct GuestNicSpec {
+    struct GuestNicSpec *next;
+    GUEST_SPEC_MEMBERS(SPEC_NIC_FIELDS);
+
+    /* Not in the JSON form. */
+    const char *source; /* whatever it is connected to */
+    const char *tap;    /* its interface on the node, where the definition names it */
+    gint64 boot_order;
+} GuestNicSpec;
+
+/* Something of the node that the guest uses: a PCI or USB device, a directory that a VM shares,
+ * a container's device file. See passthrough.h. */
+typedef struct GuestDeviceSpec {
+    struct GuestDeviceSpec *next;
+    GUEST_SPEC_MEMBERS(SPEC_DEVICE_FIELDS);
+    bool located; /* a definition has had its source already; not in the JSON form */
+} GuestDeviceSpec;
+
+typedef struct GuestSpec {
+    GuestKind kind;
+    GUEST_SPEC_MEMBERS(SPEC_GUEST_FIELDS);
+    GuestDiskSpec *disks; /* in the definition's order; a container's root first */
+    GuestNicSpec *nics;   /* a reader sorts them by index */
+    GuestDeviceSpec *devices;
+    const char *definition; /* the text that GuestDriver.read_spec or .spec has read it from */
+
+    GPtrArray *memory_kept;
+    json_t *values_kept;
+} GuestSpec;
+
+GuestSpec *guest_spec_new(GuestKind kind);
+GuestSpec *guest_spec_copy(const GuestSpec *spec);
+void guest_spec_free(GuestSpec *spec);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(GuestSpec, guest_spec_free)
+
+#define GUEST_SET(object, member, value)                                                       \
+    ((object)->member = (value), (void)((object)->given.member = true))
+#define GUEST_UNSET(object, member)                                                            \
+    ((object)->member = 0, (void)((object)->given.member = false))
+
+/* These live as long as the spec: a copy of the text (NULL stays NULL), a block from g_malloc()
+ * that is taken over, and a JSON value that is taken over. */
+const char *guest_spec_keep(GuestSpec *spec, const char *text);
+void *guest_spec_take(GuestSpec *spec, void *block);
+json_t *guest_spec_take_json(GuestSpec *spec, json_t *value);
+
+/* ---- disks, NICs and devices ---- */
+
+/* Each appends an empty one. */
+GuestDiskSpec *guest_spec_add_disk(GuestSpec *spec);
+GuestNicSpec *guest_spec_add_nic(GuestSpec *spec, gint64 index);
+GuestDeviceSpec *guest_spec_add_device(GuestSpec *spec);
+/* Takes one out of its list. It stays readable, so a loop may go on from it. */
+void guest_spec_remove(GuestSpec *spec, const void *item);
+
+/* NULL when there is none, or spec or name is NULL. A disk goes by its name or else its label.
+ */
+GuestDiskSpec *guest_spec_disk(const GuestSpec *spec, const char *name);
+GuestDeviceSpec *guest_spec_device(const GuestSpec *spec, const char *name);
+GuestDiskSpec *guest_spec_seed(const GuestSpec *spec);
+GuestNicSpec *guest_spec_nic(const GuestSpec *spec, gint64 index);
+GuestNicSpec *guest_spec_nic_by_mac(const GuestSpec *spec, const char *mac);
+/* 1 of "net1"; -1: that is no NIC's name. */
+int guest_nic_index(const char *name);
+/* The NIC of old that a NIC of spec continues: the one with its MAC address, or else the one
+ * with its index, unless that has moved elsewhere in spec. */
+GuestNicSpec *guest_spec_nic_before(const GuestSpec *old, const GuestSpec *spec,
+                                    const GuestNicSpec *nic);
+
+/* "hostpci" of "pci": how the names of such devices begin. */
+const char *guest_device_stem(const char *kind);
+/* Gives each device without a name the first free one. */
+void guest_spec_name_devices(GuestSpec *spec);
+/* Of its huge pages, in bytes; 0: it has none. */
+gint64 guest_spec_page_size(const GuestSpec *spec);
+
+/* Sets address (a copy), source and volume. NULL empties a drive. */
+void guest_spec_set_address(GuestSpec *spec, GuestDiskSpec *disk,
+                            const StorageAddress *address);
+
+/* ---- fields by their rows ---- */
+
+/* One of the four structs. */
+typedef struct {
+    const WireParameter *rows;
+    const WireMember *fields; /* in the order of the rows */
+    const char *const *fixed; /* names of those that are only read, ended by NULL */
+} GuestSpecPart;
+
+extern const GuestSpecPart guest_spec_part_guest, guest_spec_part_disk, guest_spec_part_nic,
+    guest_spec_part_device;
+
+/* A WireMember, for the table of a format: GUEST_FIELD(GuestNicSpec, mtu). */
+/* clang-format off */
+#define GUEST_FIELD(Type, member)                                                              \
+    {#member,                                                                                  \
+     _Generic(((Type *)0)->member, const char *: WIRE_MEMBER_STRING,                           \
+              gint64: WIRE_MEMBER_INTEGER, bool: WIRE_MEMBER_BOOLEAN,                          \
+              WireStrings: WIRE_MEMBER_STRINGS),                                               \
+     offsetof(Type, member), offsetof(Type, given.member)}
+/* clang-format on */
+
+/* NULL: the part has none of that name. */
+const WireMember *guest_spec_field(const GuestSpecPart *part, const char *name);
+/* Whether guests of that kind have it. */
+gboolean guest_field_applies(const GuestSpecPart *part, const WireMember *field,
+                             GuestKind kind);
+/* A new value; NULL: it is not set. object is the spec, or one of its disks, NICs or devices.
+ */
+json_t *guest_field_get(const WireMember *field, const void *object);
+/* Takes the value over. NULL, or one of another type, unsets the field and gives FALSE. */
+gboolean guest_field_set(GuestSpec *spec, const WireMember *field, void *object, json_t *value);
+/* Whether a writer has to write it. Unsetting what was 0, false or empty is no difference. */
+gboolean guest_field_differs(const WireMember *field, const void *old, const void *object);
+
+/* Whether any of its fields does. One of the two may be NULL. */
+gboolean guest_device_differs(const GuestDeviceSpec *old, const GuestDeviceSpec *device);
+
+/* ---- the JSON form: the fields that are set, and the lists disks, nics and devices ---- */
+
+json_t *guest_spec_to_json(const GuestSpec *spec);
+/* WIRE_ERROR_PARAMS for a key that is no field and a value of another type; limits are for
+ * guest_spec_check(). A NIC without index follows the one before it. */
+GuestSpec *guest_spec_from_json(GuestKind kind, const json_t *json, GError **error);

@@ -1,0 +1,115 @@
+#include "backend/import/browse/files.h"
+
+#include "backend/base/error.h"
+
+#include <string.h>
+#include <sys/stat.h>
+
+enum { PAGE_ROWS = 10000, PAGE_BYTES = 4 << 20, ROW_BYTES = 150 };
+
+void files_close(BackupFiles *files)
+{
+    files->ops->close(files);
+}
+
+/* ---- names ---- */
+
+/* The byte that \xNN at the start of a text stands for, or 0. Only what files_escape() writes
+ * counts, so that names such as systemd's a\x2db.mount stay as they are. */
+static char escaped_byte(const char *text)
+{
+    if (text[0] != '\\' || text[1] != 'x' || !g_ascii_isxdigit(text[2]) ||
+        !g_ascii_isxdigit(text[3]))
+        return 0;
+    const int byte = g_ascii_xdigit_value(text[2]) * 16 + g_ascii_xdigit_value(text[3]);
+    return (char)(byte < ' ' || byte == '\\' || byte > '~' ? byte : 0);
+}
+
+char *files_escape(const char *bytes)
+{
+    GString *text = g_string_new(NULL);
+    while (*bytes) {
+        const gunichar letter = g_utf8_get_char_validated(bytes, -1);
+        if (!g_unichar_validate(letter) || !g_unichar_isprint(letter) || escaped_byte(bytes)) {
+            g_string_append_printf(text, "\\x%02x", (guint8)*bytes++);
+        } else {
+            g_string_append_unichar(text, letter);
+            bytes = g_utf8_next_char(bytes);
+        }
+    }
+    return g_string_free(text, FALSE);
+}
+
+char *files_unescape(const char *text)
+{
+    GString *bytes = g_string_new(NULL);
+    for (; *text; text++) {
+        const char byte = escaped_byte(text);
+        g_string_append_c(bytes, byte ? byte : *text);
+        text += byte ? 3 : 0;
+    }
+    return g_string_free(bytes, FALSE);
+}
+
+gboolean files_is_within(const char *path, const char *directory)
+{
+    const size_t length = strlen(directory);
+    return length == 1 ||
+           (strncmp(path, directory, length) == 0 && (!path[length] || path[length] == '/'));
+}
+
+/* ---- listings ---- */
+
+gboolean files_listing_is_full(const FilesListing *listing)
+{
+    return json_array_size(listing->rows) >= PAGE_ROWS || listing->bytes >= PAGE_BYTES;
+}
+
+static const char *type_of(mode_t mode)
+{
+    return mode == 0        ? "filesystem"
+           : S_ISDIR(mode)  ? "directory"
+           : S_ISREG(mode)  ? "file"
+           : S_ISLNK(mode)  ? "link"
+           : S_ISFIFO(mode) ? "fifo"
+           : S_ISSOCK(mode) ? "socket"
+                            : "device";
+}
+
+void files_listing_add(FilesListing *listing, const BackupFile *file)
+{
+    g_autofree char *name = files_escape(file->name);
+    g_autofree char *target = file->target ? files_escape(file->target) : NULL;
+    json_t *row = json_pack("{s:s,s:s,s:s*}", "name", name, "type", type_of(file->mode),
+                            "target", target);
+    if (file->mode)
+        (void)json_object_update_new(row, json_pack("{s:o,s:I,s:I,s:I}", "mode",
+                                                    json_sprintf("%04o", file->mode & 07777),
+                                                    "uid", (json_int_t)file->uid, "gid",
+                                                    (json_int_t)file->gid, "modified",
+                                                    (json_int_t)file->modified));
+    if (S_ISREG(file->mode))
+        json_object_set_new(row, "size", json_integer((json_int_t)file->size));
+    json_array_append_new(listing->rows, row);
+    listing->bytes += ROW_BYTES + 2 * (strlen(name) + (target ? strlen(target) : 0));
+}
+
+/* ---- refusals ---- */
+
+gboolean files_fail(GError **error, int code, const char *path, const char *what)
+{
+    g_autofree char *text = files_escape(path);
+    return wire_fail_field(error, (WireErrorCode)code, "path", "%s %s", text, what);
+}
+
+gboolean files_check_mode(const char *path, mode_t mode, const FilesOutput *output,
+                          GError **error)
+{
+    if (S_ISDIR(mode) && output->no_tar)
+        return files_fail(error, WIRE_ERROR_STATE, path,
+                          "is a directory, which comes as a tar archive: redirect the output, "
+                          "or give --to FILE");
+    return S_ISDIR(mode) || S_ISREG(mode) ||
+           files_fail(error, WIRE_ERROR_STATE, path,
+                      "has no content: it is a device, a FIFO or a socket");
+}

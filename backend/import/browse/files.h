@@ -1,0 +1,82 @@
+/* browse/files - the files in a backup, to be listed and read one by one.
+ *
+ * A path is as the guest sees it, through its volumes or its fstab. Symbolic links and ".." are
+ * followed inside of the backup, never out of it. A VM's file systems are also there one by
+ * one, as @vda1/etc, and "@" lists them. Owners are the guest's.
+ *
+ * Names are bytes that a guest has chosen. In listings and paths each byte that is a control
+ * character or no UTF-8 is spelled \xNN, so every name is harmless text and can be asked for.
+ *
+ * Calls block. A container's files come from its archives, a VM's through libguestfs.
+ */
+#pragma once
+
+#include "backend/guest/backup/source.h"
+
+#include <sys/types.h>
+
+typedef struct BackupFiles BackupFiles;
+
+typedef struct {
+    const char *name;   /* bytes */
+    const char *target; /* of a symbolic link, or what a file system is; may be NULL */
+    mode_t mode;        /* 0: a VM's file system */
+    guint64 size;
+    gint64 modified;
+    guint32 uid, gid;
+} BackupFile;
+
+/* One page of a directory; of anything else, that alone. */
+typedef struct {
+    guint64 from;  /* so many entries are passed over */
+    guint64 total; /* of the directory */
+    json_t *rows;  /* name, type, mode, uid, gid, size, modified, target */
+    gsize bytes;   /* of these, roughly */
+    gboolean directory;
+} FilesListing;
+
+typedef struct {
+    gboolean (*write)(gpointer user, const void *data, size_t length, GError **error);
+    gpointer user;
+    gboolean no_tar; /* a directory is refused */
+} FilesOutput;
+
+/* Paths are bytes here. The job is warned of what is missing below the path.
+ * WIRE_ERROR_NOT_FOUND, WIRE_ERROR_STATE, WIRE_ERROR_PARSE. */
+typedef struct {
+    gboolean (*list)(BackupFiles *files, const char *path, FilesListing *listing,
+                     const Job *job, GError **error);
+    /* A regular file's content; a directory as a tar archive whose members begin with "./". */
+    gboolean (*get)(BackupFiles *files, const char *path, const FilesOutput *output,
+                    const Job *job, GError **error);
+    void (*close)(BackupFiles *files);
+} BackupFilesOps;
+
+/* Each kind has it as the first member of a struct of its own. */
+struct BackupFiles {
+    const BackupFilesOps *ops;
+};
+
+/* The source is from backup_source_open(), and must outlive the result. */
+BackupFiles *files_open_container(const GuestSource *source, GError **error);
+/* Boots libguestfs's appliance, which takes seconds or minutes. Sockets are made whose paths
+ * begin with `sockets`, in a private directory. WIRE_ERROR_UNAVAILABLE names the package. */
+BackupFiles *files_open_vm(const GuestSource *source, const char *sockets, GError **error);
+void files_close(BackupFiles *files);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(BackupFiles, files_close)
+
+/* Between bytes and their spelling. The caller frees both. */
+char *files_escape(const char *bytes);
+char *files_unescape(const char *text);
+
+/* ---- for the kinds ---- */
+
+gboolean files_listing_is_full(const FilesListing *listing);
+void files_listing_add(FilesListing *listing, const BackupFile *file);
+/* Fails with "PATH WHAT". */
+gboolean files_fail(GError **error, int code, const char *path, const char *what);
+/* Whether get() gives what has that mode. */
+gboolean files_check_mode(const char *path, mode_t mode, const FilesOutput *output,
+                          GError **error);
+/* Whether a path is the directory or lies below it. Both are absolute and have no "..". */
+gboolean files_is_within(const char *path, const char *directory);

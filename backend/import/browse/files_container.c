@@ -1,0 +1,325 @@
+/* The files of a container's backup (files.h): one archive, or in older backups one for each
+ * volume. */
+#include "backend/backup/pxar/exclude.h"
+#include "backend/backup/pxar/find.h"
+#include "backend/backup/pxar/private.h"
+#include "backend/base/error.h"
+#include "backend/formats/backup.h"
+#include "backend/formats/vzdump/tar.h"
+#include "backend/import/browse/files.h"
+
+#include <string.h>
+#include <sys/stat.h>
+
+enum { LINKS_MAX = 40, PIECE = 1 << 20 };
+
+typedef struct {
+    char *path; /* where it is mounted */
+    Archive archive;
+    ChunkReader *metadata, *payload;
+    ArchiveReader *reader;
+} Volume;
+
+typedef struct {
+    BackupFiles base;
+    const GuestSource *source;
+    GPtrArray *volumes; /* the root first */
+    TarWriter tar;      /* only its IDs */
+} Files;
+
+/* What a path leads to. */
+typedef struct {
+    Volume *volume; /* NULL: a directory that only leads to a mount point */
+    ArchiveSpan span;
+    gsize length; /* of its path, which has no links */
+} Node;
+
+static void volume_free(gpointer data)
+{
+    Volume *volume = data;
+    archive_reader_free(volume->reader);
+    chunk_reader_free(volume->metadata);
+    chunk_reader_free(volume->payload);
+    archive_clear(&volume->archive);
+    g_free(volume->path);
+    g_free(volume);
+}
+
+/* ---- finding ---- */
+
+static const ArchiveEntry *entry_of(const Node *node, GError **error)
+{
+    static const ArchiveEntry way = {.mode = S_IFDIR | 0755};
+    return node->volume ? archive_reader_entry_at(node->volume->reader, node->span.start, error)
+                        : &way;
+}
+
+static GArray *entries_of(const Node *node, const char *name, GError **error)
+{
+    return node->volume ? archive_find_entries(node->volume->metadata, node->span, name, error)
+                        : g_array_new(FALSE, FALSE, sizeof(ArchiveSpan));
+}
+
+static Node root_of(Volume *volume, gsize length)
+{
+    return (Node){volume, {0, chunk_reader_size(volume->metadata)}, length};
+}
+
+/* path: the child's. LXC makes mount points at the first start, so they may be missing. */
+static gboolean find_child(const Files *files, const Node *parent, const GString *path,
+                           Node *child, GError **error)
+{
+    const char *name = path->str + parent->length + 1;
+    gboolean leads_on = FALSE;
+    for (guint i = 1; i < files->volumes->len; i++) {
+        Volume *volume = files->volumes->pdata[i];
+        leads_on |= files_is_within(volume->path, path->str);
+        if (g_str_equal(volume->path, path->str)) {
+            *child = root_of(volume, path->len);
+            return TRUE;
+        }
+    }
+    g_autoptr(GArray) spans = entries_of(parent, name, error);
+    for (guint i = 0; spans && i < spans->len; i++) {
+        *child = (Node){parent->volume, g_array_index(spans, ArchiveSpan, i), path->len};
+        const ArchiveEntry *entry = entry_of(child, error);
+        if (!entry || g_strcmp0(entry->name, name) == 0)
+            return entry != NULL;
+    }
+    *child = (Node){.length = path->len};
+    return spans && (leads_on || files_fail(error, WIRE_ERROR_NOT_FOUND, path->str,
+                                            "is not in the backup"));
+}
+
+/* As the kernel does it. real gets the path without links; that of the root is "". */
+static const ArchiveEntry *resolve(const Files *files, const char *path, Node *node,
+                                   GString *real, GError **error)
+{
+    g_autoptr(GArray) way = g_array_new(FALSE, FALSE, sizeof(Node));
+    g_autoptr(GString) rest = g_string_new(path);
+    *node = root_of(files->volumes->pdata[0], 0);
+    g_array_append_val(way, *node);
+    for (int links = 0;;) {
+        *node = g_array_index(way, Node, way->len - 1);
+        g_string_truncate(real, node->length);
+        const ArchiveEntry *entry = entry_of(node, error);
+        if (!entry)
+            return NULL;
+        if (S_ISLNK(entry->mode) && way->len > 1 && ++links <= LINKS_MAX) {
+            g_string_prepend(g_string_prepend_c(rest, '/'), entry->target);
+            g_array_set_size(way, *entry->target == '/' ? 1 : way->len - 1);
+            continue;
+        }
+        g_string_erase(rest, 0, (gssize)strspn(rest->str, "/"));
+        if (S_ISLNK(entry->mode) || (rest->len && !S_ISDIR(entry->mode))) {
+            (void)files_fail(error, WIRE_ERROR_NOT_FOUND, real->str,
+                             S_ISLNK(entry->mode) ? "is a link in a loop" : "is no directory");
+            return NULL;
+        }
+        if (!rest->len)
+            return entry;
+        g_autofree char *name = g_strndup(rest->str, strcspn(rest->str, "/"));
+        g_string_erase(rest, 0, (gssize)strlen(name));
+        if (g_str_equal(name, "..")) {
+            g_array_set_size(way, MAX(way->len - 1, 1));
+        } else if (!g_str_equal(name, ".")) {
+            Node child;
+            g_string_append_printf(real, "/%s", name);
+            if (!find_child(files, node, real, &child, error))
+                return NULL;
+            g_array_append_val(way, child);
+        }
+    }
+}
+
+/* A directory that looks empty, or a missing file, must not pass for the truth. */
+static void warn_of_gaps(const Files *files, const char *real, gboolean found, gboolean deep,
+                         const Job *job)
+{
+    const BackupInfo info = backup_info(backup_source_reader(files->source)->manifest);
+    const char *path = *real ? real : "/";
+    for (const GuestDiskSpec *disk = files->source->spec->disks; disk; disk = disk->next)
+        if (disk->path && !guest_source_content(files->source, disk) &&
+            (files_is_within(path, disk->path) || (deep && files_is_within(disk->path, path))))
+            job_warn(job, "what is mounted at %s is not in the backup", disk->path);
+    const char *pattern;
+    for (gsize i = 0; (pattern = wire_strings_at(info.excluded_paths, i)); i++)
+        if (found ? exclude_reaches(pattern, path, deep) : exclude_covers(pattern, path))
+            job_warn(job, "paths that match %s were left out of the backup", pattern);
+}
+
+/* ---- listing ---- */
+
+static guint32 id_inside(const Files *files, guint32 id)
+{
+    return id - files->tar.first_id < files->tar.id_count ? id - files->tar.first_id : id;
+}
+
+static void add_entry(const Files *files, FilesListing *listing, const char *name,
+                      const ArchiveEntry *entry)
+{
+    files_listing_add(listing,
+                      &(BackupFile){name, entry->target, entry->mode, entry->size,
+                                    entry->modified.tv_sec, id_inside(files, entry->uid),
+                                    id_inside(files, entry->gid)});
+}
+
+/* The names in a directory that lead to mount points, and that its archive lacks. */
+static GPtrArray *find_missing(const Files *files, const Node *node, const GString *real)
+{
+    GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
+    for (guint i = 1; i < files->volumes->len; i++) {
+        const char *path = ((const Volume *)files->volumes->pdata[i])->path;
+        if (!g_str_has_prefix(path, real->str) || path[real->len] != '/')
+            continue;
+        path += real->len + 1;
+        g_autofree char *name = g_strndup(path, strcspn(path, "/"));
+        g_autoptr(GArray) spans = entries_of(node, name, NULL);
+        if (spans && !spans->len &&
+            !g_ptr_array_find_with_equal_func(names, name, g_str_equal, NULL))
+            g_ptr_array_add(names, g_steal_pointer(&name));
+    }
+    return names;
+}
+
+static gboolean list_directory(const Files *files, const Node *node, const GString *real,
+                               FilesListing *listing, GError **error)
+{
+    g_autoptr(GArray) spans = entries_of(node, NULL, error);
+    if (!spans)
+        return FALSE;
+    g_autoptr(GPtrArray) missing = find_missing(files, node, real);
+    listing->total = spans->len + missing->len;
+    for (guint64 i = listing->from; i < listing->total && !files_listing_is_full(listing);
+         i++) {
+        const Node child = i < spans->len
+                               ? (Node){node->volume, g_array_index(spans, ArchiveSpan, i)}
+                               : (Node){0};
+        const ArchiveEntry *entry = entry_of(&child, error);
+        if (!entry)
+            return FALSE;
+        add_entry(files, listing, child.volume ? entry->name : missing->pdata[i - spans->len],
+                  entry);
+    }
+    return TRUE;
+}
+
+static gboolean list(BackupFiles *base, const char *path, FilesListing *listing, const Job *job,
+                     GError **error)
+{
+    const Files *files = (Files *)base;
+    g_autoptr(GString) real = g_string_new(NULL);
+    Node node;
+    const ArchiveEntry *entry = resolve(files, path, &node, real, error);
+    if (!entry || S_ISDIR(entry->mode))
+        warn_of_gaps(files, real->str, entry != NULL, FALSE, job);
+    if (!entry)
+        return FALSE;
+    listing->directory = S_ISDIR(entry->mode);
+    if (listing->directory)
+        return list_directory(files, &node, real, listing, error);
+    listing->total = 1;
+    add_entry(files, listing, entry->name, entry);
+    return TRUE;
+}
+
+/* ---- reading ---- */
+
+static gboolean get_file(const Node *node, guint64 size, const FilesOutput *output,
+                         GError **error)
+{
+    g_autofree guint8 *piece = g_malloc(PIECE);
+    for (guint64 offset = 0; offset < size; offset += PIECE) {
+        const size_t length = MIN(size - offset, PIECE);
+        if (!archive_reader_content(node->volume->reader, offset, piece, length, error) ||
+            !output->write(output->user, piece, length, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+static gboolean get_tree(const Files *files, const Node *node, const GString *real,
+                         const TarWriter *tar, GError **error)
+{
+    if (node->volume) {
+        const char *inside = real->str + MIN(strlen(node->volume->path), real->len);
+        archive_reader_enter(node->volume->reader, node->span.start, inside + (*inside == '/'));
+        if (!tar_write_tree(tar, node->volume->reader, "/", error))
+            return FALSE;
+    }
+    for (guint i = 1; i < files->volumes->len; i++) {
+        const Volume *volume = files->volumes->pdata[i];
+        if (!g_str_has_prefix(volume->path, real->str) || volume->path[real->len] != '/')
+            continue;
+        archive_reader_enter(volume->reader, 0, "");
+        if (!tar_write_tree(tar, volume->reader, volume->path + real->len, error))
+            return FALSE;
+    }
+    return tar_write_end(tar, error);
+}
+
+static gboolean get(BackupFiles *base, const char *path, const FilesOutput *output,
+                    const Job *job, GError **error)
+{
+    const Files *files = (Files *)base;
+    g_autoptr(GString) real = g_string_new(NULL);
+    const TarWriter tar = {output->write, output->user, files->tar.first_id,
+                           files->tar.id_count, job};
+    Node node;
+    const ArchiveEntry *entry = resolve(files, path, &node, real, error);
+    if (!entry || S_ISDIR(entry->mode))
+        warn_of_gaps(files, real->str, entry != NULL, entry != NULL, job);
+    if (!entry || !files_check_mode(path, entry->mode, output, error))
+        return FALSE;
+    return S_ISDIR(entry->mode) ? get_tree(files, &node, real, &tar, error)
+                                : get_file(&node, entry->size, output, error);
+}
+
+/* ---- the whole ---- */
+
+static void close_files(BackupFiles *base)
+{
+    g_ptr_array_unref(((Files *)base)->volumes);
+    g_free(base);
+}
+
+static gboolean add_volume(Files *files, const GuestDiskSpec *disk, GError **error)
+{
+    Volume *volume = g_new0(Volume, 1);
+    Archive *archive = &volume->archive;
+    g_ptr_array_add(files->volumes, volume);
+    volume->path = g_canonicalize_filename(disk->path, "/");
+    if (!backup_source_tree(files->source, disk, archive, error))
+        return FALSE;
+    volume->metadata = chunk_reader_new(archive->session, archive->metadata);
+    volume->payload =
+        archive->payload ? chunk_reader_new(archive->session, archive->payload) : NULL;
+    volume->reader = archive_reader_new(volume->metadata, volume->payload);
+    archive_reader_trust_payload(volume->reader);
+    return TRUE;
+}
+
+BackupFiles *files_open_container(const GuestSource *source, GError **error)
+{
+    static const BackupFilesOps operations = {list, get, close_files};
+    const GuestSpec *spec = source->spec;
+    const GuestDiskSpec *root = spec->disks;
+    while (root && g_strcmp0(root->path, "/") != 0)
+        root = root->next;
+    if (!root || !guest_source_content(source, root))
+        return wire_fail_null(error, WIRE_ERROR_PARSE, "backup %s has no root file system",
+                              source->name);
+    Files *files = g_new(Files, 1);
+    *files = (Files){{&operations}, source, g_ptr_array_new_with_free_func(volume_free)};
+    g_autoptr(BackupFiles) base = &files->base;
+    if (!add_volume(files, root, error))
+        return NULL;
+    backup_source_tar_ids(source, &files->tar);
+    if (backup_source_is_one_tree(source))
+        return g_steal_pointer(&base);
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (disk != root && disk->path && guest_source_content(source, disk) &&
+            !add_volume(files, disk, error))
+            return NULL;
+    return g_steal_pointer(&base);
+}

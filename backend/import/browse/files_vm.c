@@ -1,0 +1,419 @@
+/* The files of a VM's backup (files.h). Its file systems are mounted by the kernel of
+ * libguestfs's appliance, a small VM without network, which reads the disks from
+ * backup/disk_export.h. What it writes, to replay a journal, goes to overlays. */
+#include "backend/backup/disk_export.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/formats/backup.h"
+#include "backend/import/browse/files.h"
+#include "backend/import/browse/fstab.h"
+#include "backend/import/browse/guestfs.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { PIECE = 1 << 20, NAMES_AT_ONCE = 500, FSTAB_MAX = 256 << 10, LETTERS = 26 };
+
+typedef struct {
+    BackupFiles base;
+    GuestfsLibrary lib;
+    Guestfs *handle;
+    GPtrArray *exports;  /* of DiskExport: the appliance's sda, sdb and so on */
+    GPtrArray *disks;    /* the same, as GuestDiskSpec of the source */
+    GPtrArray *names;    /* of the same disks, in the VM */
+    GStrv filesystems;   /* device, type, device, type... */
+    GStrv system;        /* mount point, device...; NULL: it is not known what "/" is */
+    char *mounted;       /* "/" for the system, or the one device; NULL: nothing */
+    GHashTable *missing; /* mount points of the system that can't be mounted, and why */
+} Files;
+
+/* A chunk that can't be read is the real reason for whatever the appliance makes of it. */
+static gboolean check_reads(const Files *files, GError **error)
+{
+    GError *failure = NULL;
+    for (guint i = 0; i < files->exports->len; i++) {
+        g_autoptr(GError) one = disk_export_take_failure(files->exports->pdata[i]);
+        failure = failure ? failure : g_steal_pointer(&one);
+    }
+    if (failure)
+        g_propagate_prefixed_error(error, failure, "the backup can't be read: ");
+    return !failure;
+}
+
+static gboolean fail(const Files *files, const char *path, GError **error)
+{
+    const int problem = files->lib.last_errno(files->handle);
+    g_autofree char *what =
+        g_strconcat("can't be read: ", files->lib.last_error(files->handle), NULL);
+    if (!check_reads(files, error))
+        return FALSE;
+    if (problem == ENOENT || problem == ENOTDIR)
+        return files_fail(error, WIRE_ERROR_NOT_FOUND, path, "is not in the backup");
+    return files_fail(error,
+                      files->lib.ping_daemon(files->handle) == 0 ? WIRE_ERROR_FAILED
+                                                                 : WIRE_ERROR_UNAVAILABLE,
+                      path, what);
+}
+
+/* ---- file systems ---- */
+
+/* "@vda1" of /dev/sda1, "@vg-root" of /dev/vg/root. The caller frees it. */
+static char *name_of(const Files *files, const char *device)
+{
+    const char *rest =
+        strstr(device, "/dev/") ? strstr(device, "/dev/") + strlen("/dev/") : device;
+    const gboolean disk = g_regex_match_simple("^sd[a-z](\\d|/|$)", rest, G_REGEX_RAW, 0) &&
+                          (guint)(rest[2] - 'a') < files->names->len;
+    return g_strdelimit(g_strconcat("@", disk ? (char *)files->names->pdata[rest[2] - 'a'] : "",
+                                    rest + (disk ? 3 : 0), NULL),
+                        "/", '-');
+}
+
+static gboolean has_files(const char *type)
+{
+    return !g_str_equal(type, "swap") && !g_str_equal(type, "unknown");
+}
+
+/* What to mount for a device of the fstab; guess is libguestfs's, and may name a subvolume too.
+ * For a disk that the backup lacks it is a text that no mount takes. The caller frees it. */
+static char *find_device(const Files *files, const GuestSpec *spec, const char *device,
+                         const char *guess)
+{
+    guint place;
+    const GuestDiskSpec *disk = fstab_disk(spec, device);
+    if (!disk || !g_ptr_array_find(files->disks, disk, &place))
+        return g_strconcat("the VM's ", device, NULL);
+    g_autofree char *ours =
+        place < LETTERS
+            ? g_strdup_printf("/dev/sd%c", 'a' + place)
+            : g_strdup_printf("/dev/sd%c%c", 'a' + place / LETTERS - 1, 'a' + place % LETTERS);
+    g_autoptr(GRegex) regex = g_regex_new(FSTAB_DEVICE, G_REGEX_RAW, 0, NULL);
+    return g_regex_replace_literal(regex, guess, -1, 0, ours, 0, NULL);
+}
+
+/* libguestfs takes /dev/vdb and /dev/sdb alike for its second disk, which is another one where
+ * the backup lacks a disk or the VM has two buses. */
+static void correct_devices(const Files *files, const GuestSpec *spec, const char *root)
+{
+    size_t size = 0;
+    g_autofree char *bytes =
+        files->lib.mount_ro(files->handle, root, "/") == 0
+            ? files->lib.pread(files->handle, "/etc/fstab", FSTAB_MAX, 0, &size)
+            : NULL;
+    g_autofree char *text = g_strndup(bytes, size);
+    for (char **pair = files->system; text && pair && pair[0] && pair[1]; pair += 2) {
+        g_autofree char *device = fstab_device_at(text, pair[0]);
+        if (!device)
+            continue;
+        g_autofree char *guess = pair[1];
+        pair[1] = g_str_equal(pair[0], "/") ? g_strdup(root)
+                                            : find_device(files, spec, device, guess);
+    }
+}
+
+/* Without exactly one system, a single file system is still the obvious root. */
+static void find_system(Files *files, const GuestSpec *spec)
+{
+    g_auto(GStrv) roots = files->lib.inspect_os(files->handle);
+    const char *only = NULL;
+    guint count = 0;
+    for (char **pair = files->filesystems; pair[0] && pair[1]; pair += 2)
+        if (has_files(pair[1]) && count++ == 0)
+            only = pair[0];
+    if (roots && g_strv_length(roots) == 1) {
+        files->system = files->lib.inspect_get_mountpoints(files->handle, roots[0]);
+        correct_devices(files, spec, roots[0]);
+    } else if (count == 1) {
+        files->system = g_strdupv((char *[]){(char *)"/", (char *)(gintptr)only, NULL});
+    }
+}
+
+/* Shorter paths first, since others are mounted on them. */
+static gboolean mount_system(Files *files)
+{
+    g_hash_table_remove_all(files->missing);
+    for (size_t length = 1; length < PATH_MAX; length++)
+        for (char **pair = files->system; pair[0] && pair[1]; pair += 2) {
+            if (strlen(pair[0]) != length ||
+                files->lib.mount_ro(files->handle, pair[1], pair[0]) == 0)
+                continue;
+            if (length == 1)
+                return FALSE;
+            g_hash_table_insert(files->missing, pair[0], pair[1]);
+        }
+    return TRUE;
+}
+
+/* Mounts what the path begins with, and returns the rest of it. */
+static const char *mount_for(Files *files, const char *path, GError **error)
+{
+    const size_t length = *path == '@' ? strcspn(path, "/") : 0;
+    const char *wanted = length || !files->system ? NULL : "/";
+    for (char **pair = files->filesystems; length && pair[0] && pair[1]; pair += 2) {
+        g_autofree char *name = name_of(files, pair[0]);
+        if (strlen(name) == length && strncmp(name, path, length) == 0)
+            wanted = pair[0];
+    }
+    if (!wanted) {
+        (void)files_fail(error, WIRE_ERROR_NOT_FOUND, path,
+                         "is on no file system that is known: the path @ lists them");
+        return NULL;
+    }
+    if (g_strcmp0(files->mounted, wanted) == 0)
+        return path + length;
+    g_clear_pointer(&files->mounted, g_free);
+    if (files->lib.umount_all(files->handle) != 0 ||
+        !(length ? files->lib.mount_ro(files->handle, wanted, "/") == 0
+                 : mount_system(files))) {
+        (void)fail(files, path, error);
+        return NULL;
+    }
+    files->mounted = g_strdup(wanted);
+    return path + length;
+}
+
+static void warn_of_gaps(const Files *files, const char *path, gboolean deep, const Job *job)
+{
+    GHashTableIter iterator;
+    gpointer point, device;
+    g_hash_table_iter_init(&iterator, files->missing);
+    while (g_strcmp0(files->mounted, "/") == 0 &&
+           g_hash_table_iter_next(&iterator, &point, &device))
+        if (files_is_within(path, point) || (deep && files_is_within(point, path)))
+            job_warn(job, "what is mounted at %s (%s) is not in the backup, or can't be read",
+                     (char *)point, (char *)device);
+}
+
+/* The path in the appliance, without links, to be freed. */
+static char *resolve(Files *files, const char *path, gboolean deep, GuestfsStat *status,
+                     const Job *job, GError **error)
+{
+    const char *rest = mount_for(files, path, error);
+    if (!rest)
+        return NULL;
+    g_autofree char *absolute = g_build_filename("/", rest, NULL);
+    g_autofree char *real = files->lib.realpath(files->handle, absolute);
+    GuestfsStat *found = real ? files->lib.statns(files->handle, real) : NULL;
+    warn_of_gaps(files, found ? real : absolute, deep && found, job);
+    if (!found) {
+        (void)fail(files, path, error);
+        return NULL;
+    }
+    *status = *found;
+    files->lib.free_statns(found);
+    return g_steal_pointer(&real);
+}
+
+/* ---- listing ---- */
+
+static void add_file(FilesListing *listing, const char *name, const char *target,
+                     const GuestfsStat *status)
+{
+    files_listing_add(listing, &(BackupFile){name, S_ISLNK(status->mode) ? target : NULL,
+                                             (mode_t)status->mode, (guint64)status->size,
+                                             status->modified[0], (guint32)status->uid,
+                                             (guint32)status->gid});
+}
+
+static gboolean add_some(const Files *files, const char *directory, char *const *names,
+                         FilesListing *listing)
+{
+    const guint count = g_strv_length((char **)(gintptr)names);
+    g_auto(GStrv) targets = files->lib.readlinklist(files->handle, directory, names);
+    GuestfsStats *stats =
+        targets ? files->lib.lstatnslist(files->handle, directory, names) : NULL;
+    gboolean good = stats && stats->count == count && g_strv_length(targets) == count;
+    for (guint i = 0; good && i < count && !files_listing_is_full(listing); i++)
+        add_file(listing, names[i], targets[i],
+                 stats->items[i].mode > 0 ? &stats->items[i] : &(GuestfsStat){.mode = S_IFREG});
+    if (stats)
+        files->lib.free_statns_list(stats);
+    return good;
+}
+
+static gboolean list_directory(const Files *files, const char *real, FilesListing *listing)
+{
+    g_auto(GStrv) names = files->lib.ls(files->handle, real);
+    listing->total = names ? g_strv_length(names) : 0;
+    for (guint64 at = listing->from; at < listing->total && !files_listing_is_full(listing);
+         at += NAMES_AT_ONCE) {
+        char *some[NAMES_AT_ONCE + 1] = {0};
+        memcpy((void *)some, (const void *)(names + at),
+               MIN(listing->total - at, NAMES_AT_ONCE) * sizeof *some);
+        if (!add_some(files, real, some, listing))
+            return FALSE;
+    }
+    return names != NULL;
+}
+
+static void list_filesystems(const Files *files, FilesListing *listing)
+{
+    for (char **pair = files->filesystems; pair[0] && pair[1]; pair += 2) {
+        g_autofree char *name = name_of(files, pair[0]);
+        if (has_files(pair[1]) && listing->total++ >= listing->from)
+            files_listing_add(listing, &(BackupFile){name, pair[1]});
+    }
+}
+
+static gboolean list(BackupFiles *base, const char *path, FilesListing *listing, const Job *job,
+                     GError **error)
+{
+    Files *files = (Files *)base;
+    GuestfsStat status;
+    listing->directory = TRUE;
+    if (g_str_equal(path, "@") || (g_str_equal(path, "/") && !files->system)) {
+        list_filesystems(files, listing);
+        if (!listing->total)
+            job_warn(job, "no file system was found on its disks");
+        return TRUE;
+    }
+    g_autofree char *real = resolve(files, path, FALSE, &status, job, error);
+    if (!real)
+        return FALSE;
+    if (S_ISDIR(status.mode))
+        return list_directory(files, real, listing) ? check_reads(files, error)
+                                                    : fail(files, path, error);
+    g_autofree char *name = g_path_get_basename(real);
+    listing->directory = FALSE;
+    listing->total = 1;
+    add_file(listing, name, NULL, &status);
+    return TRUE;
+}
+
+/* ---- reading ---- */
+
+/* libguestfs writes only to files, so a thread takes its bytes from a pipe. */
+typedef struct {
+    int pipe;
+    const FilesOutput *output;
+    GError *failure;
+} Copy;
+
+static gpointer copy_out(gpointer data)
+{
+    Copy *copy = data;
+    g_autofree guint8 *piece = g_malloc(PIECE);
+    for (ssize_t got; (got = io_read_up_to(copy->pipe, piece, PIECE)) > 0;)
+        if (!copy->output->write(copy->output->user, piece, (size_t)got, &copy->failure))
+            break;
+    (void)close(copy->pipe);
+    return NULL;
+}
+
+static gboolean get(BackupFiles *base, const char *path, const FilesOutput *output,
+                    const Job *job, GError **error)
+{
+    Files *files = (Files *)base;
+    GuestfsStat status;
+    int ends[2];
+    g_autofree char *real = resolve(files, path, TRUE, &status, job, error);
+    if (!real || !files_check_mode(path, (mode_t)status.mode, output, error))
+        return FALSE;
+    if (pipe2(ends, O_CLOEXEC) != 0)
+        return wire_fail(error, WIRE_ERROR_FAILED, "no pipe can be made: %s",
+                         g_strerror(errno));
+    Copy copy = {ends[0], output};
+    GThread *thread = g_thread_new("files-out", copy_out, &copy);
+    g_autofree char *to = g_strdup_printf("/dev/fd/%d", ends[1]);
+    const int result = S_ISDIR(status.mode)
+                           ? files->lib.tar_out_opts(files->handle, real, to, TAR_NUMERIC_OWNER,
+                                                     1, TAR_XATTRS, 1, TAR_ACLS, 1, GUESTFS_END)
+                           : files->lib.download(files->handle, real, to);
+    (void)close(ends[1]);
+    (void)g_thread_join(thread);
+    if (copy.failure)
+        g_propagate_error(error, copy.failure);
+    return !copy.failure &&
+           (result == 0 ? check_reads(files, error) : fail(files, path, error));
+}
+
+/* ---- the appliance ---- */
+
+static void close_files(BackupFiles *base)
+{
+    Files *files = (Files *)base;
+    if (files->handle)
+        files->lib.close(files->handle);
+    g_ptr_array_unref(files->exports);
+    g_ptr_array_unref(files->disks);
+    g_ptr_array_unref(files->names);
+    g_hash_table_unref(files->missing);
+    g_strfreev(files->filesystems);
+    g_strfreev(files->system);
+    g_free(files->mounted);
+    g_free(files);
+}
+
+static gboolean not_started(const Files *files, GError **error)
+{
+    const char *why = files->handle ? files->lib.last_error(files->handle) : g_strerror(errno);
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                     "libguestfs does not start on %s (%.*s): run libguestfs-test-tool there",
+                     g_get_host_name(), why ? (int)strcspn(why, "\n") : 0, why ? why : "");
+}
+
+static gboolean add_disk(Files *files, const GuestSource *source, const GuestDiskSpec *disk,
+                         const char *sockets, GError **error)
+{
+    g_autofree char *path = g_strdup_printf("%s%u", sockets, files->exports->len);
+    g_autofree char *server = g_strconcat("unix:", path, NULL);
+    BackupIndex *index = backup_source_image(source, disk, error);
+    DiskExport *export =
+        index ? disk_export_start(backup_source_reader(source)->session, index, path, error)
+              : NULL;
+    if (!export)
+        return FALSE;
+    g_ptr_array_add(files->exports, export);
+    g_ptr_array_add(files->disks, (gpointer)(gintptr)disk);
+    g_ptr_array_add(files->names,
+                    g_strdup(disk->name ? disk->name : guest_source_content(source, disk)));
+    return files->lib.add_drive_opts(files->handle, "", DRIVE_READONLY, 1, DRIVE_FORMAT, "raw",
+                                     DRIVE_PROTOCOL, "nbd", DRIVE_SERVER,
+                                     (char *[]){server, NULL}, GUESTFS_END) == 0 ||
+           not_started(files, error);
+}
+
+/* By the backend "direct", since libvirt would show the appliance as a guest. */
+static gboolean start(Files *files, const GuestSource *source, const char *sockets,
+                      GError **error)
+{
+    const GuestfsLibrary *lib = &files->lib;
+    if (!guestfs_load(&files->lib, error))
+        return FALSE;
+    if (!(files->handle = lib->create()))
+        return not_started(files, error);
+    lib->set_error_handler(files->handle, NULL, NULL);
+    for (const GuestDiskSpec *disk = source->spec->disks; disk; disk = disk->next)
+        if (!disk->seed && guest_source_content(source, disk) &&
+            !add_disk(files, source, disk, sockets, error))
+            return FALSE;
+    if (!files->exports->len)
+        return wire_fail(error, WIRE_ERROR_STATE, "backup %s has no disk", source->name);
+    if (lib->set_backend(files->handle, "direct") != 0 ||
+        lib->config(files->handle, "-sandbox",
+                    "on,obsolete=deny,elevateprivileges=deny,spawn=deny") != 0 ||
+        lib->launch(files->handle) != 0 ||
+        !(files->filesystems = lib->list_filesystems(files->handle)))
+        return check_reads(files, error) && not_started(files, error);
+    find_system(files, source->spec);
+    /* Damage where it has only probed must not fail the first question. */
+    (void)check_reads(files, NULL);
+    return TRUE;
+}
+
+BackupFiles *files_open_vm(const GuestSource *source, const char *sockets, GError **error)
+{
+    static const BackupFilesOps operations = {list, get, close_files};
+    Files *files = g_new(Files, 1);
+    *files =
+        (Files){{&operations},
+                .exports = g_ptr_array_new_with_free_func((GDestroyNotify)disk_export_stop),
+                .disks = g_ptr_array_new(),
+                .names = g_ptr_array_new_with_free_func(g_free),
+                .missing = g_hash_table_new(g_str_hash, g_str_equal)};
+    g_autoptr(BackupFiles) base = &files->base;
+    return start(files, source, sockets, error) ? g_steal_pointer(&base) : NULL;
+}

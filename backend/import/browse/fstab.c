@@ -1,0 +1,64 @@
+#include "backend/import/browse/fstab.h"
+
+#include <string.h>
+
+char *fstab_device_at(const char *text, const char *path)
+{
+    g_autoptr(GRegex) regex = g_regex_new("^[ \\t]*(" FSTAB_DEVICE "\\d*)[ \\t]+(/\\S*)",
+                                          G_REGEX_MULTILINE | G_REGEX_RAW, 0, NULL);
+    g_autoptr(GMatchInfo) match = NULL;
+    g_autofree char *wanted = g_canonicalize_filename(path, "/");
+    for (g_regex_match(regex, text, 0, &match); g_match_info_matches(match);
+         g_match_info_next(match, NULL)) {
+        g_autofree char *written = g_match_info_fetch(match, 4);
+        g_autoptr(GString) plain = g_string_new(written);
+        (void)g_string_replace(plain, "\\040", " ", 0);
+        g_autofree char *point = g_canonicalize_filename(plain->str, "/");
+        if (g_str_equal(point, wanted))
+            return g_match_info_fetch(match, 1);
+    }
+    return NULL;
+}
+
+static gboolean is_counted(const GuestDiskSpec *disk, gboolean virtio)
+{
+    const gboolean drive =
+        disk->device ? !g_str_equal(disk->device, "disk") && !g_str_equal(disk->device, "lun")
+                     : disk->cdrom || disk->seed;
+    return !drive && virtio == (g_strcmp0(disk->bus, "virtio") == 0);
+}
+
+/* A spec of Proxmox's has only its keys. */
+static const char *name_of(const GuestDiskSpec *disk)
+{
+    return disk->name ? disk->name : disk->label ? disk->label : "";
+}
+
+/* sdz before sdaa, scsi2 before scsi10. */
+static gint compare_disks(gconstpointer a, gconstpointer b)
+{
+    const char *one = name_of(*(const GuestDiskSpec *const *)a);
+    const char *other = name_of(*(const GuestDiskSpec *const *)b);
+    return strlen(one) != strlen(other) ? (strlen(one) > strlen(other) ? 1 : -1)
+                                        : strcmp(one, other);
+}
+
+const GuestDiskSpec *fstab_disk(const GuestSpec *spec, const char *device)
+{
+    const gboolean virtio = g_str_has_prefix(device, "/dev/vd");
+    g_autoptr(GPtrArray) disks = g_ptr_array_new();
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        if (!is_counted(disk, virtio))
+            continue;
+        if (disks->len > 0 &&
+            g_strcmp0(disk->bus, ((const GuestDiskSpec *)disks->pdata[0])->bus) != 0)
+            return NULL;
+        g_ptr_array_add(disks, disk);
+    }
+    g_ptr_array_sort(disks, compare_disks);
+    guint number = 0; /* 1: a */
+    for (const char *letter = strchr(device + strlen("/dev/"), 'd') + 1;
+         g_ascii_islower(*letter) && number <= disks->len; letter++)
+        number = number * 26 + (guint)(*letter - 'a' + 1);
+    return number > 0 && number <= disks->len ? disks->pdata[number - 1] : NULL;
+}

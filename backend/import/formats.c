@@ -1,0 +1,85 @@
+#include "backend/formats/format.h"
+
+#include "backend/base/error.h"
+#include "backend/formats/input.h"
+
+/* A raw disk may begin with anything, so it comes last. */
+static const ImportFormat *const formats[] = {&import_format_vzdump, &import_format_ova,
+                                              &import_format_ovf, &import_format_vmx,
+                                              &import_format_disk};
+
+static void entry_free(gpointer data)
+{
+    ImportEntry *entry = data;
+    g_free(entry->id);
+    g_free(entry->name);
+    g_free(entry->problem);
+    g_clear_pointer(&entry->spec, guest_spec_free);
+    g_free(entry);
+}
+
+ImportEntry *import_entry_add(GPtrArray *entries, const char *id, const char *name,
+                              GuestKind kind)
+{
+    ImportEntry *entry = g_new(ImportEntry, 1);
+    *entry = (ImportEntry){g_strdup(id), g_strdup(name), kind};
+    g_ptr_array_add(entries, entry);
+    return entry;
+}
+
+/* Of all that comes compressed, only a disk is not known by what it unpacks to. */
+static gboolean is_packed_archive(ImportFile *file, gboolean *is, GError **error)
+{
+    g_autoptr(ImportInput) input = import_input_open_file(file, FALSE, error);
+    g_autofree guint8 *head = g_malloc(IMPORT_HEAD);
+    const gssize length = input ? import_input_read(input, head, IMPORT_HEAD, error) : -1;
+    if (length < 0)
+        return wire_fail_prefix(error, "%s: ", file->name);
+    *is = import_format_vzdump.recognise(head, (size_t)length);
+    return TRUE;
+}
+
+const ImportFormat *import_format_of(ImportFile *file, GError **error)
+{
+    const size_t length = (size_t)MIN(file->size, IMPORT_HEAD);
+    g_autofree guint8 *head = g_malloc0(IMPORT_HEAD);
+    gboolean archive = FALSE;
+    if (!length)
+        return wire_fail_null(error, WIRE_ERROR_PARSE, "%s is empty", file->name);
+    if (!import_file_read(file, 0, head, length, error) ||
+        (import_input_is_packed(head, length) && !is_packed_archive(file, &archive, error)))
+        return NULL;
+    if (archive)
+        return &import_format_vzdump;
+    for (size_t i = 0; i < G_N_ELEMENTS(formats); i++)
+        if (formats[i]->recognise(head, length))
+            return formats[i];
+    return wire_fail_null(error, WIRE_ERROR_PARSE,
+                          "%s has no guest: it is no OVA, OVF or VMX file, no vzdump archive "
+                          "and no disk image",
+                          file->name);
+}
+
+static gboolean list_only_guest(const ImportFormat *format, const ImportFrom *from,
+                                GPtrArray *entries, const Job *job, GError **error)
+{
+    g_autoptr(GuestSource) source = format->open(from, NULL, job, error);
+    if (!source)
+        return FALSE;
+    const GuestSpec *spec = source->spec;
+    const char *name = spec->name ? spec->name : source->name;
+    ImportEntry *entry = import_entry_add(entries, name, name, spec->kind);
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        entry->size += guest_source_content(source, disk) ? (guint64)disk->size : 0;
+    return TRUE;
+}
+
+GPtrArray *import_format_list(const ImportFormat *format, const ImportFrom *from,
+                              const Job *job, GError **error)
+{
+    g_autoptr(GPtrArray) entries = g_ptr_array_new_with_free_func(entry_free);
+    return (format->list ? format->list(from, entries, job, error)
+                         : list_only_guest(format, from, entries, job, error))
+               ? g_steal_pointer(&entries)
+               : NULL;
+}

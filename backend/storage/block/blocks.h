@@ -1,0 +1,30 @@
+/* block/blocks - a disk's content as a section of a stream, the same for every kind and
+ * format. Disks are read and written through image/server.h. A frame is
+ *
+ *   offset 8, length 8, both big-endian, and then either that many bytes or none: zeros
+ *
+ * What no frame covers stays as it is: zeros in a new volume, the base's in an increment.
+ */
+#pragma once
+
+#include "backend/storage/stream.h"
+
+/* A disk, or a snapshot inside of its qcow2 image. */
+typedef struct {
+    StorageAddress address;
+    const char *snapshot;
+    gboolean blank; /* only its size counts: it is sent as zeros */
+    /* What that is for its storage, which may know where its data is; volume may be NULL. */
+    const StorageHandle *volume;
+    const char *state; /* a snapshot, or NULL */
+} StorageBlocksSource;
+
+/* Writes the section: first the sizes, then what differs from base; base NULL: from zeros. */
+gboolean storage_blocks_send(const StorageBlocksSource *source, const StorageBlocksSource *base,
+                             StorageStream *stream, GError **error);
+
+/* Called before the first write, to make the disk at least that large. */
+typedef gboolean (*StorageBlocksGrow)(guint64 size, gpointer user, GError **error);
+/* Reads the section. `to` need not be valid before grow() has returned. */
+gboolean storage_blocks_receive(const StorageAddress *to, StorageBlocksGrow grow, gpointer user,
+                                StorageStream *stream, GError **error);

@@ -1,0 +1,20 @@
+/* block/mapper - requests to the kernel's device mapper, where a program would be too slow.
+ *
+ * The tables and messages are those of the kernel's
+ * admin-guide/device-mapper/thin-provisioning. Both functions block.
+ */
+#pragma once
+
+#include <glib.h>
+#include <sys/types.h>
+
+/* The arguments of a device that is one target of that type, such as "thin". NULL: it is not.
+ * Free with g_strfreev(). */
+GStrv mapper_table(dev_t device, const char *type);
+/* The device that a table calls "253:2"; 0: the word is none. */
+dev_t mapper_device(const char *word);
+
+/* Replaces the inactive thin device `id` of a pool by a snapshot of origin, an active device of
+ * that pool. It runs to its end even when its caller is killed, and keeps the caller's open
+ * files until then. 0, or an errno: then the pool may have no device `id`. */
+int mapper_snapshot_again(dev_t origin, guint32 id);

@@ -1,0 +1,550 @@
+/* Storages of the kind `btrfs`: a directory on btrfs, whose volumes are subvolumes, so that a
+ * snapshot or a copy of any size is made at once.
+ *
+ *   images/vm-101-disk-0/disk.raw   disks of VMs, always raw
+ *   rootdir/ct-102-disk-0/          root file systems of containers
+ *   images/vm-101-disk-0@before/    the snapshot `before`, which nobody can write to
+ *
+ * Everything else in it is as in a storage of the kind dir, whose functions serve it. The names
+ * are Proxmox VE's but for the folder of the guest.
+ */
+#include "backend/base/error.h"
+#include "backend/storage/drivers/files.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/image/copy.h"
+#include "backend/storage/snapshot.h"
+#include "backend/storage/stream.h"
+#include "backend/storage/tool.h"
+#include "backend/storage/tree/snapshot.h"
+#include "backend/storage/tree/subvolume.h"
+#include "backend/storage/tree/tree.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/btrfs.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define DISK "disk.raw"
+
+extern const StorageDriver storage_driver_btrfs;
+
+/* QEMU opens a disk with O_DIRECT, which on btrfs needs whole blocks. */
+static guint64 in_blocks(guint64 size)
+{
+    return (size + 4095) / 4096 * 4096;
+}
+
+static gboolean btrfs_activate(const StoragePlace *place, GError **error)
+{
+    int directory = storage_files_open(place, error);
+    if (directory < 0)
+        return FALSE;
+    gboolean here = subvolume_is_here(directory);
+    (void)close(directory);
+    if (!here)
+        wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
+                       "storage %s: its directory is not on btrfs: mount that there, or add it "
+                       "with the kind dir",
+                       place->name);
+    return here;
+}
+
+static gboolean btrfs_measure(const StoragePlace *place, StorageRoom *room, GError **error)
+{
+    return btrfs_activate(place, error) && storage_driver_dir.measure(place, room, error);
+}
+
+static void btrfs_offer(const StoragePlace *place, json_t *offers)
+{
+    storage_files_offer("btrfs", offers);
+}
+
+/* ---- names ---- */
+
+static gboolean fail(const StoragePlace *place, const char *act, const char *name, int problem,
+                     GError **error)
+{
+    return wire_fail(error, problem == EEXIST ? WIRE_ERROR_STATE : WIRE_ERROR_STORAGE,
+                     problem == ENOTCONN
+                         ? "storage %s can't %s %s: limits of size want btrfs's quotas, which "
+                           "'btrfs quota enable' turns on"
+                         : "storage %s can't %s %s: %s",
+                     place->name, act, name, g_strerror(problem));
+}
+
+static gboolean is_subvolume(const StorageHandle *volume)
+{
+    return volume->address.format == STORAGE_TREE ||
+           g_str_has_suffix(volume->address.path, "/" DISK);
+}
+
+/* The caller frees these paths. */
+static char *subvolume_of(const StorageHandle *volume)
+{
+    return g_str_has_suffix(volume->address.path, "/" DISK)
+               ? g_path_get_dirname(volume->address.path)
+               : g_strdup(volume->address.path);
+}
+
+static char *snapshot_of(const StorageHandle *volume, const char *snapshot)
+{
+    g_autofree char *path = subvolume_of(volume);
+    return g_strconcat(path, "@", snapshot, NULL);
+}
+
+static StorageAddress address_of(const char *subvolume, StorageFormat format)
+{
+    return (StorageAddress){
+        STORAGE_AT_FILE,
+        g_build_filename(subvolume, format == STORAGE_TREE ? NULL : DISK, NULL), NULL, format};
+}
+
+static char *btrfs_name(const VolumeSpec *spec)
+{
+    return g_strconcat(spec->format == STORAGE_TREE ? "rootdir/" : "images/", spec->name, NULL);
+}
+
+static gboolean btrfs_locate(const StoragePlace *place, const char *volume,
+                             StorageAddress *address, GError **error)
+{
+    g_auto(StorageAddress) found = {0};
+    if (!storage_driver_dir.locate(place, volume, &found, error))
+        return FALSE;
+    if (g_str_has_prefix(volume, "images/") && found.format == STORAGE_TREE) {
+        char *disk = g_build_filename(found.path, DISK, NULL);
+        g_free(found.path);
+        found.path = disk;
+        found.format = STORAGE_RAW;
+    }
+    *address = found;
+    found = (StorageAddress){0};
+    return TRUE;
+}
+
+static char *btrfs_volume_at(const StoragePlace *place, const char *where)
+{
+    char *volume = storage_files_volume_at(place, where);
+    if (volume && g_str_has_suffix(volume, "/" DISK))
+        volume[strlen(volume) - strlen("/" DISK)] = '\0';
+    return volume;
+}
+
+/* ---- listing ---- */
+
+static void read_disk(const StoragePlace *place, StorageVolume *volume)
+{
+    g_auto(StorageAddress) address = {0};
+    struct stat status;
+    if (!btrfs_locate(place, volume->name, &address, NULL) || stat(address.path, &status) < 0)
+        return;
+    volume->format = "raw";
+    volume->size = (guint64)status.st_size;
+    volume->allocation = (guint64)status.st_blocks * 512;
+    volume->modified = status.st_mtim.tv_sec;
+}
+
+static gboolean btrfs_list(const StoragePlace *place, StorageListing *listing, GError **error)
+{
+    if (!btrfs_activate(place, error) || !storage_driver_dir.list(place, listing, error))
+        return FALSE;
+    storage_files_list_trees(place, "images", listing);
+    for (guint i = 0; i < listing->volumes->len; i++) {
+        StorageVolume *volume = listing->volumes->pdata[i];
+        if (g_strcmp0(volume->format, "tree") != 0)
+            continue;
+        g_autofree char *path = storage_files_where(place, volume->name, STORAGE_TREE);
+        if (g_str_has_prefix(volume->name, "images/"))
+            read_disk(place, volume);
+        else
+            volume->size = storage_tree_limit(path);
+    }
+    return TRUE;
+}
+
+/* ---- single subvolumes: each returns 0 or an errno ---- */
+
+static int open_directory(const char *path)
+{
+    return open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+}
+
+static int close_with(int file, int problem)
+{
+    if (file >= 0)
+        (void)close(file);
+    return problem;
+}
+
+static int set_limit(const char *path, guint64 bytes)
+{
+    int subvolume = open_directory(path);
+    return close_with(subvolume, subvolume < 0 ? errno : subvolume_limit(subvolume, bytes));
+}
+
+/* An empty one, or a read-only snapshot of from. */
+static int make_subvolume(const char *path, const char *from)
+{
+    g_autofree char *above = g_path_get_dirname(path), *name = g_path_get_basename(path);
+    int folder = open_directory(above), source = from ? open_directory(from) : -1;
+    int problem =
+        from ? subvolume_copy(folder, name, source, TRUE) : subvolume_make(folder, name);
+    return close_with(folder, close_with(source, problem));
+}
+
+static int give_name(const char *from, const char *to)
+{
+    return renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) < 0
+               ? errno
+               : storage_files_sync_name(to);
+}
+
+/* ---- making ---- */
+
+/* With those that were begun, and the stage of a rollback. */
+static gboolean remove_snapshots(const char *path, GError **error)
+{
+    g_autofree char *above = g_path_get_dirname(path), *name = g_path_get_basename(path);
+    g_autofree char *hidden = g_strconcat(above, "/.", name, NULL);
+    const char *const paths[] = {path, hidden};
+    for (size_t i = 0; i < G_N_ELEMENTS(paths); i++) {
+        g_autoptr(GPtrArray) names = tree_snapshots(paths[i], '@');
+        for (guint k = 0; k < names->len; k++) {
+            g_autofree char *snapshot = g_strconcat(paths[i], "@", names->pdata[k], NULL);
+            if (!tree_remove(snapshot, error))
+                return FALSE;
+        }
+    }
+    return tree_unstage(path, 0, error);
+}
+
+/* Snapshots without their volume are of a commit or a release that was not finished. */
+static gboolean btrfs_sweep(const StoragePlace *place, const char *volume, GError **error)
+{
+    if (!storage_files_check(place, volume, error) || !btrfs_activate(place, error))
+        return FALSE;
+    g_autofree char *path = storage_files_where(place, volume, STORAGE_TREE);
+    g_autofree char *hidden = storage_files_temporary(path);
+    return remove_snapshots(hidden, error) && tree_remove(hidden, error) &&
+           (access(path, F_OK) == 0 || errno != ENOENT || remove_snapshots(path, error));
+}
+
+static int make_empty(const char *path, const VolumeSpec *spec)
+{
+    int problem = make_subvolume(path, NULL);
+    if (problem || chmod(path, 0755) < 0 || lchown(path, spec->uid, spec->gid) < 0)
+        return problem ? problem : errno;
+    if (spec->format == STORAGE_TREE)
+        return 0;
+    g_autofree char *file = g_build_filename(path, DISK, NULL);
+    int disk = open(file, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    return close_with(
+        disk, disk < 0 || ftruncate(disk, (off_t)in_blocks(spec->size)) < 0 ? errno : 0);
+}
+
+static gboolean btrfs_begin(const StoragePlace *place, const VolumeSpec *spec,
+                            StorageHandle *part, GError **error)
+{
+    g_autofree char *name = btrfs_name(spec);
+    g_autofree char *path = storage_files_where(place, name, spec->format);
+    g_autofree char *hidden = storage_files_temporary(path);
+    if (!storage_files_check_name(place, spec, error) || !btrfs_sweep(place, name, error) ||
+        !storage_files_has_room(place, spec, error) ||
+        !storage_files_make_parent(path, spec, error))
+        return FALSE;
+    int problem = make_empty(hidden, spec);
+    if (problem)
+        return fail(place, "make", spec->name, problem, error);
+    *part = (StorageHandle){&storage_driver_btrfs, *place, g_steal_pointer(&name),
+                            address_of(hidden, spec->format)};
+    return TRUE;
+}
+
+/* The limit comes last: copying takes more space for a moment than a full volume has left. */
+static gboolean btrfs_commit(const StorageHandle *part, const VolumeSpec *spec, GError **error)
+{
+    g_autofree char *hidden = subvolume_of(part);
+    g_autofree char *path = storage_files_where(&part->place, part->volume, spec->format);
+    g_autoptr(GPtrArray) snapshots = tree_snapshots(hidden, '@');
+    int problem = access(path, F_OK) == 0                      ? EEXIST
+                  : spec->format == STORAGE_TREE && spec->size ? set_limit(hidden, spec->size)
+                                                               : 0;
+    for (guint i = 0; i < snapshots->len && !problem; i++) {
+        g_autofree char *from = snapshot_of(part, snapshots->pdata[i]);
+        g_autofree char *to = g_strconcat(path, "@", snapshots->pdata[i], NULL);
+        problem = give_name(from, to);
+    }
+    if (!problem)
+        problem = give_name(hidden, path);
+    return !problem || fail(&part->place, "make", spec->name, problem, error);
+}
+
+static gboolean btrfs_allocate(const StoragePlace *place, const VolumeSpec *spec, char **volume,
+                               GError **error)
+{
+    return storage_tool_make(&storage_driver_btrfs, place, NULL, NULL, spec, NULL, volume,
+                             error);
+}
+
+/* A copy may share all blocks with its original. */
+static gboolean btrfs_clone(const StoragePlace *place, const StorageAddress *from,
+                            const char *snapshot, const VolumeSpec *spec, const Job *job,
+                            char **clone, GError **error)
+{
+    VolumeSpec thin = *spec;
+    thin.reserve = MAX(spec->reserve, 1);
+    return storage_tool_make(&storage_driver_btrfs, place, from, snapshot, &thin, job, clone,
+                             error);
+}
+
+/* ---- snapshots ---- */
+
+static gboolean btrfs_snapshot_check(const StorageHandle *volume, gboolean running,
+                                     GError **error)
+{
+    return is_subvolume(volume) ||
+           wire_fail(
+               error, WIRE_ERROR_STATE,
+               "%s:%s can have no snapshots: it is a plain file. 'gantry guest disk-move' "
+               "to %s makes it a subvolume",
+               volume->place.name, volume->volume, volume->place.name);
+}
+
+static GPtrArray *btrfs_snapshots(const StorageHandle *volume, GError **error)
+{
+    g_autofree char *path = subvolume_of(volume);
+    return tree_snapshots(path, '@');
+}
+
+/* Any name will do that stays in the folder. */
+static gboolean check_name(const char *snapshot, GError **error)
+{
+    return !strchr(snapshot, '/') || storage_tool_check_snapshot(snapshot, error);
+}
+
+/* Whether a subvolume in the one at path has files; *name is to be freed then. */
+static gboolean has_nested_files(const char *path, char **name)
+{
+    struct btrfs_ioctl_get_subvol_rootref_args nested = {0};
+    int top = open_directory(path);
+    for (gboolean more = top >= 0; more && !*name;) {
+        int result = ioctl(top, BTRFS_IOC_GET_SUBVOL_ROOTREF, &nested);
+        more = result < 0 && errno == EOVERFLOW;
+        for (guint i = 0; (result == 0 || more) && i < nested.num_items && !*name; i++) {
+            struct btrfs_ioctl_ino_lookup_user_args place = {
+                .dirid = nested.rootref[i].dirid, .treeid = nested.rootref[i].treeid};
+            if (ioctl(top, BTRFS_IOC_INO_LOOKUP_USER, &place) < 0)
+                continue;
+            g_autofree char *inner = g_build_filename(path, place.path, place.name, NULL);
+            g_autoptr(GDir) listing = g_dir_open(inner, 0, NULL);
+            if (listing && g_dir_read_name(listing))
+                *name = g_steal_pointer(&inner);
+        }
+    }
+    return close_with(top, *name != NULL);
+}
+
+/* One of replication is taken every few seconds, so it must not look at each file. */
+static gboolean snapshot_at_once(const StorageHandle *volume, const char *path,
+                                 const char *copy, GError **error)
+{
+    g_autofree char *nested = NULL;
+    if (has_nested_files(path, &nested))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s is a subvolume of its own, whose files btrfs would not send: make "
+                         "it a plain directory, or a mount point of the container",
+                         nested);
+    int problem = make_subvolume(copy, path);
+    return !problem || fail(&volume->place, "make", copy, problem, error);
+}
+
+static gboolean btrfs_snapshot(const StorageHandle *volume, const char *snapshot,
+                               const Job *job, GError **error)
+{
+    g_autofree char *path = subvolume_of(volume), *copy = snapshot_of(volume, snapshot);
+    g_autofree char *hidden = storage_files_temporary(copy);
+    if (!check_name(snapshot, error) || !btrfs_snapshot_check(volume, FALSE, error))
+        return FALSE;
+    if (g_str_has_prefix(snapshot, STORAGE_REPLICA_SNAPSHOT))
+        return snapshot_at_once(volume, path, copy, error);
+    gboolean good =
+        tree_remove(hidden, error) && storage_copy_tree_like(path, hidden, path, job, error);
+    int taken = good ? open_directory(hidden) : -1;
+    (void)close_with(taken, subvolume_set_read_only(taken, TRUE)); /* if it is a subvolume */
+    int problem = good ? give_name(hidden, copy) : 0;
+    (void)tree_remove(hidden, NULL);
+    return good && (!problem || fail(&volume->place, "make", copy, problem, error));
+}
+
+static gboolean btrfs_snapshot_release(const StorageHandle *volume, const char *snapshot,
+                                       GError **error)
+{
+    g_autofree char *copy = snapshot_of(volume, snapshot);
+    g_autofree char *hidden = storage_files_temporary(copy);
+    return check_name(snapshot, error) && tree_remove(hidden, error) &&
+           tree_remove(copy, error);
+}
+
+static gboolean btrfs_stage(const StorageHandle *volume, const char *snapshot, const Job *job,
+                            gint64 *staged, GError **error)
+{
+    g_autofree char *path = subvolume_of(volume), *copy = snapshot_of(volume, snapshot);
+    return check_name(snapshot, error) && tree_stage(path, copy, job, staged, error);
+}
+
+static gboolean btrfs_roll_back(const StorageHandle *volume, const char *snapshot,
+                                gint64 staged, GError **error)
+{
+    g_autofree char *path = subvolume_of(volume);
+    return tree_exchange(path, staged, error);
+}
+
+static gboolean btrfs_unstage(const StorageHandle *volume, gint64 undo, GError **error)
+{
+    g_autofree char *path = subvolume_of(volume);
+    return tree_unstage(path, undo, error);
+}
+
+static gboolean btrfs_snapshot_locate(const StorageHandle *volume, const char *snapshot,
+                                      StorageAddress *address, GError **error)
+{
+    g_autofree char *copy = snapshot_of(volume, snapshot);
+    *address = address_of(copy, volume->address.format);
+    return TRUE;
+}
+
+/* ---- streams ---- */
+
+static gboolean btrfs_send(const StorageHandle *volume, const char *snapshot, const char *base,
+                           StorageStream *stream, GError **error)
+{
+    g_autofree char *copy = snapshot_of(volume, snapshot);
+    g_autofree char *parent = base ? snapshot_of(volume, base) : NULL;
+    const char *argv[] = {"btrfs", "send", "-q", base ? "-p" : copy, parent, copy, NULL};
+    return storage_stream_from_program(stream, argv, FALSE, error);
+}
+
+/* An increment may come back to the node where its base was taken. btrfs-progs 6.2 finds the
+ * source of a cloned extent only among received subvolumes, so the base becomes one, of itself.
+ * If that fails, the stream says whether it matters. */
+static void mark_as_received(const StorageHandle *volume, const char *base)
+{
+    static const guint8 none[BTRFS_UUID_SIZE];
+    g_autofree char *path = snapshot_of(volume, base);
+    struct btrfs_ioctl_get_subvol_info_args info = {0};
+    int subvolume = open_directory(path);
+    if (subvolume >= 0 && ioctl(subvolume, BTRFS_IOC_GET_SUBVOL_INFO, &info) == 0 &&
+        memcmp(info.received_uuid, none, sizeof none) == 0 &&
+        subvolume_set_read_only(subvolume, FALSE) == 0) {
+        struct btrfs_ioctl_received_subvol_args received = {.stransid = info.ctransid};
+        memcpy(received.uuid, info.uuid, sizeof received.uuid);
+        (void)ioctl(subvolume, BTRFS_IOC_SET_RECEIVED_SUBVOL, &received);
+    }
+    /* Also after a kill in between. */
+    (void)close_with(subvolume, subvolume_set_read_only(subvolume, TRUE));
+}
+
+/* It arrives under the sender's name, so in a directory of its own. A read-only subvolume can't
+ * move out of that, but a read-only snapshot of it is as good a base for the next increment.
+ * A replica is its snapshot: its volume is rolled back only when its guest is to start. */
+static gboolean btrfs_receive(const StorageHandle *volume, const char *snapshot,
+                              const char *base, StorageStream *stream, GError **error)
+{
+    g_autofree char *copy = snapshot_of(volume, snapshot);
+    g_autofree char *incoming = snapshot_of(volume, "gantry:receive");
+    g_autofree char *inbox = storage_files_temporary(incoming);
+    const char *argv[] = {"btrfs", "-q", "receive", inbox, NULL};
+    if (base)
+        mark_as_received(volume, base);
+    gboolean good =
+        tree_remove(inbox, error) &&
+        (mkdir(inbox, 0700) == 0 || fail(&volume->place, "make", inbox, errno, error)) &&
+        storage_stream_to_program(stream, argv, FALSE, error);
+    g_autoptr(GDir) listing = good ? g_dir_open(inbox, 0, NULL) : NULL;
+    const char *name = listing ? g_dir_read_name(listing) : NULL;
+    g_autofree char *received = g_build_filename(inbox, name, NULL);
+    int problem = name ? make_subvolume(copy, received) : ENOENT;
+    good = good && (!problem || fail(&volume->place, "receive", copy, problem, error));
+    return (!name || tree_remove(received, good ? error : NULL)) &&
+           tree_remove(inbox, good ? error : NULL) && good &&
+           (g_str_has_prefix(snapshot, STORAGE_REPLICA_SNAPSHOT) ||
+            storage_roll_back(volume, snapshot, stream->channel->job, error));
+}
+
+/* ---- the rest of a volume's life ---- */
+
+/* First it gets its hidden name: a half-removed tree is nobody's root file system. */
+static gboolean btrfs_release(const StoragePlace *place, const char *volume, GError **error)
+{
+    return btrfs_sweep(place, volume, error) && storage_dir_release(place, volume, error) &&
+           btrfs_sweep(place, volume, error);
+}
+
+static gboolean btrfs_resize(const StorageHandle *volume, guint64 size, GError **error)
+{
+    const StoragePlace *place = &volume->place;
+    if (volume->address.format != STORAGE_TREE)
+        return storage_image_resize(&volume->address, in_blocks(size), error);
+    int problem = set_limit(volume->address.path, size);
+    if (problem == ENOTDIR)
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "%s:%s cannot have a size limit: it is a plain directory. 'gantry guest "
+            "disk-move' to %s makes it a subvolume",
+            place->name, volume->volume, place->name);
+    return !problem || fail(place, "limit", volume->volume, problem, error);
+}
+
+/* ---- the table ---- */
+
+enum {
+    STOPPED = STORAGE_CAN_CREATE | STORAGE_CAN_RESIZE | STORAGE_CAN_SNAPSHOT |
+              STORAGE_CAN_ROLL_BACK | STORAGE_CAN_CLONE | STORAGE_CAN_LINKED_CLONE |
+              STORAGE_CAN_MOVE | STORAGE_CAN_DELETE,
+    RUNNING = STORAGE_CAN_RESIZE | STORAGE_CAN_SNAPSHOT,
+};
+
+static const StorageAbility abilities[] = {
+    {STORAGE_RAW, STOPPED, RUNNING | STORAGE_CAN_MOVE},
+    {STORAGE_TREE, STOPPED, RUNNING},
+};
+
+const StorageDriver storage_driver_btrfs = {
+    .kind = "btrfs",
+    .label = "btrfs",
+    .parameters = "path mountpoint",
+    .needed = 1,
+    .contents = STORAGE_IMAGES | STORAGE_ROOTDIR | STORAGE_ISO | STORAGE_TEMPLATE |
+                STORAGE_IMPORT | STORAGE_BACKUP,
+    .abilities = abilities,
+    .ability_count = G_N_ELEMENTS(abilities),
+    .activate = btrfs_activate,
+    .measure = btrfs_measure,
+    .list = btrfs_list,
+    .offer = btrfs_offer,
+    .locate = btrfs_locate,
+    .volume_at = btrfs_volume_at,
+    .where = storage_files_where,
+    .name = btrfs_name,
+    .allocate = btrfs_allocate,
+    .sweep = btrfs_sweep,
+    .release = btrfs_release,
+    .resize = btrfs_resize,
+    .snapshot_check = btrfs_snapshot_check,
+    .snapshots = btrfs_snapshots,
+    .snapshot = btrfs_snapshot,
+    .stage = btrfs_stage,
+    .unstage = btrfs_unstage,
+    .snapshot_locate = btrfs_snapshot_locate,
+    .roll_back = btrfs_roll_back,
+    .snapshot_release = btrfs_snapshot_release,
+    .clone = btrfs_clone,
+    .begin = btrfs_begin,
+    .commit = btrfs_commit,
+    .stream = "btrfs",
+    .send = btrfs_send,
+    .receive = btrfs_receive,
+};

@@ -1,0 +1,222 @@
+/* Storages of the kind `cifs`: a share of an SMB server, or a directory in one, mounted on
+ * every node by the kernel (remote.h). Its volumes are those of the kind dir, but for
+ * containers'.
+ *
+ * SMB's locks are mandatory, and QEMU locks bytes of its images that it also writes. So the
+ * share is mounted without them. The backups' directory does need locks that other nodes see,
+ * and is a second mount that has them.
+ */
+#include "backend/storage/drivers/files.h"
+#include "backend/storage/drivers/remote.h"
+#include "backend/storage/secret.h"
+#include "backend/storage/tool.h"
+#include "backend/wire/message.h"
+#include "backend/wire/struct.h"
+
+#include <errno.h>
+#include <pwd.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* clang-format off */
+#define CIFS_PARAMETERS(X)                                                                     \
+    X(STRING, server) X(STRING, share) X(STRING, subdirectory) X(STRING, user)                 \
+    X(STRING, domain) X(STRING, smb_version) X(STRING, options)
+WIRE_STRUCT(Cifs, cifs_of, CIFS_PARAMETERS)
+/* clang-format on */
+
+#define BACKUPS "backup"
+
+enum { PORT = 445, MOUNT_SECONDS = 60 };
+
+/* mount.cifs says little more than the errno. */
+static const StorageToolWord known[] = {
+    {"mount error(13)", WIRE_ERROR_NOT_ALLOWED,
+     "the server refuses the login: check user, password and domain, and the share's "
+     "permissions"},
+    {"mount error(2)", WIRE_ERROR_NOT_FOUND, "the server has no such share or subdirectory"},
+    {"mount error(95)", WIRE_ERROR_FAILED,
+     "the server does not speak this version of SMB: choose another with --smb-version"},
+    {"mount error(22)", WIRE_ERROR_FAILED,
+     "the kernel or the server refuses an option or the version of SMB: dmesg says which"},
+    {NULL},
+};
+
+/* ---- mounting ---- */
+
+/* SMB has no owners that the node could set: all files are QEMU's, and closed to other users.
+ */
+static char *options_of(const Cifs *cifs, gboolean anonymous, gboolean locks)
+{
+    struct passwd entry, *qemu = NULL;
+    char text[1024];
+    (void)getpwnam_r("libvirt-qemu", &entry, text, sizeof text, &qemu);
+    /* With a connection of its own, no other mount's login stands in for this one. */
+    GString *options = g_string_new("nosharesock,nosuid,nodev,file_mode=0600,dir_mode=0711");
+    g_string_append_printf(options, ",uid=%u,forceuid,%s", qemu ? qemu->pw_uid : 0,
+                           anonymous ? "guest" : "credentials=/dev/stdin");
+    if (!locks)
+        g_string_append(options, ",nobrl");
+    if (cifs->smb_version)
+        g_string_append_printf(options, ",vers=%s", cifs->smb_version);
+    if (cifs->options)
+        g_string_append_printf(options, ",%s", cifs->options);
+    return g_string_free(options, FALSE);
+}
+
+/* What mount.cifs reads on its input. The caller frees it. */
+static char *read_credentials(const StoragePlace *place, GError **error)
+{
+    const Cifs cifs = cifs_of(place->parameters);
+    g_autofree char *password = NULL;
+    if (!storage_secret(place, "password", &password, error))
+        return NULL;
+    if (!password != !cifs.user)
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, password ? "user" : "password",
+                                    "storage %s needs both a user and a password, or neither "
+                                    "for the server's guest account",
+                                    place->name);
+    if (!cifs.user)
+        return g_strdup("");
+    return g_strdup_printf("username=%s\npassword=%s\n%s%s\n", cifs.user, password,
+                           cifs.domain ? "domain=" : "", cifs.domain ? cifs.domain : "");
+}
+
+static gboolean mount_one(const StoragePlace *place, const char *source, const char *path,
+                          const char *credentials, gboolean locks, GError **error)
+{
+    const Cifs cifs = cifs_of(place->parameters);
+    g_autofree char *options = options_of(&cifs, !*credentials, locks);
+    const char *argv[] = {"mount.cifs", source, path, "-o", options, NULL};
+    return storage_tool_feed(place, known, argv, credentials, MOUNT_SECONDS, NULL, error);
+}
+
+/* A file beside the mount has a digest of the settings that it was made with. */
+static char *note_of(const StoragePlace *place)
+{
+    return g_strdup_printf(STORAGE_MOUNTS "/.%s.settings", place->name);
+}
+
+static char *digest_of(const StoragePlace *place, const char *credentials)
+{
+    const Cifs cifs = cifs_of(place->parameters);
+    g_autofree char *options = options_of(&cifs, FALSE, FALSE);
+    g_autofree char *all = g_strconcat(options, "\n", credentials, NULL);
+    return g_compute_checksum_for_string(G_CHECKSUM_SHA256, all, -1);
+}
+
+/* A share that is read-only and has no backups needs no second mount. */
+static gboolean mount_share(const StoragePlace *place, const char *source, const char *path,
+                            GError **error)
+{
+    g_autofree char *credentials = read_credentials(place, error), *note = note_of(place);
+    g_autofree char *chunks = g_build_filename(path, ".chunks", NULL);
+    if (!credentials || !mount_one(place, source, path, credentials, FALSE, error))
+        return FALSE;
+    /* A share that is a datastore of Proxmox Backup Server has its lock at the top. */
+    const char *below = access(chunks, F_OK) == 0 ? "" : "/" BACKUPS;
+    g_autofree char *backups = g_strconcat(path, below, NULL);
+    g_autofree char *theirs = g_strconcat(source, below, NULL);
+    if ((mkdir(backups, 0700) == 0 || errno == EEXIST) &&
+        !mount_one(place, theirs, backups, credentials, TRUE, error)) {
+        const char *argv[] = {"umount", "--lazy", "--", path, NULL};
+        (void)storage_tool_run(place, known, argv, STORAGE_TOOL_LOOK, NULL, NULL);
+        return FALSE;
+    }
+    g_autofree char *digest = digest_of(place, credentials);
+    return g_file_set_contents_full(note, digest, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600,
+                                    error);
+}
+
+static char *source_of(const StoragePlace *place)
+{
+    const Cifs cifs = cifs_of(place->parameters);
+    g_autofree char *inner = g_build_filename("/", cifs.share, cifs.subdirectory, NULL);
+    g_autofree char *clean = g_canonicalize_filename(g_strdelimit(inner, "\\", '/'), "/");
+    return g_strconcat("//", cifs.server, "/", clean + strspn(clean, "/"), NULL);
+}
+
+static gboolean cifs_activate(const StoragePlace *place, GError **error)
+{
+    const Cifs cifs = cifs_of(place->parameters);
+    g_autofree char *source = source_of(place);
+    g_autofree char *options = g_strconcat(",", cifs.options, NULL);
+    const char *port = strstr(options, ",port=");
+    return remote_answers(place, WIRE_OR(cifs, server, ""),
+                          port ? (guint16)g_ascii_strtoull(port + strlen(",port="), NULL, 10)
+                               : PORT,
+                          "SMB server", NULL, error) &&
+           remote_mount(place, source, mount_share, error);
+}
+
+/* New settings are mounted on top of the old ones: running VMs keep the files that they have
+ * open, and a wrong password changes nothing. */
+static gboolean follow_settings(const StoragePlace *place, GError **error)
+{
+    g_autofree char *credentials = read_credentials(place, error), *note = note_of(place);
+    g_autofree char *source = source_of(place), *path = storage_files_path(place);
+    g_autofree char *digest = credentials ? digest_of(place, credentials) : NULL,
+                    *mounted = NULL;
+    (void)g_file_get_contents(note, &mounted, NULL, NULL);
+    return digest &&
+           (g_strcmp0(digest, mounted) == 0 || mount_share(place, source, path, error));
+}
+
+static gboolean cifs_measure(const StoragePlace *place, StorageRoom *room, GError **error)
+{
+    GError *failure = NULL;
+    if (!cifs_activate(place, &failure))
+        return remote_fail_measure(place, failure, error);
+    return follow_settings(place, error) && storage_dir_measure(place, room, error);
+}
+
+/* A share that is in use stays, but loses the mount with locks. Without the note it gets that
+ * back when the storage is added again. */
+static gboolean cifs_deactivate(const StoragePlace *place, GError **error)
+{
+    g_autofree char *note = note_of(place);
+    (void)unlink(note);
+    return remote_unmount(place, error);
+}
+
+static gboolean cifs_list(const StoragePlace *place, StorageListing *listing, GError **error)
+{
+    return cifs_activate(place, error) && storage_dir_list(place, listing, error);
+}
+
+/* ---- the table ---- */
+
+const StorageDriver storage_driver_cifs = {
+    .kind = "cifs",
+    .label = "SMB/CIFS",
+    .parameters = "server share subdirectory user password domain smb_version options",
+    .needed = 2,
+    .contents =
+        STORAGE_IMAGES | STORAGE_ISO | STORAGE_TEMPLATE | STORAGE_IMPORT | STORAGE_BACKUP,
+    .shared = TRUE,
+    .abilities = storage_dir_abilities,
+    .ability_count = STORAGE_FORMATS - 1, /* trees come last */
+    .activate = cifs_activate,
+    .deactivate = cifs_deactivate,
+    .measure = cifs_measure,
+    .marker = storage_files_marker,
+    .list = cifs_list,
+    .locate = storage_dir_locate,
+    .volume_at = storage_files_volume_at,
+    .where = storage_files_where,
+    .name = storage_dir_name,
+    .allocate = storage_dir_allocate,
+    .sweep = storage_dir_sweep,
+    .release = storage_dir_release,
+    .resize = storage_dir_resize,
+    .snapshot_check = storage_dir_snapshot_check,
+    .snapshots = storage_dir_snapshots,
+    .snapshot = storage_dir_snapshot,
+    .snapshot_locate = storage_dir_snapshot_locate,
+    .begin = storage_dir_begin,
+    .commit = storage_dir_commit,
+    .roll_back = storage_dir_roll_back,
+    .snapshot_release = storage_dir_snapshot_release,
+    .clone = storage_dir_clone,
+};

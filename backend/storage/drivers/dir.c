@@ -1,0 +1,433 @@
+/* Storages of the kind `dir`: a directory of files, on whatever file system.
+ *
+ *   images/vm-101-disk-0.qcow2   disks of VMs; .raw likewise
+ *   images/101/NAME              the same, in the VM's folder: see
+ * backend/wire/values/volume_name.h rootdir/ct-102-disk-0/       root file systems of
+ * containers rootdir/ct-102-disk-0.one/   its snapshot `one`: a copy, and a volume of its own
+ *   template/iso/ template/cache/ import/ backup/ snippets/
+ *
+ * The names of folders are those of Proxmox VE where it has one, so a directory of its can be
+ * taken over. A qcow2 file has its snapshots inside. The snapshot of a tree may also be named
+ * by the absolute path of any copy of it. How volumes are named and made: files.h.
+ */
+#include "backend/base/error.h"
+#include "backend/base/program.h"
+#include "backend/storage/drivers/files.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/image/copy.h"
+#include "backend/storage/image/qcow2.h"
+#include "backend/storage/tool.h"
+#include "backend/storage/tree/snapshot.h"
+#include "backend/storage/tree/tree.h"
+#include "backend/wire/values/volume_name.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { QUICK = 60 /* seconds for a program that only writes headers */ };
+
+/* ---- reaching it ---- */
+
+static gboolean dir_activate(const StoragePlace *place, GError **error)
+{
+    int directory = storage_files_open(place, error);
+    if (directory < 0)
+        return FALSE;
+    (void)close(directory);
+    return TRUE;
+}
+
+gboolean storage_dir_measure(const StoragePlace *place, StorageRoom *room, GError **error)
+{
+    if (!dir_activate(place, error))
+        return FALSE;
+    g_autofree char *path = storage_files_path(place);
+    g_autoptr(Storage) storage = storage_measure(place->name, path);
+    if (storage->state != STORAGE_AVAILABLE)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "storage %s: %s", place->name,
+                         storage->reason);
+    *room = (StorageRoom){.total = storage->total,
+                          .used = storage->used,
+                          .filesystem = g_steal_pointer(&storage->filesystem)};
+    return TRUE;
+}
+
+gboolean storage_dir_list(const StoragePlace *place, StorageListing *listing, GError **error)
+{
+    g_autofree char *path = storage_files_path(place);
+    if (!dir_activate(place, error) || !storage_volumes_read(path, listing, error))
+        return FALSE;
+    storage_files_list_trees(place, "rootdir", listing);
+    return TRUE;
+}
+
+static void dir_offer(const StoragePlace *place, json_t *offers)
+{
+    storage_files_offer(NULL, offers);
+}
+
+/* ---- names ---- */
+
+static char *full_path(const StoragePlace *place, const char *volume)
+{
+    g_autofree char *top = storage_files_path(place);
+    return g_build_filename(top, volume, NULL);
+}
+
+static StorageFormat format_of(const char *volume)
+{
+    if (g_str_has_prefix(volume, "rootdir/"))
+        return STORAGE_TREE;
+    return g_str_has_suffix(volume, ".qcow2") ? STORAGE_QCOW2 : STORAGE_RAW;
+}
+
+gboolean storage_dir_locate(const StoragePlace *place, const char *volume,
+                            StorageAddress *address, GError **error)
+{
+    if (!storage_files_check(place, volume, error))
+        return FALSE;
+    g_autofree char *path = full_path(place, volume);
+    struct stat status;
+    if (lstat(path, &status) < 0)
+        return wire_fail(error, errno == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_UNAVAILABLE,
+                         "%s:%s: %s", place->name, volume, g_strerror(errno));
+    *address = (StorageAddress){STORAGE_AT_FILE, g_steal_pointer(&path), NULL,
+                                S_ISDIR(status.st_mode) ? STORAGE_TREE : format_of(volume)};
+    return TRUE;
+}
+
+/* ---- making volumes ---- */
+
+char *storage_dir_name(const VolumeSpec *spec)
+{
+    static const char *const endings[STORAGE_FORMATS] = {".raw", ".qcow2", ""};
+    if (spec->volume)
+        return g_strdup(spec->volume);
+    if (spec->folder && spec->format != STORAGE_TREE)
+        return g_strdup_printf("images/%d/%s%s", spec->folder, spec->name,
+                               endings[spec->format]);
+    return g_strconcat(spec->format == STORAGE_TREE ? "rootdir/" : "images/", spec->name,
+                       endings[spec->format], NULL);
+}
+
+/* qcow2 with clusters of 1 MiB: a snapshot of a large disk takes a tenth of a second with them,
+ * and seconds, for which the guest stands still, with the usual 64 KiB. */
+static gboolean make_image(const StoragePlace *place, const VolumeSpec *spec, const char *path,
+                           GError **error)
+{
+    char size[32];
+    (void)g_snprintf(size, sizeof size, "%" G_GUINT64_FORMAT, spec->size);
+    g_autofree char *backing = NULL;
+    if (spec->backing) {
+        g_auto(StorageAddress) base = {0};
+        if (!storage_dir_locate(place, spec->backing, &base, error))
+            return FALSE;
+        backing = g_steal_pointer(&base.path);
+    }
+    const char *argv[16] = {"qemu-img", "create", "-q", "-f",
+                            spec->format == STORAGE_QCOW2 ? "qcow2" : "raw"};
+    size_t count = 5;
+    if (spec->format == STORAGE_QCOW2) {
+        argv[count++] = "-o";
+        argv[count++] = "cluster_size=1M,lazy_refcounts=off";
+    }
+    if (backing) {
+        argv[count++] = "-b";
+        argv[count++] = backing;
+        argv[count++] = "-F";
+        argv[count++] = storage_format_name(format_of(spec->backing));
+    }
+    argv[count++] = path;
+    if (spec->size)
+        argv[count++] = size;
+    return program_run(argv, QUICK, NULL, error);
+}
+
+static gboolean make_tree(const VolumeSpec *spec, const char *path, GError **error)
+{
+    if (mkdir(path, 0755) == 0 && chmod(path, 0755) == 0 &&
+        chown(path, spec->uid, spec->gid) == 0)
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", path,
+                     g_strerror(errno));
+}
+
+static gboolean make_volume(const StoragePlace *place, const VolumeSpec *spec, const char *path,
+                            GError **error)
+{
+    return spec->format == STORAGE_TREE ? make_tree(spec, path, error)
+                                        : make_image(place, spec, path, error);
+}
+
+gboolean storage_dir_begin(const StoragePlace *place, const VolumeSpec *spec,
+                           StorageHandle *part, GError **error)
+{
+    g_autofree char *name = storage_dir_name(spec);
+    g_autofree char *path = full_path(place, name);
+    g_autofree char *temporary = storage_files_temporary(path);
+    if (!storage_files_check_name(place, spec, error) ||
+        !storage_dir_sweep(place, name, error) || !storage_files_has_room(place, spec, error) ||
+        !storage_files_make_parent(path, spec, error) ||
+        !make_volume(place, spec, temporary, error))
+        return FALSE;
+    *part = (StorageHandle){&storage_driver_dir,
+                            *place,
+                            g_steal_pointer(&name),
+                            {STORAGE_AT_FILE, g_steal_pointer(&temporary), NULL, spec->format}};
+    return TRUE;
+}
+
+gboolean storage_dir_commit(const StorageHandle *part, const VolumeSpec *spec, GError **error)
+{
+    g_autofree char *path = full_path(&part->place, part->volume);
+    g_autoptr(GPtrArray) snapshots = tree_snapshots(part->address.path, '.');
+    for (guint i = 0; i < snapshots->len && access(path, F_OK) != 0; i++) {
+        g_autofree char *from = g_strconcat(part->address.path, ".", snapshots->pdata[i], NULL);
+        g_autofree char *to = g_strconcat(path, ".", snapshots->pdata[i], NULL);
+        if (!storage_files_put(from, to, error))
+            return FALSE;
+    }
+    return storage_files_put(part->address.path, path, error);
+}
+
+gboolean storage_dir_allocate(const StoragePlace *place, const VolumeSpec *spec, char **volume,
+                              GError **error)
+{
+    return storage_tool_make(&storage_driver_dir, place, NULL, NULL, spec, NULL, volume, error);
+}
+
+/* ---- the rest of a volume's life ---- */
+
+gboolean storage_dir_sweep(const StoragePlace *place, const char *volume, GError **error)
+{
+    if (!storage_files_check(place, volume, error) || !dir_activate(place, error))
+        return FALSE;
+    g_autofree char *path = full_path(place, volume);
+    g_autofree char *hidden = storage_files_temporary(path);
+    g_autoptr(GPtrArray) snapshots = tree_snapshots(hidden, '.');
+    for (guint i = 0; i < snapshots->len; i++) {
+        g_autofree char *copy = g_strconcat(hidden, ".", snapshots->pdata[i], NULL);
+        if (!tree_remove(copy, error))
+            return FALSE;
+    }
+    return tree_remove(hidden, error);
+}
+
+/* First it gets a hidden name: a half-removed tree is nobody's root file system. */
+gboolean storage_dir_release(const StoragePlace *place, const char *volume, GError **error)
+{
+    if (!storage_dir_sweep(place, volume, error))
+        return FALSE;
+    g_autofree char *path = full_path(place, volume);
+    g_autofree char *hidden = storage_files_temporary(path);
+    if (rename(path, hidden) < 0 && errno != ENOENT)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be removed: %s", path,
+                         g_strerror(errno));
+    if (!tree_remove(hidden, error))
+        return FALSE;
+    g_autofree char *folder = g_path_get_dirname(path);
+    /* Not the directory of a storage, whatever it is called; that of a mere path has no name.
+     */
+    if (volume_name_folder(*place->name == '/' ? path : volume))
+        (void)rmdir(folder); /* a VM's folder goes with the last thing in it */
+    return TRUE;
+}
+
+gboolean storage_dir_resize(const StorageHandle *volume, guint64 size, GError **error)
+{
+    return storage_image_resize(&volume->address, size, error);
+}
+
+/* ---- snapshots ---- */
+
+static gboolean is_tree(const StorageHandle *volume)
+{
+    return volume->address.format == STORAGE_TREE;
+}
+
+static gboolean is_qcow2(const StorageHandle *volume)
+{
+    return volume->address.format == STORAGE_QCOW2 && volume->address.kind == STORAGE_AT_FILE &&
+           volume->address.path;
+}
+
+static char *copy_of(const StorageHandle *tree, const char *snapshot)
+{
+    return *snapshot == '/' ? g_strdup(snapshot)
+                            : g_strconcat(tree->address.path, ".", snapshot, NULL);
+}
+
+gboolean storage_dir_snapshot_check(const StorageHandle *volume, gboolean running,
+                                    GError **error)
+{
+    g_autofree char *name = storage_handle_name(volume);
+    if (!is_tree(volume))
+        return is_qcow2(volume) ||
+               wire_fail(error, WIRE_ERROR_STATE,
+                         "%s is %s, and outside of btrfs, lvmthin, zfs and rbd storages only "
+                         "qcow2 files have snapshots; move it to one of those, or convert it, "
+                         "with 'gantry guest disk-move --format qcow2'",
+                         name,
+                         volume->address.kind == STORAGE_AT_FILE ? "a raw file" : "no file");
+    if (!tree_is_exchangeable(volume->address.path))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s could not be rolled back, as it is a mount point or a directory "
+                         "on NFS or ZFS; back it up instead, or move it to a dir, btrfs or zfs "
+                         "storage",
+                         name);
+    return !running || tree_shares_blocks(volume->address.path) ||
+           wire_fail(error, WIRE_ERROR_STATE,
+                     "it runs, and the file system of %s can't copy files at once (btrfs and "
+                     "XFS can), so it would stand still for long; stop it first",
+                     name);
+}
+
+GPtrArray *storage_dir_snapshots(const StorageHandle *volume, GError **error)
+{
+    if (!is_tree(volume))
+        return is_qcow2(volume) ? qcow2_snapshots(volume->address.path, error)
+                                : g_ptr_array_new_with_free_func(g_free);
+    GPtrArray *names = tree_snapshots(volume->address.path, '.');
+    guint index;
+    /* liblxc keeps a container's devices in rootfs.dev. */
+    if (g_str_has_suffix(volume->address.path, "/rootfs") &&
+        g_ptr_array_find_with_equal_func(names, "dev", g_str_equal, &index))
+        g_ptr_array_remove_index(names, index);
+    return names;
+}
+
+gboolean storage_dir_snapshot(const StorageHandle *volume, const char *snapshot, const Job *job,
+                              GError **error)
+{
+    const char *path = volume->address.path;
+    if (!is_tree(volume))
+        return storage_dir_snapshot_check(volume, FALSE, error) &&
+               qcow2_snapshot(path, snapshot, error);
+    g_autofree char *copy = copy_of(volume, snapshot);
+    return storage_copy_tree_like(path, copy, path, job, error);
+}
+
+gboolean storage_dir_snapshot_release(const StorageHandle *volume, const char *snapshot,
+                                      GError **error)
+{
+    g_autofree char *copy = is_tree(volume) ? copy_of(volume, snapshot) : NULL;
+    return copy ? tree_remove(copy, error)
+                : !is_qcow2(volume) ||
+                      qcow2_snapshot_delete(volume->address.path, snapshot, error);
+}
+
+gboolean storage_dir_stage(const StorageHandle *volume, const char *snapshot, const Job *job,
+                           gint64 *staged, GError **error)
+{
+    g_autofree char *copy = is_tree(volume) ? copy_of(volume, snapshot) : NULL;
+    return !copy || tree_stage(volume->address.path, copy, job, staged, error);
+}
+
+gboolean storage_dir_roll_back(const StorageHandle *volume, const char *snapshot, gint64 staged,
+                               GError **error)
+{
+    return is_tree(volume) ? tree_exchange(volume->address.path, staged, error)
+                           : storage_dir_snapshot_check(volume, FALSE, error) &&
+                                 qcow2_roll_back(volume->address.path, snapshot, error);
+}
+
+gboolean storage_dir_unstage(const StorageHandle *volume, gint64 undo, GError **error)
+{
+    return !is_tree(volume) || tree_unstage(volume->address.path, undo, error);
+}
+
+gboolean storage_dir_snapshot_locate(const StorageHandle *volume, const char *snapshot,
+                                     StorageAddress *address, GError **error)
+{
+    *address = (StorageAddress){STORAGE_AT_FILE,
+                                is_tree(volume) ? copy_of(volume, snapshot)
+                                                : g_strdup(volume->address.path),
+                                NULL, volume->address.format};
+    return TRUE;
+}
+
+/* ---- copies ---- */
+
+/* A smaller size than the original's would cut it, so that one is kept. */
+static gboolean make_copy(const StoragePlace *place, const StorageAddress *from,
+                          const char *snapshot, const VolumeSpec *spec, char *path,
+                          const Job *job, GError **error)
+{
+    const StorageAddress to = {STORAGE_AT_FILE, path, NULL, spec->format};
+    if (spec->format == STORAGE_TREE)
+        return make_tree(spec, path, error) && storage_copy_tree(from->path, path, job, error);
+    return storage_copy_image(place, from, snapshot, &to, STORAGE_COPY_CREATE, job, error) &&
+           (!spec->size || storage_image_resize(&to, spec->size, error));
+}
+
+gboolean storage_dir_clone(const StoragePlace *place, const StorageAddress *from,
+                           const char *snapshot, const VolumeSpec *spec, const Job *job,
+                           char **clone, GError **error)
+{
+    g_autofree char *name = storage_dir_name(spec);
+    g_autofree char *path = full_path(place, name);
+    g_autofree char *temporary = storage_files_temporary(path);
+    if (!storage_files_check_name(place, spec, error) || !dir_activate(place, error) ||
+        !storage_files_make_parent(path, spec, error) || !tree_remove(temporary, error))
+        return FALSE;
+    if (!make_copy(place, from, snapshot, spec, temporary, job, error) ||
+        !storage_files_put(temporary, path, error)) {
+        (void)tree_remove(temporary, NULL);
+        return FALSE;
+    }
+    *clone = g_steal_pointer(&name);
+    return TRUE;
+}
+
+/* ---- the table ---- */
+
+enum {
+    EVERY_FORMAT = STORAGE_CAN_CREATE | STORAGE_CAN_CLONE | STORAGE_CAN_MOVE,
+    STOPPED = EVERY_FORMAT | STORAGE_CAN_DELETE,
+    SNAPSHOTS = STORAGE_CAN_SNAPSHOT | STORAGE_CAN_ROLL_BACK,
+};
+
+const StorageAbility storage_dir_abilities[STORAGE_FORMATS] = {
+    {STORAGE_QCOW2, STOPPED | SNAPSHOTS | STORAGE_CAN_RESIZE | STORAGE_CAN_LINKED_CLONE,
+     STORAGE_CAN_MOVE | STORAGE_CAN_RESIZE | STORAGE_CAN_SNAPSHOT},
+    {STORAGE_RAW, STOPPED | STORAGE_CAN_RESIZE, STORAGE_CAN_MOVE | STORAGE_CAN_RESIZE},
+    {STORAGE_TREE, STOPPED, 0},
+};
+
+const StorageDriver storage_driver_dir = {
+    .kind = "dir",
+    .label = "Directory",
+    .parameters = "path mountpoint shared",
+    .needed = 1,
+    .contents = STORAGE_IMAGES | STORAGE_ROOTDIR | STORAGE_ISO | STORAGE_TEMPLATE |
+                STORAGE_IMPORT | STORAGE_BACKUP,
+    .abilities = storage_dir_abilities,
+    .ability_count = STORAGE_FORMATS,
+    .activate = dir_activate,
+    .measure = storage_dir_measure,
+    .marker = storage_files_marker,
+    .list = storage_dir_list,
+    .offer = dir_offer,
+    .locate = storage_dir_locate,
+    .volume_at = storage_files_volume_at,
+    .where = storage_files_where,
+    .name = storage_dir_name,
+    .allocate = storage_dir_allocate,
+    .sweep = storage_dir_sweep,
+    .release = storage_dir_release,
+    .resize = storage_dir_resize,
+    .snapshot_check = storage_dir_snapshot_check,
+    .snapshots = storage_dir_snapshots,
+    .snapshot = storage_dir_snapshot,
+    .stage = storage_dir_stage,
+    .unstage = storage_dir_unstage,
+    .snapshot_locate = storage_dir_snapshot_locate,
+    .begin = storage_dir_begin,
+    .commit = storage_dir_commit,
+    .roll_back = storage_dir_roll_back,
+    .snapshot_release = storage_dir_snapshot_release,
+    .clone = storage_dir_clone,
+};

@@ -1,0 +1,330 @@
+#include "backend/storage/drivers/files.h"
+
+#include "backend/base/error.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/image/copy.h"
+#include "backend/storage/mount_record.h"
+#include "backend/storage/tool.h"
+#include "backend/wire/message.h"
+#include "backend/wire/values/volume_name.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <mntent.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#define MARKER ".gantry-storage"
+
+enum { OFFERS_MAX = 100, MARKER_MAX = 64 };
+
+char *storage_files_path(const StoragePlace *place)
+{
+    const char *path = json_string_value(json_object_get(place->parameters, "path"));
+    return path ? g_strdup(path) : g_build_filename(STORAGE_MOUNTS, place->name, NULL);
+}
+
+static gboolean is_mounted(int directory)
+{
+    struct stat own, above;
+    return fstat(directory, &own) == 0 &&
+           fstatat(directory, "..", &above, AT_SYMLINK_NOFOLLOW) == 0 &&
+           (own.st_dev != above.st_dev || own.st_ino == above.st_ino);
+}
+
+static gboolean must_be_mounted(const StoragePlace *place)
+{
+    return json_is_true(json_object_get(place->parameters, "mountpoint")) ||
+           !json_object_get(place->parameters, "path");
+}
+
+int storage_files_open(const StoragePlace *place, GError **error)
+{
+    g_autofree char *path = storage_files_path(place);
+    int directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (directory < 0)
+        return wire_fail_negative(error, WIRE_ERROR_UNAVAILABLE,
+                                  errno == ENOENT
+                                      ? "storage %s: there is no directory %s: make it, or "
+                                        "correct the storage's path"
+                                      : "storage %s: %s can't be opened: %s",
+                                  place->name, path, g_strerror(errno));
+    if (must_be_mounted(place) && !is_mounted(directory)) {
+        wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
+                       "storage %s: nothing is mounted on %s: mount it, nothing is written "
+                       "below it until then",
+                       place->name, path);
+        (void)close(directory);
+        return -1;
+    }
+    if (!storage_mount_check(place, path, error)) {
+        (void)close(directory);
+        return -1;
+    }
+    return directory;
+}
+
+gboolean storage_place_is_shared(const StorageDriver *driver, const StoragePlace *place)
+{
+    return driver->shared || wire_get_boolean(place->parameters, "shared", FALSE);
+}
+
+const StorageDriver *storage_files_choose(const json_t *catalog, gboolean shared,
+                                          StoragePlace *place)
+{
+    g_autoptr(GPtrArray) names = storage_names(catalog);
+    for (guint i = 0; i < 2 * names->len; i++) {
+        const char *name = names->pdata[i < names->len ? i : i - names->len];
+        const StorageDriver *driver = storage_place_find(catalog, name, place, NULL);
+        if (driver && (driver->contents & STORAGE_ISO) &&
+            (i >= names->len || storage_place_is_shared(driver, place) == shared) &&
+            storage_holds(json_object_get(catalog, name), driver, STORAGE_IMAGES) &&
+            driver->activate(place, NULL))
+            return driver;
+    }
+    return NULL;
+}
+
+static gboolean make_marker(const StoragePlace *place, const char *path, const char *fresh,
+                            GError **error)
+{
+    g_autofree char *part = g_strdup_printf("%s.%s", path, fresh);
+    g_autoptr(GError) problem = NULL;
+    gboolean made = g_file_set_contents(part, fresh, -1, &problem) &&
+                    (storage_files_put(part, path, &problem) ||
+                     g_error_matches(problem, WIRE_ERROR, WIRE_ERROR_STATE));
+    (void)unlink(part);
+    if (!made)
+        wire_error_set(error, WIRE_ERROR_STORAGE, "storage %s can't be marked: %s", place->name,
+                       problem->message);
+    return made;
+}
+
+gboolean storage_files_marker(const StoragePlace *place, const char *fresh, char **marker,
+                              GError **error)
+{
+    g_autofree char *top = storage_files_path(place);
+    g_autofree char *path = g_build_filename(top, MARKER, NULL);
+    char text[MARKER_MAX + 1];
+    int file = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    ssize_t length = file < 0 ? 0 : read(file, text, MARKER_MAX);
+    if (file >= 0)
+        (void)close(file);
+    if (length <= 0)
+        return make_marker(place, path, fresh, error);
+    text[length] = '\0';
+    *marker = g_strdup(text);
+    return TRUE;
+}
+
+char *storage_files_volume_at(const StoragePlace *place, const char *where)
+{
+    g_autofree char *top = storage_files_path(place);
+    size_t length = strlen(top);
+    while (length > 1 && top[length - 1] == '/')
+        length--;
+    return strncmp(where, top, length) == 0 && where[length] == '/'
+               ? g_strdup(where + length + 1)
+               : NULL;
+}
+
+char *storage_files_where(const StoragePlace *place, const char *volume, StorageFormat format)
+{
+    g_autofree char *top = storage_files_path(place);
+    return g_build_filename(top, volume, NULL);
+}
+
+/* Not where the system itself is. */
+static gboolean is_for_people(const struct mntent *mount, const char *filesystem)
+{
+    return g_str_has_prefix(mount->mnt_fsname, "/dev/") && strcmp(mount->mnt_dir, "/") != 0 &&
+           !g_str_has_prefix(mount->mnt_dir, "/boot") &&
+           !g_str_has_prefix(mount->mnt_dir, "/etc/") &&
+           (!filesystem || strcmp(mount->mnt_type, filesystem) == 0);
+}
+
+void storage_files_offer(const char *filesystem, json_t *offers)
+{
+    FILE *mounts = setmntent("/proc/self/mounts", "re");
+    struct mntent mount;
+    char text[PATH_MAX * 2];
+    json_t *paths = json_array();
+    while (mounts && json_array_size(paths) < OFFERS_MAX &&
+           getmntent_r(mounts, &mount, text, sizeof text))
+        if (is_for_people(&mount, filesystem))
+            json_array_append_new(paths, wire_string(mount.mnt_dir));
+    if (mounts)
+        (void)endmntent(mounts);
+    json_object_set_new(offers, "path", paths);
+}
+
+gboolean storage_files_check(const StoragePlace *place, const char *volume, GError **error)
+{
+    g_auto(GStrv) parts = g_strsplit(volume, "/", -1);
+    gboolean good = *volume && strlen(volume) < PATH_MAX / 2;
+    for (size_t i = 0; parts[i]; i++)
+        good = good && *parts[i] && *parts[i] != '.';
+    if (!good)
+        wire_error_set(error, WIRE_ERROR_PARAMS, "storage %s has no volume '%s'", place->name,
+                       volume);
+    return good;
+}
+
+gboolean storage_files_check_name(const StoragePlace *place, const VolumeSpec *spec,
+                                  GError **error)
+{
+    if (spec->volume)
+        return storage_files_check(place, spec->volume, error);
+    size_t length = strlen(spec->name);
+    if (length > 0 && length <= 128 && spec->name[0] != '.' && !strpbrk(spec->name, "/@"))
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_PARAMS, "'%s' is no name for a volume", spec->name);
+}
+
+char *storage_files_temporary(const char *path)
+{
+    g_autofree char *directory = g_path_get_dirname(path);
+    g_autofree char *base = g_path_get_basename(path);
+    g_autofree char *part = storage_tool_part(base);
+    g_autofree char *hidden = g_strconcat(".", part, NULL);
+    return g_build_filename(directory, hidden, NULL);
+}
+
+gboolean storage_files_has_room(const StoragePlace *place, const VolumeSpec *spec,
+                                GError **error)
+{
+    struct statvfs status;
+    g_autofree char *path = storage_files_path(place);
+    if (statvfs(path, &status) == 0)
+        return storage_room_suffices(place, (guint64)status.f_bavail * status.f_frsize, spec,
+                                     error);
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "storage %s: its room is not known: %s",
+                     place->name, g_strerror(errno));
+}
+
+/* Users of the node don't get at a container's files: whoever is root in there can leave a
+ * program that makes them root (setuid). Root of the containers gets through, by its group. */
+static gboolean shield(const char *parent, const VolumeSpec *spec)
+{
+    return (!spec->gid || lchown(parent, (uid_t)-1, spec->gid) == 0) &&
+           chmod(parent, 0710) == 0;
+}
+
+void storage_files_open_folder(const char *path)
+{
+    const mode_t search = S_IXGRP | S_IXOTH;
+    g_autofree char *folder = g_path_get_dirname(path);
+    int directory = open(folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    struct stat status;
+    if (directory < 0)
+        return;
+    /* Root's alone: another owner or group was chosen to let QEMU in. */
+    if (fstat(directory, &status) == 0 && !status.st_uid && !status.st_gid &&
+        !(status.st_mode & S_IXOTH))
+        (void)fchmod(directory, (status.st_mode & ALLPERMS) | search);
+    (void)close(directory);
+}
+
+/* QEMU and the users of containers are not root: they must get through it, whatever the agent's
+ * umask is. */
+gboolean storage_files_make_parent(const char *path, const VolumeSpec *spec, GError **error)
+{
+    g_autofree char *parent = g_path_get_dirname(path);
+    if (volume_name_folder(path)) {
+        if (!storage_files_make_parent(parent, spec, error))
+            return FALSE;
+        storage_files_open_folder(path);
+    }
+    gboolean made = mkdir(parent, 0755) == 0;
+    if (made)
+        (void)storage_files_sync_name(parent); /* a volume in it survives only with it */
+    if ((made || errno == EEXIST) &&
+        (spec->format == STORAGE_TREE && !spec->volume ? shield(parent, spec)
+                                                       : !made || chmod(parent, 0755) == 0))
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", parent,
+                     g_strerror(errno));
+}
+
+/* What NFS has instead of RENAME_NOREPLACE: a second name of a file, and a directory that takes
+ * the place of an empty one, both of which only one of two can have made. */
+static int put_plainly(const char *temporary, const char *path)
+{
+    struct stat status;
+    if (lstat(temporary, &status) < 0)
+        return -1;
+    if (!S_ISDIR(status.st_mode))
+        return link(temporary, path) < 0 ? -1 : unlink(temporary);
+    return mkdir(path, 0700) < 0 ? -1 : rename(temporary, path);
+}
+
+static int put(const char *temporary, const char *path)
+{
+    return renameat2(AT_FDCWD, temporary, AT_FDCWD, path, RENAME_NOREPLACE) == 0 ||
+                   (errno == EINVAL && put_plainly(temporary, path) == 0)
+               ? 0
+               : errno;
+}
+
+int storage_files_sync_name(const char *path)
+{
+    g_autofree char *folder = g_path_get_dirname(path);
+    int directory = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int problem = directory < 0 || fsync(directory) < 0 ? errno : 0;
+    if (directory >= 0)
+        (void)close(directory);
+    return problem;
+}
+
+gboolean storage_files_put(const char *temporary, const char *path, GError **error)
+{
+    int problem = storage_copy_settle(temporary);
+    if (!problem)
+        problem = put(temporary, path);
+    if (!problem)
+        problem = storage_files_sync_name(path);
+    if (!problem)
+        return TRUE;
+    return wire_fail(error, problem == EEXIST ? WIRE_ERROR_STATE : WIRE_ERROR_STORAGE,
+                     problem == EEXIST ? "%s exists already" : "%s can't be made: %s", path,
+                     g_strerror(problem));
+}
+
+static void add_tree(StorageListing *listing, const char *folder, const char *name,
+                     gint64 modified)
+{
+    StorageVolume *volume = g_new0(StorageVolume, 1);
+    volume->name = g_strdup_printf("%s/%s", folder, name);
+    volume->format = "tree";
+    volume->modified = modified;
+    g_ptr_array_add(listing->volumes, volume);
+}
+
+void storage_files_list_trees(const StoragePlace *place, const char *folder,
+                              StorageListing *listing)
+{
+    g_autofree char *top = storage_files_path(place);
+    g_autofree char *path = g_build_filename(top, folder, NULL);
+    DIR *directory = opendir(path);
+    const struct dirent *entry;
+    struct stat status;
+    while (directory && !listing->more && (entry = readdir(directory))) {
+        if (entry->d_name[0] == '.' || strchr(entry->d_name, '@') ||
+            (g_str_equal(folder, "images") &&
+             !entry->d_name[strspn(entry->d_name, "0123456789")]) ||
+            fstatat(dirfd(directory), entry->d_name, &status, AT_SYMLINK_NOFOLLOW) < 0 ||
+            !S_ISDIR(status.st_mode))
+            continue;
+        if (listing->volumes->len >= STORAGE_VOLUMES_MAX)
+            listing->more = TRUE;
+        else
+            add_tree(listing, folder, entry->d_name, status.st_mtim.tv_sec);
+    }
+    if (directory)
+        (void)closedir(directory);
+    g_ptr_array_sort(listing->volumes, storage_volume_compare);
+}

@@ -1,0 +1,582 @@
+/* Storages of the kind `iscsi`: the LUNs of a target, each a disk for one VM or the base of an
+ * lvm storage. open-iscsi logs in, whenever the storage is asked for something and so also
+ * after a reboot; lun.h names the LUNs. Gantry never makes, deletes or wipes one.
+ *
+ * Where multipathd runs there is a session to every portal. Elsewhere there is one, to the
+ * first portal that answers: LVM refuses a disk that it sees twice.
+ */
+#include "backend/storage/device.h"
+#include "backend/storage/drivers/lun.h"
+#include "backend/storage/drivers/remote.h"
+#include "backend/storage/lock.h"
+#include "backend/storage/secret.h"
+#include "backend/storage/tool.h"
+#include "backend/wire/message.h"
+#include "backend/wire/struct.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#define ISCSI_PARAMETERS(X) X(STRINGS, portals) X(STRING, target) X(STRING, user)
+WIRE_STRUCT(Iscsi, iscsi_of, ISCSI_PARAMETERS)
+
+/* Has a file for each session that Gantry has opened, and so may close. */
+#define OWN_SESSIONS STORAGE_DEVICES "/+iscsi"
+/* In each record that Gantry has made. iscsiadm never writes the two next to each other. */
+#define OWN_LINES "node.startup = manual\nnode.session.initial_login_retry_max = 1\n"
+
+enum { PORT = 3260, LOOK = STORAGE_TOOL_LOOK };
+
+static const StorageToolWord known[] = {
+    {"authorization failure", WIRE_ERROR_UNAVAILABLE,
+     "the target refuses the login: check the CHAP user and password, and that it admits the "
+     "name in /etc/iscsi/initiatorname.iscsi"},
+    {"non-retryable iSCSI login failure", WIRE_ERROR_UNAVAILABLE,
+     "the portal has no such target for this node: check its name with 'gantry storage scan "
+     "iscsi', and that it admits the name in /etc/iscsi/initiatorname.iscsi"},
+    {"connect to iSCSI daemon", WIRE_ERROR_UNAVAILABLE,
+     "iscsid does not run: start it with 'systemctl start iscsid'"},
+    {NULL},
+};
+
+#define RUN(place, seconds, output, error, ...)                                                \
+    storage_tool_run(place, known, (const char *const[]){__VA_ARGS__, NULL}, seconds, output,  \
+                     error)
+
+static const char *target_of(const StoragePlace *place)
+{
+    return wire_get_string(place->parameters, "target", "");
+}
+
+static gboolean has_multipath(void)
+{
+    return access("/run/multipathd.pid", F_OK) == 0;
+}
+
+/* ---- logging in ---- */
+
+typedef struct {
+    char *address, *port;
+    char *text; /* both, for iscsiadm */
+} Portal;
+
+static void portal_clear(Portal *portal)
+{
+    g_free(portal->address);
+    g_free(portal->port);
+    g_free(portal->text);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Portal, portal_clear)
+
+static Portal portal_at(const char *address, const char *port)
+{
+    return (Portal){g_strdup(address), g_strdup(port),
+                    strchr(address, ':') ? g_strdup_printf("[%s]:%s", address, port)
+                                         : g_strdup_printf("%s:%s", address, port)};
+}
+
+/* iscsiadm would try a dead one for minutes. */
+static gboolean portal_reach(const StoragePlace *place, const char *name, Portal *portal,
+                             GError **error)
+{
+    g_autoptr(GInetSocketAddress) peer = NULL;
+    if (!remote_answers(place, name, PORT, "iSCSI service", &peer, error))
+        return FALSE;
+    g_autofree char *address =
+        g_inet_address_to_string(g_inet_socket_address_get_address(peer));
+    g_autofree char *port = g_strdup_printf("%u", g_inet_socket_address_get_port(peer));
+    *portal = portal_at(address, port);
+    return TRUE;
+}
+
+static gboolean on_record(const StoragePlace *place, const Portal *portal, const char *option,
+                          GError **error)
+{
+    return RUN(place, LOOK, NULL, error, "iscsiadm", "--mode", "node", "--targetname",
+               target_of(place), "--portal", portal->text, option);
+}
+
+/* The file of a record that `--op=new` has made; its place depends on open-iscsi's version. */
+static char *find_record(const StoragePlace *place, const Portal *portal)
+{
+    static const char *const tops[] = {"/var/lib/iscsi/nodes", "/etc/iscsi/nodes"};
+    static const char *const endings[] = {"", ",-1/default"};
+    for (size_t i = 0; i < G_N_ELEMENTS(tops); i++)
+        for (size_t k = 0; k < G_N_ELEMENTS(endings); k++) {
+            g_autofree char *path = g_strdup_printf("%s/%s/%s,%s%s", tops[i], target_of(place),
+                                                    portal->address, portal->port, endings[k]);
+            if (g_file_test(path, G_FILE_TEST_IS_REGULAR))
+                return g_steal_pointer(&path);
+        }
+    return NULL;
+}
+
+/* The lines of a record that say who logs in. Of two for one setting the later counts. */
+static char *read_login(const StoragePlace *place, GError **error)
+{
+    const char *user = iscsi_of(place->parameters).user;
+    g_autofree char *password = NULL;
+    if (!storage_secret(place, "password", &password, error))
+        return NULL;
+    if (!password != !user)
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, password ? "user" : "password",
+                                    "storage %s: CHAP needs both a user and a password",
+                                    place->name);
+    return user ? g_strdup_printf("node.session.auth.authmethod = CHAP\n"
+                                  "node.session.auth.username = %s\n"
+                                  "node.session.auth.password = %s\n",
+                                  user, password)
+                : g_strdup("");
+}
+
+/* iscsiadm takes a password only among its arguments, which every user of the node can read. So
+ * it is written into the record, which only root reads, and where iscsid finds it again when it
+ * is restarted. */
+static gboolean write_record(const char *path, const char *text, const char *more,
+                             GError **error)
+{
+    g_autofree char *all = g_strconcat(text, more, NULL);
+    return g_file_set_contents_full(path, all, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600, error);
+}
+
+static gboolean complete_record(const StoragePlace *place, const Portal *portal,
+                                const char *login, GError **error)
+{
+    g_autofree char *path = find_record(place, portal), *text = NULL;
+    g_autofree char *more = g_strconcat(OWN_LINES, login, NULL);
+    if (!path || !g_file_get_contents(path, &text, NULL, NULL))
+        return wire_fail(error, WIRE_ERROR_FAILED,
+                         "storage %s: open-iscsi's record for %s is neither below "
+                         "/var/lib/iscsi/nodes nor /etc/iscsi/nodes",
+                         place->name, portal->text);
+    return write_record(path, text, more, error);
+}
+
+/* Records outlast a reboot, and the marks of sessions do not. */
+static gboolean has_own_record(const StoragePlace *place, const Portal *portal)
+{
+    g_autofree char *path = find_record(place, portal), *text = NULL;
+    return path && g_file_get_contents(path, &text, NULL, NULL) && strstr(text, OWN_LINES);
+}
+
+static char *mark_of(const StoragePlace *place, const Portal *portal)
+{
+    return g_strdup_printf(OWN_SESSIONS "/%s,%s", target_of(place), portal->text);
+}
+
+static gboolean log_in(const StoragePlace *place, const Portal *portal, GError **error)
+{
+    g_autofree char *login = read_login(place, error), *mark = mark_of(place, portal);
+    if (!login)
+        return FALSE;
+    /* A record that is there may have an administrator's settings, such as mutual CHAP. */
+    gboolean anew = *login || has_own_record(place, portal);
+    gboolean own = anew || !on_record(place, portal, NULL, NULL);
+    if (anew)
+        (void)on_record(place, portal, "--op=delete", NULL);
+    (void)g_mkdir_with_parents(OWN_SESSIONS, 0700);
+    if ((!own || (on_record(place, portal, "--op=new", error) &&
+                  complete_record(place, portal, login, error) &&
+                  g_file_set_contents(mark, "", 0, error))) &&
+        on_record(place, portal, "--login", error))
+        return TRUE;
+    if (own)
+        (void)on_record(place, portal, "--op=delete", NULL);
+    (void)unlink(mark);
+    return FALSE;
+}
+
+static gboolean has_session(const GPtrArray *sessions, const Portal *portal)
+{
+    for (guint i = 0; i < sessions->len; i++) {
+        const LunSession *session = sessions->pdata[i];
+        if (g_str_equal(session->address, portal->address) &&
+            g_str_equal(session->port, portal->port))
+            return TRUE;
+    }
+    return FALSE;
+}
+
+static guint sessions_wanted(const StoragePlace *place)
+{
+    return has_multipath() ? (guint)iscsi_of(place->parameters).portals.count : 1;
+}
+
+/* Opens sessions until there are so many. With none, the error is that of the portal that got
+ * furthest. */
+static gboolean open_sessions(const StoragePlace *place, guint wanted, GError **error)
+{
+    g_autoptr(GPtrArray) sessions = lun_sessions(target_of(place));
+    g_autoptr(GError) unreached = NULL, refused = NULL;
+    const char *name;
+    if (sessions->len >= wanted)
+        return TRUE;
+    g_autoptr(StorageLock) lock = storage_lock_take(target_of(place), FALSE, error);
+    if (!lock)
+        return FALSE;
+    for (gsize i = 0;; i++) {
+        g_auto(Portal) portal = {0};
+        g_ptr_array_unref(sessions);
+        sessions = lun_sessions(target_of(place));
+        name = wire_strings_at(iscsi_of(place->parameters).portals, i);
+        if (!name || sessions->len >= wanted)
+            break;
+        if (portal_reach(place, name, &portal, unreached ? NULL : &unreached) &&
+            !has_session(sessions, &portal))
+            (void)log_in(place, &portal, refused ? NULL : &refused);
+    }
+    if (sessions->len)
+        return TRUE;
+    if (!refused && !unreached)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "storage %s has no session",
+                         place->name);
+    g_propagate_error(error, refused ? g_steal_pointer(&refused) : g_steal_pointer(&unreached));
+    return FALSE;
+}
+
+static guint count_up(const GPtrArray *sessions)
+{
+    guint count = 0;
+    for (guint i = 0; i < sessions->len; i++)
+        count += ((const LunSession *)sessions->pdata[i])->up ? 1 : 0;
+    return count;
+}
+
+/* iscsid mends a session that is down by itself. Until then its LUNs hang, as a timeout says.
+ */
+static gboolean connect_target(const StoragePlace *place, guint wanted, GError **error)
+{
+    if (!g_regex_match_simple("^(iqn|eui|naa)\\.[A-Za-z0-9.:_-]+$", target_of(place),
+                              G_REGEX_DOLLAR_ENDONLY, 0))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "target",
+                               "'%s' is no name of an iSCSI target, such as "
+                               "iqn.2005-10.org.example:disks; 'gantry storage scan iscsi "
+                               "--portals HOST' lists them",
+                               target_of(place));
+    if (!open_sessions(place, wanted, error))
+        return FALSE;
+    g_autoptr(GPtrArray) sessions = lun_sessions(target_of(place));
+    return count_up(sessions) > 0 ||
+           wire_fail(error, WIRE_ERROR_TIMEOUT,
+                     "storage %s has lost its connection to %s: check the SAN, and the "
+                     "network to it",
+                     place->name, target_of(place));
+}
+
+static gboolean iscsi_activate(const StoragePlace *place, GError **error)
+{
+    return connect_target(place, 1, error);
+}
+
+/* ---- another password ---- */
+
+static char *number_of(const LunSession *session)
+{
+    return session->name + strlen("session");
+}
+
+static gboolean has_name(gconstpointer session, gconstpointer name)
+{
+    return g_str_equal(((const LunSession *)session)->name, name);
+}
+
+/* With a second session, which looks for no LUNs and is closed at once. The record has the new
+ * login afterwards if that works. */
+static gboolean try_login(const StoragePlace *place, const LunSession *session,
+                          const char *login, GError **error)
+{
+    g_auto(Portal) portal = portal_at(session->address, session->port);
+    g_autofree char *path = find_record(place, &portal), *text = NULL;
+    g_autofree char *trial = g_strconcat("node.session.scan = manual\n", login, NULL);
+    if (!path || !g_file_get_contents(path, &text, NULL, NULL) || g_str_has_suffix(text, login))
+        return TRUE;
+    g_autoptr(GPtrArray) before = lun_sessions(target_of(place));
+    gboolean works = write_record(path, text, trial, error) &&
+                     RUN(place, LOOK, NULL, error, "iscsiadm", "--mode", "session", "--sid",
+                         number_of(session), "--op=new");
+    g_autoptr(GPtrArray) after = lun_sessions(target_of(place));
+    for (guint i = 0; i < after->len; i++) {
+        const LunSession *one = after->pdata[i];
+        if (!g_ptr_array_find_with_equal_func(before, one->name, has_name, NULL))
+            (void)RUN(place, LOOK, NULL, NULL, "iscsiadm", "--mode", "session", "--sid",
+                      number_of(one), "--logout");
+    }
+    return write_record(path, text, works ? login : "", works ? error : NULL) && works;
+}
+
+/* A session that is open would hide a wrong password until the next reboot. */
+static gboolean iscsi_set_up(const StoragePlace *place, GError **error)
+{
+    g_autofree char *login = read_login(place, error);
+    g_autoptr(GPtrArray) sessions = lun_sessions(target_of(place));
+    if (!login || !sessions->len)
+        return login != NULL;
+    g_autoptr(StorageLock) lock = storage_lock_take(target_of(place), FALSE, error);
+    for (guint i = 0; lock && i < sessions->len; i++) {
+        const LunSession *session = sessions->pdata[i];
+        if (session->up && !try_login(place, session, login, error))
+            return FALSE;
+    }
+    return lock != NULL;
+}
+
+/* ---- its LUNs ---- */
+
+static gboolean wants_maps(const StoragePlace *place)
+{
+    return sessions_wanted(place) > 1;
+}
+
+/* By default multipath maps only the LUNs that it has been told of. */
+static void add_map(const StoragePlace *place, const Lun *lun)
+{
+    g_autofree char *path = g_build_filename("/dev", lun->paths->pdata[0], NULL);
+    if (RUN(place, LOOK, NULL, NULL, "multipath", "-a", path))
+        (void)RUN(place, LOOK, NULL, NULL, "multipath", path);
+}
+
+/* Finds the LUNs and links them; an array of Lun. Where there should be a map, a LUN without
+ * one gets no link: its guest would lose it with the first path that fails. */
+static GPtrArray *read_luns(const StoragePlace *place, gboolean refresh)
+{
+    g_autoptr(GPtrArray) sessions = lun_sessions(target_of(place));
+    for (guint i = 0; i < sessions->len; i++)
+        lun_scan(sessions->pdata[i]);
+    g_autoptr(GPtrArray) found = lun_list(target_of(place));
+    for (guint i = 0; i < found->len; i++) {
+        const Lun *lun = found->pdata[i];
+        if (refresh)
+            lun_refresh(lun);
+        if (!lun->map && wants_maps(place))
+            add_map(place, lun);
+    }
+    GPtrArray *luns = lun_list(target_of(place));
+    g_autoptr(GPtrArray) usable = g_ptr_array_new();
+    for (guint i = 0; i < luns->len; i++) {
+        const Lun *lun = luns->pdata[i];
+        if (lun->map || !wants_maps(place) || lun_is_used(lun))
+            g_ptr_array_add(usable, luns->pdata[i]);
+    }
+    lun_link_all(place->name, target_of(place), usable);
+    return luns;
+}
+
+static gboolean iscsi_measure(const StoragePlace *place, StorageRoom *room, GError **error)
+{
+    if (!connect_target(place, sessions_wanted(place), error))
+        return FALSE;
+    g_autoptr(GPtrArray) luns = read_luns(place, FALSE);
+    g_autoptr(GPtrArray) sessions = lun_sessions(target_of(place));
+    *room =
+        (StorageRoom){.filesystem = g_strdup_printf("%u of %zu portals", count_up(sessions),
+                                                    iscsi_of(place->parameters).portals.count)};
+    for (guint i = 0; i < luns->len; i++)
+        room->total += ((const Lun *)luns->pdata[i])->size;
+    return TRUE;
+}
+
+static gboolean iscsi_list(const StoragePlace *place, StorageListing *listing, GError **error)
+{
+    if (!iscsi_activate(place, error))
+        return FALSE;
+    g_autoptr(GPtrArray) luns = read_luns(place, TRUE);
+    *listing = (StorageListing){
+        .volumes = g_ptr_array_new_with_free_func((GDestroyNotify)storage_volume_free)};
+    for (guint i = 0; i < luns->len; i++) {
+        const Lun *lun = luns->pdata[i];
+        StorageVolume *volume = g_new0(StorageVolume, 1);
+        volume->name = g_strdup(lun->name);
+        volume->format = "raw";
+        volume->size = volume->allocation = lun->size;
+        g_ptr_array_add(listing->volumes, volume);
+    }
+    g_ptr_array_sort(listing->volumes, storage_volume_compare);
+    return TRUE;
+}
+
+static char *iscsi_where(const StoragePlace *place, const char *volume, StorageFormat format)
+{
+    return g_strdup_printf(LUN_LINKS "/%s/%s", place->name, volume);
+}
+
+static char *iscsi_volume_at(const StoragePlace *place, const char *where)
+{
+    g_autofree char *prefix = iscsi_where(place, "", STORAGE_RAW);
+    return g_str_has_prefix(where, prefix) ? g_strdup(where + strlen(prefix)) : NULL;
+}
+
+static gboolean iscsi_locate(const StoragePlace *place, const char *volume,
+                             StorageAddress *address, GError **error)
+{
+    if (!iscsi_activate(place, error))
+        return FALSE;
+    g_autoptr(GPtrArray) luns = read_luns(place, FALSE);
+    g_autofree char *path = iscsi_where(place, volume, STORAGE_RAW);
+    if (!lun_find(luns, volume))
+        return wire_fail(error, WIRE_ERROR_NOT_FOUND,
+                         "storage %s has no LUN '%s': 'gantry storage show %s' lists them",
+                         place->name, volume, place->name);
+    if (access(path, F_OK) != 0)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                         "storage %s has several portals, but multipath makes no device of %s: "
+                         "'multipath -v3' says why",
+                         place->name, volume);
+    *address = (StorageAddress){STORAGE_AT_BLOCK, g_steal_pointer(&path), NULL, STORAGE_RAW};
+    return TRUE;
+}
+
+/* Only the SAN can do it. Afterwards this finds the new size, and the guest can be told. */
+static gboolean iscsi_resize(const StorageHandle *volume, guint64 size, GError **error)
+{
+    g_autoptr(GPtrArray) luns = read_luns(&volume->place, TRUE);
+    const Lun *lun = lun_find(luns, volume->volume);
+    g_autofree char *now = g_format_size_full(lun ? lun->size : 0, G_FORMAT_SIZE_IEC_UNITS);
+    return (lun && size == lun->size) ||
+           wire_fail_field(error, WIRE_ERROR_STATE, "size",
+                           "%s:%s has %s, and only its SAN can change that: grow it there, "
+                           "then resize it here to exactly its new size",
+                           volume->place.name, volume->volume, now);
+}
+
+/* ---- leaving, and choosing ---- */
+
+/* multipath would queue writes to a map without paths for ever. */
+static gboolean iscsi_deactivate(const StoragePlace *place, GError **error)
+{
+    g_autoptr(GPtrArray) luns = lun_list(target_of(place));
+    g_autoptr(GPtrArray) sessions = lun_sessions(target_of(place));
+    gboolean flushed = FALSE;
+    for (guint i = 0; i < luns->len; i++)
+        if (lun_is_used(luns->pdata[i]))
+            return wire_fail(error, WIRE_ERROR_BUSY, "storage %s: a LUN is in use",
+                             place->name);
+    lun_link_all(place->name, NULL, NULL);
+    for (guint i = 0; i < sessions->len; i++) {
+        const LunSession *session = sessions->pdata[i];
+        g_auto(Portal) portal = portal_at(session->address, session->port);
+        g_autofree char *mark = mark_of(place, &portal);
+        if (unlink(mark) < 0)
+            continue;
+        for (guint k = 0; k < luns->len && !flushed; k++) {
+            const Lun *lun = luns->pdata[k];
+            g_autofree char *map = g_strconcat("/dev/", lun->map, NULL);
+            if (lun->map && !RUN(place, LOOK, NULL, error, "multipath", "-f", map))
+                return FALSE;
+        }
+        flushed = TRUE;
+        if (!on_record(place, &portal, "--logout", error) ||
+            !on_record(place, &portal, "--op=delete", error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* "192.0.2.5:3260,1 iqn.2005-10.org.example:disks" a line. */
+static void iscsi_offer(const StoragePlace *place, json_t *offers)
+{
+    const char *name = wire_strings_at(iscsi_of(place->parameters).portals, 0);
+    g_auto(Portal) portal = {0};
+    g_autofree char *output = NULL;
+    g_autoptr(GHashTable) seen = g_hash_table_new(g_str_hash, g_str_equal);
+    if (!name || !portal_reach(place, name, &portal, NULL) ||
+        !RUN(place, LOOK, &output, NULL, "iscsiadm", "--mode", "discovery", "--type",
+             "sendtargets", "--portal", portal.text, "--op=nonpersistent"))
+        return;
+    g_auto(GStrv) lines = g_strsplit(output, "\n", -1);
+    json_t *targets = json_array();
+    for (char **line = lines; *line; line++) {
+        char *blank = strchr(*line, ' ');
+        if (blank && g_hash_table_add(seen, blank + 1))
+            json_array_append_new(targets, wire_string(blank + 1));
+    }
+    json_object_set_new(offers, "target", targets);
+}
+
+/* ---- the table ---- */
+
+static const char *iscsi_refusal(StorageAct act)
+{
+    if (act & (STORAGE_CAN_CREATE | STORAGE_CAN_DELETE))
+        return "LUNs are made and deleted on the SAN. Choose another storage for a new disk, "
+               "or "
+               "give a VM a LUN with 'gantry guest disk-attach'";
+    return act & (STORAGE_CAN_SNAPSHOT | STORAGE_CAN_ROLL_BACK | STORAGE_CAN_LINKED_CLONE)
+               ? "a LUN has no snapshots that Gantry could take. Use the SAN's, make a backup, "
+                 "or move the disk to a storage with snapshots"
+               : NULL;
+}
+
+static gboolean refuse(const StoragePlace *place, GError **error)
+{
+    return wire_fail(error, WIRE_ERROR_STATE, "storage %s: %s", place->name,
+                     iscsi_refusal(STORAGE_CAN_CREATE));
+}
+
+static char *iscsi_name(const VolumeSpec *spec)
+{
+    return g_strdup(spec->name);
+}
+
+static gboolean iscsi_allocate(const StoragePlace *place, const VolumeSpec *spec, char **volume,
+                               GError **error)
+{
+    return refuse(place, error);
+}
+
+static gboolean iscsi_begin(const StoragePlace *place, const VolumeSpec *spec,
+                            StorageHandle *part, GError **error)
+{
+    return refuse(place, error);
+}
+
+static gboolean iscsi_clone(const StoragePlace *place, const StorageAddress *from,
+                            const char *snapshot, const VolumeSpec *spec, const Job *job,
+                            char **clone, GError **error)
+{
+    return refuse(place, error);
+}
+
+static gboolean iscsi_sweep(const StoragePlace *place, const char *volume, GError **error)
+{
+    return TRUE;
+}
+
+static gboolean iscsi_release(const StoragePlace *place, const char *volume, GError **error)
+{
+    g_autoptr(GPtrArray) luns = lun_list(target_of(place));
+    return !lun_find(luns, volume) || refuse(place, error);
+}
+
+static const StorageAbility abilities[] = {
+    {STORAGE_RAW, STORAGE_CAN_RESIZE | STORAGE_CAN_CLONE | STORAGE_CAN_MOVE,
+     STORAGE_CAN_RESIZE | STORAGE_CAN_MOVE},
+};
+
+const StorageDriver storage_driver_iscsi = {
+    .kind = "iscsi",
+    .label = "iSCSI target",
+    .parameters = "portals target user password",
+    .needed = 2,
+    .contents = STORAGE_IMAGES,
+    .shared = TRUE,
+    .abilities = abilities,
+    .ability_count = G_N_ELEMENTS(abilities),
+    .refusal = iscsi_refusal,
+    .set_up = iscsi_set_up,
+    .activate = iscsi_activate,
+    .deactivate = iscsi_deactivate,
+    .measure = iscsi_measure,
+    .offer = iscsi_offer,
+    .list = iscsi_list,
+    .locate = iscsi_locate,
+    .volume_at = iscsi_volume_at,
+    .where = iscsi_where,
+    .name = iscsi_name,
+    .allocate = iscsi_allocate,
+    .sweep = iscsi_sweep,
+    .release = iscsi_release,
+    .resize = iscsi_resize,
+    .snapshots = storage_device_snapshots,
+    .clone = iscsi_clone,
+    .begin = iscsi_begin,
+};

@@ -1,0 +1,404 @@
+#include "backend/storage/drivers/lun.h"
+
+#include "backend/base/directory.h"
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/base/program.h"
+#include "backend/storage/device.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#define SESSIONS "/sys/class/iscsi_session"
+#define BLOCK    "/sys/class/block"
+#define PREFIX   "lun-"
+#define TARGET   ".target"
+
+enum { IDENTIFIER_MAX = 90, SECTOR = 512, LOOKS = 100, PAUSE_US = 50000, RESIZE_SECONDS = 15 };
+
+/* ---- sysfs ---- */
+
+/* "" when it can't be read. The caller frees it. */
+static char *read_word(const char *directory, const char *name, const char *attribute)
+{
+    g_autofree char *path = g_build_filename(directory, name, attribute, NULL);
+    char *text = NULL;
+    return g_file_get_contents(path, &text, NULL, NULL) ? g_strstrip(text) : g_strdup("");
+}
+
+static gboolean word_is(const char *directory, const char *name, const char *attribute,
+                        const char *value)
+{
+    g_autofree char *text = read_word(directory, name, attribute);
+    return g_str_equal(text, value);
+}
+
+static void write_word(const char *path, const char *text)
+{
+    int file = open(path, O_WRONLY | O_CLOEXEC);
+    if (file < 0)
+        return;
+    (void)io_write_text(file, text);
+    (void)close(file);
+}
+
+/* The paths that match, sorted. */
+G_GNUC_PRINTF(1, 2) static GStrv find(const char *format, ...)
+{
+    va_list arguments;
+    glob_t found = {0};
+    va_start(arguments, format);
+    g_autofree char *pattern = g_strdup_vprintf(format, arguments);
+    va_end(arguments);
+    GStrv paths =
+        glob(pattern, 0, NULL, &found) == 0 ? g_strdupv(found.gl_pathv) : g_new0(char *, 1);
+    globfree(&found);
+    return paths;
+}
+
+static const char *last_of(const char *path)
+{
+    return strrchr(path, '/') + 1;
+}
+
+/* ---- sessions ---- */
+
+static void session_free(gpointer data)
+{
+    LunSession *session = data;
+    g_free(session->name);
+    g_free(session->address);
+    g_free(session->port);
+    g_free(session);
+}
+
+GPtrArray *lun_sessions(const char *target)
+{
+    GPtrArray *sessions = g_ptr_array_new_with_free_func(session_free);
+    g_auto(GStrv) all = find(SESSIONS "/session*");
+    for (char **path = all; *path; path++) {
+        const char *name = last_of(*path);
+        if (!word_is(SESSIONS, name, "targetname", target))
+            continue;
+        g_autofree char *connection =
+            g_strdup_printf("connection%s:0", name + strlen("session"));
+        LunSession *session = g_new(LunSession, 1);
+        *session = (LunSession){
+            g_strdup(name),
+            read_word("/sys/class/iscsi_connection", connection, "persistent_address"),
+            read_word("/sys/class/iscsi_connection", connection, "persistent_port"),
+            word_is(SESSIONS, name, "state", "LOGGED_IN")};
+        g_ptr_array_add(sessions, session);
+    }
+    return sessions;
+}
+
+static gboolean has_all_disks(const LunSession *session)
+{
+    g_auto(GStrv) units = find(SESSIONS "/%s/device/target*/*:*:*:*", session->name);
+    for (char **unit = units; *unit; unit++) {
+        g_auto(GStrv) disks = find("%s/block/*/holders", *unit);
+        if (word_is(*unit, "type", NULL, "0") && !*disks)
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* A disk's block device comes a moment after the scan has found it. */
+void lun_scan(const LunSession *session)
+{
+    g_auto(GStrv) hosts = find(SESSIONS "/%s/device/../scsi_host/host*/scan", session->name);
+    if (!session->up || !*hosts)
+        return;
+    write_word(*hosts, "- - -");
+    for (int i = 0; i < LOOKS && !has_all_disks(session); i++)
+        g_usleep(PAUSE_US);
+}
+
+/* ---- LUNs ---- */
+
+static void lun_free(gpointer data)
+{
+    Lun *lun = data;
+    g_ptr_array_unref(lun->paths);
+    g_free(lun->name);
+    g_free(lun->map);
+    g_free(lun);
+}
+
+/* NULL: it has no identifier. Some are free text, with blanks. */
+static char *name_of(const char *disk)
+{
+    g_autofree char *wwid = read_word(BLOCK, disk, "device/wwid");
+    const char *own = g_str_has_prefix(wwid, "naa.") ? wwid + strlen("naa.") : wwid;
+    gboolean plain = strlen(own) <= IDENTIFIER_MAX &&
+                     !own[strspn(own, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "-_.")];
+    g_autofree char *digest = g_compute_checksum_for_string(G_CHECKSUM_SHA256, own, -1);
+    return *own ? g_strdup_printf(PREFIX "%.*s", plain ? IDENTIFIER_MAX : 32,
+                                  plain ? own : digest)
+                : NULL;
+}
+
+static guint64 size_of(const char *disk)
+{
+    g_autofree char *sectors = read_word(BLOCK, disk, "size");
+    return g_ascii_strtoull(sectors, NULL, 10) * SECTOR;
+}
+
+static char *map_of(const char *disk)
+{
+    g_auto(GStrv) holders = find(BLOCK "/%s/holders/dm-*", disk);
+    g_autofree char *uuid = *holders ? read_word(*holders, "dm", "uuid") : NULL;
+    return uuid && g_str_has_prefix(uuid, "mpath-") ? g_strdup(last_of(*holders)) : NULL;
+}
+
+static const char *device_of(const Lun *lun)
+{
+    return lun->map ? lun->map : lun->paths->pdata[0];
+}
+
+Lun *lun_find(const GPtrArray *luns, const char *name)
+{
+    for (guint i = 0; i < luns->len; i++)
+        if (g_str_equal(((const Lun *)luns->pdata[i])->name, name))
+            return luns->pdata[i];
+    return NULL;
+}
+
+static void add_path(GPtrArray *luns, const char *disk)
+{
+    g_autofree char *name = name_of(disk);
+    if (!name)
+        return;
+    Lun *lun = lun_find(luns, name);
+    if (!lun) {
+        lun = g_new(Lun, 1);
+        *lun = (Lun){g_steal_pointer(&name), g_ptr_array_new_with_free_func(g_free), NULL, 0};
+        g_ptr_array_add(luns, lun);
+    }
+    g_ptr_array_add(lun->paths, g_strdup(disk));
+    if (!lun->map)
+        lun->map = map_of(disk);
+    lun->size = size_of(device_of(lun));
+}
+
+GPtrArray *lun_list(const char *target)
+{
+    GPtrArray *luns = g_ptr_array_new_with_free_func(lun_free);
+    g_autoptr(GPtrArray) sessions = lun_sessions(target);
+    for (guint i = 0; i < sessions->len; i++) {
+        const LunSession *session = sessions->pdata[i];
+        g_auto(GStrv) disks = find(SESSIONS "/%s/device/target*/*/block/sd*", session->name);
+        for (char **disk = disks; *disk; disk++)
+            add_path(luns, last_of(*disk));
+    }
+    return luns;
+}
+
+/* Whoever asks a path that is down waits for it. */
+void lun_refresh(const Lun *lun)
+{
+    guint64 size = 0;
+    for (guint i = 0; i < lun->paths->len; i++) {
+        const char *disk = lun->paths->pdata[i];
+        g_autofree char *rescan = g_build_filename(BLOCK, disk, "device/rescan", NULL);
+        if (word_is(BLOCK, disk, "device/state", "running"))
+            write_word(rescan, "1");
+        size = MAX(size, size_of(disk));
+    }
+    if (!lun->map || size <= size_of(lun->map))
+        return;
+    g_autofree char *name = read_word(BLOCK, lun->map, "dm/name");
+    const char *argv[] = {"multipathd", "resize", "map", name, NULL};
+    (void)program_run(argv, RESIZE_SECONDS, NULL, NULL);
+}
+
+/* By the text of the links: to follow them could mean to wait for a dead server. */
+static gboolean is_open(const char *device)
+{
+    g_auto(GStrv) processes = find("/proc/[0-9]*/fd");
+    for (char **process = processes; *process; process++) {
+        g_autoptr(GDir) files = g_dir_open(*process, 0, NULL);
+        g_autofree char *program = read_word(*process, "..", "comm");
+        for (const char *name; files && (name = g_dir_read_name(files));) {
+            g_autofree char *link = g_build_filename(*process, name, NULL);
+            g_autofree char *file = g_file_read_link(link, NULL);
+            if (g_strcmp0(file, device) == 0 && !g_str_equal(program, "multipathd"))
+                return TRUE;
+        }
+    }
+    return FALSE;
+}
+
+/* The kernel keeps a device for whoever mounts or maps it. QEMU does not ask for that. */
+static gboolean is_kept(const char *disk)
+{
+    g_autofree char *device = g_build_filename("/dev", disk, NULL);
+    int file = open(device, O_RDONLY | O_EXCL | O_NONBLOCK | O_CLOEXEC);
+    if (file < 0)
+        return errno == EBUSY;
+    (void)close(file);
+    return FALSE;
+}
+
+/* The partitions of a multipath device are mapped as soon as they are seen. That is no use. */
+static gboolean is_claimed(const char *disk)
+{
+    g_auto(GStrv) holders = find(BLOCK "/%s/holders/*", disk);
+    for (char **holder = holders; *holder; holder++) {
+        g_autofree char *uuid = read_word(*holder, "dm", "uuid");
+        if (!g_str_has_prefix(uuid, "part") || is_kept(last_of(*holder)))
+            return TRUE;
+    }
+    return !*holders && is_kept(disk);
+}
+
+gboolean lun_is_claimed(const char *path)
+{
+    g_autofree char *device = g_file_read_link(path, NULL);
+    return device && is_claimed(last_of(device));
+}
+
+/* A VM that started before there was a map has one of its paths. */
+gboolean lun_is_used(const Lun *lun)
+{
+    for (guint i = 0; lun->map && i < lun->paths->len; i++) {
+        g_autofree char *path = g_build_filename("/dev", lun->paths->pdata[i], NULL);
+        if (is_open(path))
+            return TRUE;
+    }
+    g_autofree char *device = g_build_filename("/dev", device_of(lun), NULL);
+    return is_claimed(device_of(lun)) || is_open(device);
+}
+
+/* Local disks may be SAS too. Only an array has groups of ports (TPGS in SPC's INQUIRY data).
+ */
+static gboolean is_of_array(const char *disk)
+{
+    enum { TPGS_BYTE = 5, TPGS_BITS = 0x30 };
+    g_autofree char *path = g_build_filename(disk, "device/inquiry", NULL), *data = NULL;
+    gsize length = 0;
+    return g_file_get_contents(path, &data, &length, NULL) && length > TPGS_BYTE &&
+           (data[TPGS_BYTE] & TPGS_BITS);
+}
+
+/* Its device is a controller; or, with NVMe's own multipath, a subsystem of controllers. */
+static gboolean is_on_fabric(const char *disk)
+{
+    g_auto(GStrv) own = find("%s/device/transport", disk);
+    g_auto(GStrv) all = find("%s/device/nvme*/transport", disk);
+    for (char **transport = *own ? own : all; *transport; transport++)
+        if (!word_is(*transport, NULL, NULL, "pcie"))
+            return TRUE;
+    return FALSE;
+}
+
+gboolean lun_entry_is_remote(const char *entry)
+{
+    g_autofree char *place = realpath(entry, NULL);
+    if (!place)
+        return FALSE;
+    g_autofree char *disk =
+        word_is(place, "partition", NULL, "") ? g_strdup(place) : g_path_get_dirname(place);
+    g_autofree char *uuid = read_word(disk, "dm", "uuid");
+    g_auto(GStrv) below = find("%s/slaves/*", disk);
+    for (char **one = below; *one; one++)
+        if (lun_entry_is_remote(*one))
+            return TRUE;
+    return strstr(disk, "/session") || strstr(disk, "/rport-") || strstr(uuid, "mpath-") ||
+           is_of_array(disk) || is_on_fabric(disk);
+}
+
+gboolean lun_is_remote(const char *device)
+{
+    struct stat status;
+    if (stat(device, &status) < 0 || !S_ISBLK(status.st_mode))
+        return FALSE;
+    g_autofree char *entry =
+        g_strdup_printf("/sys/dev/block/%u:%u", major(status.st_rdev), minor(status.st_rdev));
+    return lun_entry_is_remote(entry);
+}
+
+/* ---- links ---- */
+
+static void put_link(const char *directory, const Lun *lun)
+{
+    g_autofree char *path = g_build_filename(directory, lun->name, NULL);
+    g_autofree char *device = g_build_filename("/dev", device_of(lun), NULL);
+    g_autofree char *present = g_file_read_link(path, NULL);
+    g_autofree char *next = g_strdup_printf("%s/.%d", directory, (int)gettid());
+    if (g_strcmp0(present, device) != 0 && symlink(device, next) == 0 && rename(next, path) < 0)
+        (void)unlink(next);
+}
+
+void lun_link_all(const char *storage, const char *target, const GPtrArray *luns)
+{
+    g_autofree char *directory = g_build_filename(LUN_LINKS, storage, NULL);
+    g_autofree char *note = g_build_filename(directory, TARGET, NULL);
+    g_auto(GStrv) links = find("%s/" PREFIX "*", directory);
+    for (char **link = links; *link; link++)
+        if (!luns || !lun_find(luns, last_of(*link)))
+            (void)unlink(*link);
+    if (!luns) {
+        (void)unlink(note);
+        (void)rmdir(directory);
+        return;
+    }
+    (void)g_mkdir_with_parents(STORAGE_DEVICES, 0700);
+    (void)directory_make(directory, NULL);
+    if (!word_is(directory, TARGET, NULL, target))
+        (void)g_file_set_contents(note, target, -1, NULL);
+    for (guint i = 0; i < luns->len; i++)
+        put_link(directory, luns->pdata[i]);
+}
+
+gboolean lun_is_path(const char *path)
+{
+    return path && g_str_has_prefix(path, LUN_LINKS "/");
+}
+
+/* The SAN may have given the LUN's number to another disk since the kernel last asked. */
+gboolean lun_check_link(const char *path, GError **error)
+{
+    g_autofree char *directory = g_path_get_dirname(path);
+    g_autofree char *target = read_word(directory, TARGET, NULL);
+    g_autoptr(GPtrArray) before = lun_list(target);
+    const Lun *lun = lun_find(before, last_of(path));
+    if (lun)
+        lun_refresh(lun);
+    g_autoptr(GPtrArray) luns = lun_list(target);
+    lun = lun_find(luns, last_of(path));
+    if (!lun || !g_file_test(path, G_FILE_TEST_IS_SYMLINK))
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                         "this node does not see %s:%s: 'gantry storage show %s' lists the "
+                         "LUNs that it has",
+                         last_of(directory), last_of(path), last_of(directory));
+    put_link(directory, lun);
+    return TRUE;
+}
+
+char *lun_path_of_volume(const char *volume)
+{
+    g_auto(GStrv) names = g_strsplit(volume, ":", 2);
+    return g_regex_match_simple("^[A-Za-z][^/:]*:" PREFIX "[^/]+$", volume, 0, 0)
+               ? g_build_filename(LUN_LINKS, names[0], names[1], NULL)
+               : NULL;
+}
+
+json_t *lun_linked_volumes(void)
+{
+    json_t *volumes = json_array();
+    g_auto(GStrv) links = find(LUN_LINKS "/*/" PREFIX "*");
+    for (char **link = links; *link; link++)
+        json_array_append_new(
+            volumes, wire_string(g_strdelimit(*link + strlen(LUN_LINKS "/"), "/", ':')));
+    return volumes;
+}

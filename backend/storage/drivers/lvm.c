@@ -1,0 +1,546 @@
+/* Storages of the kind `lvm`: a volume group whose volumes take all their space at once, on one
+ * node or on a device that several nodes share.
+ *
+ *   GROUP/vm-101-disk-0              the volume, at /dev/GROUP/vm-101-disk-0 while it is active
+ *   GROUP/vm-101-disk-0.NODE.part    extents that are being zeroed or filled for it
+ *
+ * LVM's metadata allows one writer, so on a shared group every change is made under the
+ * cluster's lock (lock.h). Zeroing and copying are not. lvm_active.h says when a volume is
+ * active. Volumes that have neither a guest's number in their name nor LVM_TAG are the node's
+ * own, and nobody's business here.
+ */
+#include "backend/storage/device.h"
+#include "backend/storage/drivers/lun.h"
+#include "backend/storage/drivers/lvm_active.h"
+#include "backend/storage/drivers/lvm_tool.h"
+#include "backend/storage/lock.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/fs.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#define VOLUME_FIELDS "lv_name,lv_size,lv_attr,lv_tags"
+#define GROUP_FIELDS  "vg_size,vg_free,vg_extent_size,vg_uuid,vg_tags,vg_missing_pv_count"
+#define HINTS         "/run/lvm/hints"
+
+enum { ZERO_PIECE = 1 << 28 /* bytes; nobody can be killed in the middle of one */ };
+
+extern const StorageDriver storage_driver_lvm;
+
+static gboolean is_shared(const StoragePlace *place)
+{
+    return wire_get_boolean(place->parameters, "shared", FALSE);
+}
+
+/* ---- changing the metadata ---- */
+
+/* The right to change a group. That of a local one is a lock on this node alone, as it takes
+ * two commands to grow a volume. */
+typedef struct {
+    const StoragePlace *place;
+    StorageLock *lock;
+} Change;
+
+static void change_end(Change *change)
+{
+    if (change->lock)
+        lvm_await_changes();
+    storage_lock_release(change->lock);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Change, change_end)
+
+/* A killed holder's command may still run. */
+static gboolean change_begin(Change *change, const StoragePlace *place, GError **error)
+{
+    g_autofree char *name = g_strconcat("lvm-", lvm_group(place), NULL);
+    *change = (Change){place, storage_lock_take(name, is_shared(place), error)};
+    if (change->lock)
+        lvm_await_changes();
+    else
+        g_prefix_error(error, "storage %s is not changed: ", place->name);
+    return change->lock != NULL;
+}
+
+static gboolean change_run(const Change *change, const char *const *argv, GError **error)
+{
+    gboolean leased = is_shared(change->place);
+    guint seconds = leased ? storage_lock_seconds_left(change->lock) : 0;
+    if (leased && !seconds)
+        return wire_fail(error, WIRE_ERROR_TIMEOUT,
+                         "storage %s is too slow to be changed within %d s: check its device",
+                         change->place->name, STORAGE_LOCK_SECONDS);
+    return lvm_change(change->place, seconds, argv, error);
+}
+#define CHANGE_RUN(change, error, ...)                                                         \
+    change_run(change, (const char *const[]){__VA_ARGS__, NULL}, error)
+
+static gboolean change_once(const StoragePlace *place, const char *const *argv, GError **error)
+{
+    g_auto(Change) change = {0};
+    return change_begin(&change, place, error) && change_run(&change, argv, error);
+}
+#define CHANGE(place, error, ...)                                                              \
+    change_once(place, (const char *const[]){__VA_ARGS__, NULL}, error)
+
+/* ---- the group ---- */
+
+static gboolean has_tag(const json_t *row, const char *field)
+{
+    g_auto(GStrv) tags = g_strsplit(lvm_text(row, field), ",", -1);
+    return g_strv_contains((const char **)tags, LVM_TAG);
+}
+
+static gboolean check_group_name(const StoragePlace *place, GError **error)
+{
+    return g_regex_match_simple("^[A-Za-z0-9][A-Za-z0-9_.+-]*$", lvm_group(place),
+                                G_REGEX_DOLLAR_ENDONLY, 0) ||
+           wire_fail_field(error, WIRE_ERROR_PARAMS, "group",
+                           "'%s' is no name for a volume group", lvm_group(place));
+}
+
+static json_t *report_group(const StoragePlace *place, GError **error)
+{
+    g_autoptr(json_t) rows = lvm_report(place, "vgs", GROUP_FIELDS, lvm_group(place), error);
+    json_t *row = json_array_get(rows, 0);
+    gboolean whole = row && lvm_number(row, "vg_missing_pv_count") == 0;
+    if (rows && !whole)
+        wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
+                       "storage %s: a disk of the volume group %s is missing: see pvs",
+                       place->name, lvm_group(place));
+    return whole ? json_incref(row) : NULL;
+}
+
+/* Its row, a new reference. LVM reads only the disks that its hints list, and so misses one
+ * that another node has made part of a group, until the hints are made anew. */
+static json_t *find_group(const StoragePlace *place, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    json_t *row = report_group(place, &failure);
+    if (row)
+        return row;
+    if (is_shared(place) && wire_error_code(failure) == WIRE_ERROR_UNAVAILABLE &&
+        unlink(HINTS) == 0)
+        return report_group(place, error);
+    g_propagate_error(error, g_steal_pointer(&failure));
+    return NULL;
+}
+
+/* Plain ones, also with RAID or a cache; see lv_attr in lvs(8). */
+static gboolean is_volume(const json_t *row)
+{
+    const char *name = lvm_text(row, "lv_name"), type = *lvm_text(row, "lv_attr");
+    return type && strchr("-rRmMoC", type) && !g_str_has_suffix(name, STORAGE_TOOL_PART) &&
+           (has_tag(row, "lv_tags") || g_regex_match_simple("^(vm|base)-[0-9]+-", name, 0, 0));
+}
+
+static json_t *read_volumes(const StoragePlace *place, GError **error)
+{
+    return lvm_report(place, "lvs", VOLUME_FIELDS, lvm_group(place), error);
+}
+
+/* Two nodes that each take a shared group for their own destroy it. */
+static gboolean check_local(const StoragePlace *place, GError **error)
+{
+    g_autoptr(json_t) rows = lvm_report(place, "vgs", "pv_name", lvm_group(place), error);
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const char *device = lvm_text(json_array_get(rows, i), "pv_name");
+        if (lun_is_remote(device))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "shared",
+                                   "storage %s is on %s, a disk of a SAN: say --shared, or "
+                                   "--shared=no if no other node ever sees that disk",
+                                   place->name, device);
+    }
+    return rows != NULL;
+}
+
+/* Without autoactivation the node would come up without its own volumes, or not at all. */
+static gboolean check_shareable(const StoragePlace *place, GError **error)
+{
+    enum { OPEN = 5 }; /* in lv_attr */
+    g_autoptr(json_t) rows = read_volumes(place, error);
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const char *attributes = lvm_text(row, "lv_attr");
+        if (strlen(attributes) > OPEN && attributes[OPEN] == 'o' && !is_volume(row) &&
+            !has_tag(row, "lv_tags"))
+            return wire_fail_field(error, WIRE_ERROR_STATE, "shared",
+                                   "the volume group %s can't be shared: this node uses its "
+                                   "volume %s, which would no longer be activated at boot",
+                                   lvm_group(place), lvm_text(row, "lv_name"));
+    }
+    return rows != NULL;
+}
+
+/* Each node sees to this itself: the storage may have been added on another, or unchecked. */
+static gboolean adopt_group(const StoragePlace *place, const json_t *group, GError **error)
+{
+    if (!json_object_get(place->parameters, "shared"))
+        return check_local(place, error);
+    /* Else each node activates all volumes when it boots. */
+    return !is_shared(place) || has_tag(group, "vg_tags") ||
+           (check_shareable(place, error) &&
+            CHANGE(place, error, "vgchange", "--setautoactivation", "n", "--addtag", LVM_TAG,
+                   lvm_group(place)));
+}
+
+/* As find_group(), and it records whether the storage works on this node. */
+static json_t *read_group(const StoragePlace *place, GError **error)
+{
+    if (!check_group_name(place, error))
+        return NULL;
+    g_autoptr(json_t) row = find_group(place, error);
+    gboolean works = row && (lvm_active_works(place) || adopt_group(place, row, error));
+    lvm_active_register(place, works ? lvm_text(row, "vg_uuid") : NULL);
+    return works ? g_steal_pointer(&row) : NULL;
+}
+
+static gboolean lvm_activate(const StoragePlace *place, GError **error)
+{
+    g_autoptr(json_t) group = read_group(place, error);
+    return group != NULL;
+}
+
+/* As that happens all the time, it also deactivates what tasks have left active. */
+static gboolean lvm_measure(const StoragePlace *place, StorageRoom *room, GError **error)
+{
+    g_autoptr(json_t) group = read_group(place, error);
+    if (!group)
+        return FALSE;
+    lvm_active_release_all(place);
+    guint64 total = (guint64)lvm_number(group, "vg_size");
+    *room =
+        (StorageRoom){.total = total, .used = total - (guint64)lvm_number(group, "vg_free")};
+    return TRUE;
+}
+
+static gboolean lvm_deactivate(const StoragePlace *place, GError **error)
+{
+    lvm_active_release_all(place);
+    lvm_active_register(place, NULL);
+    return TRUE;
+}
+
+static void lvm_offer(const StoragePlace *place, json_t *offers)
+{
+    g_autoptr(json_t) rows = lvm_report(place, "vgs", "vg_name", NULL, NULL);
+    json_t *groups = json_array();
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        json_array_append_new(groups,
+                              wire_string(lvm_text(json_array_get(rows, i), "vg_name")));
+    json_object_set_new(offers, "group", groups);
+    json_object_set_new(offers, "base", lun_linked_volumes());
+}
+
+/* ---- a new storage ---- */
+
+/* vgcreate asks before it overwrites anything that it recognises, and gets no answer. */
+static gboolean create_group(const StoragePlace *place, const char *base, GError **error)
+{
+    g_autofree char *device = *base == '/' ? g_strdup(base) : lun_path_of_volume(base);
+    if (!device)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "base",
+                               "'%s' is neither a device nor a LUN: say /dev/NAME, or "
+                               "STORAGE:LUN as 'gantry storage show' lists them",
+                               base);
+    if (!storage_device_hold(device, error))
+        return FALSE;
+    g_autofree char *link = lun_is_path(device) ? g_file_read_link(device, NULL) : NULL;
+    return CHANGE(place, error, "vgcreate", "--setautoactivation", "n", "--addtag", LVM_TAG,
+                  lvm_group(place), link ? link : device);
+}
+
+/* The group is not registered before it has passed: it may be the node's own. */
+static gboolean lvm_set_up(const StoragePlace *place, GError **error)
+{
+    const char *base = wire_get_string(place->parameters, "base", NULL);
+    if (!check_group_name(place, error))
+        return FALSE;
+    g_autoptr(json_t) group = find_group(place, base ? NULL : error);
+    if (group && base && !has_tag(group, "vg_tags"))
+        return wire_fail_field(error, WIRE_ERROR_STATE, "group",
+                               "there is a volume group %s already: choose another name for "
+                               "the new one, or leave out --base to use that one",
+                               lvm_group(place));
+    return group ? adopt_group(place, group, error) : base && create_group(place, base, error);
+}
+
+/* ---- its volumes ---- */
+
+static gboolean lvm_list(const StoragePlace *place, StorageListing *listing, GError **error)
+{
+    g_autoptr(json_t) rows = read_volumes(place, error);
+    if (!rows)
+        return FALSE;
+    *listing = (StorageListing){
+        .volumes = g_ptr_array_new_with_free_func((GDestroyNotify)storage_volume_free)};
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        if (!is_volume(row))
+            continue;
+        listing->more = listing->volumes->len >= STORAGE_VOLUMES_MAX;
+        if (listing->more)
+            break;
+        StorageVolume *volume = g_new0(StorageVolume, 1);
+        volume->name = g_strdup(lvm_text(row, "lv_name"));
+        volume->format = "raw";
+        volume->size = volume->allocation = (guint64)lvm_number(row, "lv_size");
+        g_ptr_array_add(listing->volumes, volume);
+    }
+    g_ptr_array_sort(listing->volumes, storage_volume_compare);
+    return TRUE;
+}
+
+static gboolean read_size(const StoragePlace *place, const char *volume, guint64 *size,
+                          GError **error)
+{
+    g_autoptr(json_t) rows = read_volumes(place, error);
+    const json_t *row = lvm_find_row(rows, volume);
+    if (rows && !is_volume(row))
+        return wire_fail(error, WIRE_ERROR_NOT_FOUND, "storage %s has no volume '%s'",
+                         place->name, volume);
+    *size = (guint64)lvm_number(row, "lv_size");
+    return rows != NULL;
+}
+
+/* The volume stays inactive: see device.h. */
+static gboolean lvm_locate(const StoragePlace *place, const char *volume,
+                           StorageAddress *address, GError **error)
+{
+    guint64 size = 0;
+    if (!storage_tool_check_name(place, volume, error) ||
+        !read_size(place, volume, &size, error))
+        return FALSE;
+    *address = (StorageAddress){STORAGE_AT_BLOCK, lvm_device(place, volume), NULL, STORAGE_RAW};
+    return TRUE;
+}
+
+/* ---- removing ---- */
+
+static gboolean remove_volume(const StoragePlace *place, const char *name, GError **error)
+{
+    g_autofree char *full = lvm_full_name(place, name);
+    g_autoptr(GError) failure = NULL;
+    g_autofree char *device = lvm_device(place, name);
+    if (!lvm_active_reserve(device, error))
+        return FALSE;
+    if (CHANGE(place, &failure, "lvremove", "--yes", full) ||
+        g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
+        return TRUE;
+    g_propagate_error(error, g_steal_pointer(&failure));
+    return FALSE;
+}
+
+/* With its part go all others that killed processes of this node have left, as no listing shows
+ * the space that they take. */
+static gboolean clear(const StoragePlace *place, const char *volume, gboolean whole,
+                      GError **error)
+{
+    g_autofree char *own = storage_tool_part(volume), *ending = storage_tool_part("");
+    lvm_await_changes();
+    g_autoptr(json_t) rows =
+        storage_tool_check_name(place, volume, error) ? read_volumes(place, error) : NULL;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const char *name = lvm_text(row, "lv_name");
+        g_autofree char *device = lvm_device(place, name);
+        if (g_str_equal(name, own) || (whole && g_str_equal(name, volume) && is_volume(row))) {
+            if (!remove_volume(place, name, error))
+                return FALSE;
+        } else if (g_str_has_suffix(name, ending) && has_tag(row, "lv_tags") &&
+                   !lvm_active_is_held(device)) {
+            (void)remove_volume(place, name, NULL);
+        }
+    }
+    return rows != NULL;
+}
+
+static gboolean lvm_sweep(const StoragePlace *place, const char *volume, GError **error)
+{
+    return clear(place, volume, FALSE, error);
+}
+
+static gboolean lvm_release(const StoragePlace *place, const char *volume, GError **error)
+{
+    return clear(place, volume, TRUE, error);
+}
+
+/* ---- making ---- */
+
+/* The device does it by itself if it can, and without taking space if it is thin. Else the
+ * kernel writes zeros. 0, or an errno. */
+static int zero_device(const char *path)
+{
+    guint64 size = 0;
+    int device = open(path, O_WRONLY | O_CLOEXEC);
+    int problem = device < 0 || ioctl(device, BLKGETSIZE64, &size) < 0 ? errno : 0;
+    for (guint64 at = 0; at < size && !problem; at += ZERO_PIECE) {
+        guint64 range[2] = {at, MIN(size - at, ZERO_PIECE)};
+        if (fallocate(device, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)range[0],
+                      (off_t)range[1]) < 0 &&
+            ioctl(device, BLKZEROOUT, range) < 0)
+            problem = errno;
+    }
+    if (!problem && fsync(device) < 0)
+        problem = errno;
+    if (device >= 0)
+        (void)close(device);
+    return problem;
+}
+
+/* The part of that volume, active and all zeros: its extents were other guests'. */
+static gboolean create_part(const StoragePlace *place, const char *volume, guint64 size,
+                            GError **error)
+{
+    g_autofree char *name = storage_tool_part(volume), *device = lvm_device(place, name);
+    g_autofree char *text = g_strdup_printf("%" G_GUINT64_FORMAT "b", (size + 511) / 512 * 512);
+    g_autoptr(json_t) group = lvm_sweep(place, volume, error) ? read_group(place, error) : NULL;
+    if (!group ||
+        !storage_room_suffices(place, (guint64)lvm_number(group, "vg_free"),
+                               &(VolumeSpec){.size = size}, error) ||
+        !lvm_active_reserve(device, error) ||
+        !CHANGE(place, error, "lvcreate", "--yes", "--wipesignatures", "y",
+                "--setautoactivation", "n", "--addtag", LVM_TAG, "--size", text, "--name", name,
+                lvm_group(place)) ||
+        !storage_tool_await_device(device, error))
+        return FALSE;
+    int problem = zero_device(device);
+    return !problem ||
+           wire_fail(error, WIRE_ERROR_STORAGE, "storage %s: %s can't be zeroed: %s",
+                     place->name, volume, g_strerror(problem));
+}
+
+static gboolean lvm_begin(const StoragePlace *place, const VolumeSpec *spec,
+                          StorageHandle *part, GError **error)
+{
+    if (!create_part(place, spec->name, spec->size, error))
+        return FALSE;
+    char *name = storage_tool_part(spec->name);
+    *part = (StorageHandle){&storage_driver_lvm,
+                            *place,
+                            name,
+                            {STORAGE_AT_BLOCK, lvm_device(place, name), NULL, STORAGE_RAW}};
+    return TRUE;
+}
+
+static gboolean lvm_commit(const StorageHandle *part, const VolumeSpec *spec, GError **error)
+{
+    const StoragePlace *place = &part->place;
+    g_autofree char *device = lvm_device(place, spec->name);
+    return lvm_active_reserve(device, error) &&
+           CHANGE(place, error, "lvrename", lvm_group(place), part->volume, spec->name) &&
+           storage_tool_await_device(device, error);
+}
+
+static gboolean lvm_clone(const StoragePlace *place, const StorageAddress *from,
+                          const char *snapshot, const VolumeSpec *spec, const Job *job,
+                          char **clone, GError **error)
+{
+    return storage_tool_make(&storage_driver_lvm, place, from, snapshot, spec, job, clone,
+                             error);
+}
+
+static gboolean lvm_allocate(const StoragePlace *place, const VolumeSpec *spec, char **volume,
+                             GError **error)
+{
+    return lvm_clone(place, NULL, NULL, spec, NULL, volume, error);
+}
+
+/* ---- growing ---- */
+
+/* The volume gets exactly the extents of its part, so it never has one that is not zeroed, at
+ * whatever moment this is killed. */
+static gboolean append_part(const StoragePlace *place, const char *volume, guint64 size,
+                            GError **error)
+{
+    g_autofree char *name = storage_tool_part(volume), *part = lvm_full_name(place, name);
+    g_autofree char *full = lvm_full_name(place, volume);
+    g_autofree char *text = g_strdup_printf("%" G_GUINT64_FORMAT "b", (size + 511) / 512 * 512);
+    g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+    g_auto(Change) change = {0};
+    g_autoptr(json_t) segments = change_begin(&change, place, error)
+                                     ? lvm_report(place, "lvs", "seg_pe_ranges", part, error)
+                                     : NULL;
+    if (!segments)
+        return FALSE;
+    g_strv_builder_add_many(builder, "lvextend", "--size", text, full, NULL);
+    for (size_t i = 0; i < json_array_size(segments); i++)
+        g_strv_builder_add(builder, lvm_text(json_array_get(segments, i), "seg_pe_ranges"));
+    g_auto(GStrv) argv = g_strv_builder_end(builder);
+    return CHANGE_RUN(&change, error, "lvremove", "--yes", part) &&
+           change_run(&change, (const char *const *)argv, error);
+}
+
+static gboolean lvm_resize(const StorageHandle *volume, guint64 size, GError **error)
+{
+    const StoragePlace *place = &volume->place;
+    guint64 now = 0;
+    if (!lvm_active_reserve(volume->address.path, error) ||
+        !read_size(place, volume->volume, &now, error))
+        return FALSE;
+    g_autoptr(json_t) group = read_group(place, error);
+    if (!group)
+        return FALSE;
+    if (size + (guint64)lvm_number(group, "vg_extent_size") <= now)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "size",
+                               "%s:%s is larger than that, and can't be made smaller: what is "
+                               "at its end would be lost",
+                               place->name, volume->volume);
+    /* It may have grown before a crash, with the QEMU that has it open still to be told. */
+    if (size <= now || (create_part(place, volume->volume, size - now, error) &&
+                        append_part(place, volume->volume, size, error)))
+        return TRUE;
+    (void)lvm_sweep(place, volume->volume, NULL);
+    return FALSE;
+}
+
+/* ---- the table ---- */
+
+static const char *lvm_refusal(StorageAct act)
+{
+    return act & (STORAGE_CAN_SNAPSHOT | STORAGE_CAN_ROLL_BACK | STORAGE_CAN_LINKED_CLONE)
+               ? "snapshots of thick LVM volumes slow down every write, break when they fill "
+                 "up, and are unsafe on a shared device. Make a backup, or move the disk to a "
+                 "storage with snapshots"
+               : NULL;
+}
+
+static const StorageAbility abilities[] = {
+    {STORAGE_RAW,
+     STORAGE_CAN_CREATE | STORAGE_CAN_RESIZE | STORAGE_CAN_CLONE | STORAGE_CAN_MOVE |
+         STORAGE_CAN_DELETE,
+     STORAGE_CAN_RESIZE | STORAGE_CAN_MOVE},
+};
+
+const StorageDriver storage_driver_lvm = {
+    .kind = "lvm",
+    .label = "LVM volume group",
+    .parameters = "group shared base",
+    .needed = 1,
+    .contents = STORAGE_IMAGES,
+    .abilities = abilities,
+    .ability_count = G_N_ELEMENTS(abilities),
+    .refusal = lvm_refusal,
+    .set_up = lvm_set_up,
+    .activate = lvm_activate,
+    .deactivate = lvm_deactivate,
+    .measure = lvm_measure,
+    .marker = lvm_active_marker,
+    .offer = lvm_offer,
+    .list = lvm_list,
+    .locate = lvm_locate,
+    .volume_at = lvm_volume_at,
+    .where = lvm_where,
+    .name = lvm_name,
+    .allocate = lvm_allocate,
+    .sweep = lvm_sweep,
+    .release = lvm_release,
+    .resize = lvm_resize,
+    .snapshots = storage_device_snapshots,
+    .clone = lvm_clone,
+    .begin = lvm_begin,
+    .commit = lvm_commit,
+};

@@ -1,0 +1,287 @@
+#include "backend/storage/drivers/lvm_active.h"
+
+#include "backend/base/io.h"
+#include "backend/storage/device.h"
+#include "backend/storage/drivers/lvm_tool.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* No volume's name begins so. */
+#define SHARED  "+shared"
+#define OFFLINE "+offline"
+
+enum { START_SECONDS = 600 /* a QEMU that has not opened its disks by then never will */ };
+
+/* A volume of a registered group. */
+typedef struct {
+    char *group, *name;
+    char *file; /* below STORAGE_DEVICES */
+} Volume;
+
+static void volume_clear(Volume *volume)
+{
+    g_free(volume->group);
+    g_free(volume->name);
+    g_free(volume->file);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Volume, volume_clear)
+
+static char *file_of(const char *group, const char *name)
+{
+    return g_build_filename(STORAGE_DEVICES, group, name, NULL);
+}
+
+static gboolean has_file(const char *group, const char *name)
+{
+    g_autofree char *file = file_of(group, name);
+    return access(file, F_OK) == 0;
+}
+
+static gboolean parse(const char *path, Volume *volume)
+{
+    if (!path || !g_str_has_prefix(path, "/dev/"))
+        return FALSE;
+    g_auto(GStrv) parts = g_strsplit(path + strlen("/dev/"), "/", -1);
+    if (g_strv_length(parts) != 2 || !g_ascii_isalnum(*parts[0]) ||
+        !g_ascii_isalnum(*parts[1]) || !has_file(parts[0], NULL))
+        return FALSE;
+    *volume = (Volume){g_strdup(parts[0]), g_strdup(parts[1]), file_of(parts[0], parts[1])};
+    return TRUE;
+}
+
+/* ---- groups ---- */
+
+/* NULL removes it. */
+static void set_flag(const StoragePlace *place, const char *name, const char *text)
+{
+    g_autofree char *flag = file_of(lvm_group(place), name), *present = NULL;
+    if (!text)
+        (void)unlink(flag);
+    else if (!g_file_get_contents(flag, &present, NULL, NULL) || !g_str_equal(present, text))
+        (void)g_file_set_contents(flag, text, -1, NULL);
+}
+
+void lvm_active_register(const StoragePlace *place, const char *uuid)
+{
+    g_autofree char *directory = file_of(lvm_group(place), NULL);
+    if (uuid) {
+        (void)g_mkdir_with_parents(directory, 0700);
+        set_flag(place, SHARED,
+                 wire_get_boolean(place->parameters, "shared", FALSE) ? uuid : NULL);
+    }
+    set_flag(place, OFFLINE, uuid ? NULL : "");
+}
+
+gboolean lvm_active_works(const StoragePlace *place)
+{
+    const char *group = lvm_group(place);
+    return has_file(group, NULL) && !has_file(group, OFFLINE) &&
+           has_file(group, SHARED) == wire_get_boolean(place->parameters, "shared", FALSE);
+}
+
+gboolean lvm_active_marker(const StoragePlace *place, const char *fresh, char **marker,
+                           GError **error)
+{
+    g_autofree char *flag = file_of(lvm_group(place), SHARED);
+    return g_file_get_contents(flag, marker, NULL, error);
+}
+
+gboolean lvm_active_is_reached(const char *path)
+{
+    g_auto(Volume) volume = {0};
+    return parse(path, &volume) && has_file(volume.group, SHARED) &&
+           !has_file(volume.group, OFFLINE);
+}
+
+gboolean lvm_active_is_shared(const char *path)
+{
+    g_auto(Volume) volume = {0};
+    return parse(path, &volume) && has_file(volume.group, SHARED);
+}
+
+char *lvm_active_group_on(const char *device)
+{
+    g_autoptr(json_t) rows =
+        lvm_report(&(StoragePlace){device, NULL}, "pvs", "vg_name,vg_tags", device, NULL);
+    const char *group = lvm_text(json_array_get(rows, 0), "vg_name");
+    g_auto(GStrv) tags = g_strsplit(lvm_text(json_array_get(rows, 0), "vg_tags"), ",", -1);
+    return *group && (has_file(group, NULL) || g_strv_contains((const char **)tags, LVM_TAG))
+               ? g_strdup(group)
+               : NULL;
+}
+
+/* ---- deactivating ---- */
+
+/* The volume's file with that lock, or -1. Whoever deactivates a volume unlinks the file. */
+static int open_locked(const Volume *volume, int operation)
+{
+    for (;;) {
+        struct stat status;
+        int file = open(volume->file, O_RDWR | O_CREAT | O_CLOEXEC, 0600), result;
+        if (file < 0)
+            return -1;
+        while ((result = flock(file, operation)) < 0 && errno == EINTR)
+            ;
+        if (result == 0 && fstat(file, &status) == 0 && status.st_nlink > 0)
+            return file;
+        (void)close(file);
+        if (result < 0)
+            return -1;
+    }
+}
+
+static gboolean is_starting(int file)
+{
+    char text[32] = "";
+    return pread(file, text, sizeof text - 1, 0) > 0 &&
+           g_ascii_strtoll(text, NULL, 10) > g_get_monotonic_time();
+}
+
+/* The device mapper doubles the dashes of both names. */
+static char *mapping_of(const Volume *volume)
+{
+    g_autoptr(GString) group = g_string_new(volume->group), name = g_string_new(volume->name);
+    (void)g_string_replace(group, "-", "--", 0);
+    (void)g_string_replace(name, "-", "--", 0);
+    return g_strconcat(group->str, "-", name->str, NULL);
+}
+
+/* Not by LVM, which reads all disks first, and does not know the mapping of a volume that
+ * another node has removed or made anew. Only it can take down the layers of RAID or a cache.
+ */
+static gboolean deactivate(const Volume *volume, const char *path)
+{
+    const StoragePlace place = {volume->group, NULL};
+    g_autofree char *full = g_strconcat(volume->group, "/", volume->name, NULL);
+    g_autofree char *mapping = mapping_of(volume);
+    g_autofree char *layers = g_strconcat("/dev/mapper/", mapping, "_*", NULL);
+    glob_t found = {0};
+    if (access(path, F_OK) != 0)
+        return TRUE;
+    gboolean layered = glob(layers, GLOB_NOSORT, NULL, &found) == 0;
+    globfree(&found);
+    if (layered ? !LVM_RUN(&place, NULL, NULL, "lvchange", "--activate", "n", full)
+                : !LVM_RUN(&place, NULL, NULL, "dmsetup", "remove", mapping))
+        return FALSE;
+    (void)unlink(path);
+    return TRUE;
+}
+
+static void release(const Volume *volume, const char *path)
+{
+    int file = open_locked(volume, LOCK_EX | LOCK_NB);
+    if (file < 0)
+        return;
+    if (!is_starting(file) && deactivate(volume, path))
+        (void)unlink(volume->file);
+    (void)close(file);
+}
+
+void lvm_active_release(const char *path)
+{
+    g_auto(Volume) volume = {0};
+    if (parse(path, &volume) && access(volume.file, F_OK) == 0)
+        release(&volume, path);
+}
+
+/* One question for all, as most of them are the disks of running VMs. */
+static GStrv read_open_mappings(const StoragePlace *place)
+{
+    g_autofree char *output = NULL;
+    (void)LVM_RUN(place, &output, NULL, "dmsetup", "info", "--columns", "--noheadings",
+                  "--options", "name", "--select", "open>0");
+    return g_strsplit_set(output ? output : "", " \n", -1);
+}
+
+void lvm_active_release_all(const StoragePlace *place)
+{
+    g_autofree char *top = file_of(lvm_group(place), NULL);
+    g_autoptr(GDir) directory = g_dir_open(top, 0, NULL);
+    g_auto(GStrv) open_ones = NULL;
+    for (const char *name; directory && (name = g_dir_read_name(directory));) {
+        g_autofree char *path = lvm_device(place, name);
+        g_auto(Volume) volume = {0};
+        if (!parse(path, &volume))
+            continue;
+        g_autofree char *mapping = mapping_of(&volume);
+        if (!open_ones)
+            open_ones = read_open_mappings(place);
+        if (g_strv_contains((const char **)open_ones, mapping))
+            continue;
+        release(&volume, path);
+    }
+}
+
+/* ---- holding ---- */
+
+G_LOCK_DEFINE_STATIC(held);
+static GHashTable *held; /* the paths whose files this process has locked, and never closes */
+
+static gboolean reserve(const Volume *volume, const char *path, GError **error)
+{
+    G_LOCK(held);
+    if (!held)
+        held = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    gboolean good = g_hash_table_contains(held, path);
+    /* A mapping that nobody uses may be out of date. */
+    if (!good && has_file(volume->group, SHARED))
+        release(volume, path);
+    if (!good && open_locked(volume, LOCK_SH) >= 0)
+        good = g_hash_table_add(held, g_strdup(path));
+    G_UNLOCK(held);
+    return good || wire_fail(error, WIRE_ERROR_FAILED, "%s can't be locked", volume->file);
+}
+
+gboolean lvm_active_reserve(const char *path, GError **error)
+{
+    g_auto(Volume) volume = {0};
+    return !parse(path, &volume) || reserve(&volume, path, error);
+}
+
+gboolean lvm_active_hold(const char *path, GError **error)
+{
+    g_auto(Volume) volume = {0};
+    if (!parse(path, &volume))
+        return TRUE;
+    /* A group may also have thin volumes, or the node's own, which are active by themselves. */
+    if (access(path, F_OK) == 0 && access(volume.file, F_OK) != 0 &&
+        !has_file(volume.group, SHARED))
+        return TRUE;
+    g_autofree char *full = g_strconcat(volume.group, "/", volume.name, NULL);
+    const StoragePlace place = {volume.group, NULL};
+    return reserve(&volume, path, error) &&
+           (access(path, F_OK) == 0 || (LVM_RUN(&place, NULL, error, "lvchange", "--activate",
+                                                "y", "--ignoreactivationskip", full) &&
+                                        storage_tool_await_device(path, error)));
+}
+
+gboolean lvm_active_is_held(const char *path)
+{
+    g_auto(Volume) volume = {0};
+    if (!parse(path, &volume))
+        return FALSE;
+    int file = open_locked(&volume, LOCK_EX | LOCK_NB);
+    if (file >= 0)
+        (void)close(file);
+    return file < 0;
+}
+
+void lvm_active_set_starting(const char *path, gboolean starting)
+{
+    g_auto(Volume) volume = {0};
+    int file = parse(path, &volume) ? open(volume.file, O_WRONLY | O_TRUNC | O_CLOEXEC) : -1;
+    if (file < 0)
+        return;
+    g_autofree char *until = g_strdup_printf(
+        "%" G_GINT64_FORMAT, g_get_monotonic_time() + (gint64)START_SECONDS * G_USEC_PER_SEC);
+    if (starting)
+        (void)io_write_text(file, until);
+    (void)close(file);
+}

@@ -1,0 +1,46 @@
+/* drivers/lvm_active - keeps the volumes of the kind lvm active only where they are used.
+ *
+ * An active volume is a mapping in this node's kernel, which knows nothing of what another node
+ * does to the group. One that outlives a resize or a removal there points at other guests'
+ * data.
+ *
+ *   STORAGE_DEVICES/GROUP/           the group is an lvm storage of this node
+ *   STORAGE_DEVICES/GROUP/+shared    other nodes have it too; its text is the group's UUID
+ *   STORAGE_DEVICES/GROUP/+offline   it has failed here, or was removed
+ *   STORAGE_DEVICES/GROUP/VOLUME     Gantry has activated the volume. Its holders have a shared
+ *                                    flock on the file; its text says until when a VM starts
+ *
+ * A volume that somebody else activated stays active until Gantry has used it. path is
+ * /dev/GROUP/VOLUME; for any other, and for NULL, nothing happens. See device.h.
+ */
+#pragma once
+
+#include "backend/storage/driver.h"
+
+/* The tag of a volume that Gantry created, and of a shared group that it uses. */
+#define LVM_TAG "gantry"
+
+/* Records that the storage works on this node, with its group's UUID; NULL: it does not. */
+void lvm_active_register(const StoragePlace *place, const char *uuid);
+/* Whether that was recorded last, with the storage as shared as it is now. */
+gboolean lvm_active_works(const StoragePlace *place);
+/* The driver's marker(): the UUID that was recorded last. */
+gboolean lvm_active_marker(const StoragePlace *place, const char *fresh, char **marker,
+                           GError **error);
+gboolean lvm_active_is_shared(const char *path);
+gboolean lvm_active_is_reached(const char *path); /* shared, and not offline */
+/* The volume group on that device, if it is a storage's on any node; the caller frees it. */
+char *lvm_active_group_on(const char *device);
+
+/* Holds the name of a volume that LVM is about to create or change, without activating it.
+ */
+gboolean lvm_active_reserve(const char *path, GError **error);
+gboolean lvm_active_hold(const char *path, GError **error);
+/* Whether a process holds it. */
+gboolean lvm_active_is_held(const char *path);
+void lvm_active_set_starting(const char *path, gboolean starting);
+
+/* Deactivates it, unless it is held or open. */
+void lvm_active_release(const char *path);
+/* The same for all volumes of the storage. */
+void lvm_active_release_all(const StoragePlace *place);

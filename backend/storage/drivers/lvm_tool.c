@@ -1,0 +1,141 @@
+#include "backend/storage/drivers/lvm_tool.h"
+
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+/* Each change holds it, shared. */
+#define LOCK "/run/gantry-lvm.lock"
+
+#define NOT_BLANK "the device is not blank: if nobody needs its data, run 'wipefs --all' on it"
+
+/* The first that matches counts. */
+static const StorageToolWord known[] = {
+    {"nsufficient free space", WIRE_ERROR_STORAGE, "the volume group is full"},
+    {"duplicate", WIRE_ERROR_UNAVAILABLE,
+     "LVM sees a disk of the volume group more than once: set up multipath for it"},
+    {"Aborted wiping", WIRE_ERROR_STATE, NOT_BLANK},
+    {"is partitioned", WIRE_ERROR_STATE, NOT_BLANK},
+    {"is already in volume group", WIRE_ERROR_STATE, "the device has another volume group"},
+    {"Volume group \"", WIRE_ERROR_UNAVAILABLE,
+     "this node has no such volume group: vgs lists what there is"},
+    {"Failed to find logical volume", WIRE_ERROR_NOT_FOUND, "it is not there"},
+    {"already exists in volume group", WIRE_ERROR_STATE, "it is there already"},
+    {"in use", WIRE_ERROR_BUSY, "a guest or a program has it open"},
+    {"matches existing size", WIRE_ERROR_STATE, "it has that size already"},
+    {"/dev/mapper/control", WIRE_ERROR_UNAVAILABLE, "this node's kernel has no device mapper"},
+    {NULL},
+};
+
+gboolean lvm_run(const StoragePlace *place, const char *const *argv, char **output,
+                 GError **error)
+{
+    return storage_tool_run(place, known, argv, STORAGE_TOOL_LOOK, output, error);
+}
+
+gboolean lvm_change(const StoragePlace *place, guint seconds, const char *const *argv,
+                    GError **error)
+{
+    static const char *const wrapper[] = {"setsid", "-fw", "flock", "-so", LOCK, NULL};
+    g_autofree char *limit = g_strdup_printf("%u", seconds);
+    g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+    int lock = open(LOCK, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (lock >= 0)
+        (void)close(lock);
+    g_strv_builder_addv(builder, (const char **)(gintptr)wrapper);
+    if (seconds)
+        g_strv_builder_add_many(builder, "timeout", "--signal=KILL", limit, NULL);
+    g_strv_builder_addv(builder, (const char **)(gintptr)argv);
+    g_auto(GStrv) all = g_strv_builder_end(builder);
+    return storage_tool_run(place, known, (const char *const *)all, STORAGE_TOOL_CHANGE, NULL,
+                            error);
+}
+
+int lvm_begin_change(void)
+{
+    int lock = open(LOCK, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+    while (lock >= 0 && flock(lock, LOCK_SH) < 0 && errno == EINTR)
+        ;
+    return lock;
+}
+
+void lvm_await_changes(void)
+{
+    int lock = open(LOCK, O_RDONLY | O_CLOEXEC);
+    if (lock < 0)
+        return;
+    while (flock(lock, LOCK_EX) < 0 && errno == EINTR)
+        ;
+    (void)close(lock);
+}
+
+/* Without that setting its errors are in the table, and not on stderr. */
+json_t *lvm_report(const StoragePlace *place, const char *program, const char *fields,
+                   const char *about, GError **error)
+{
+    g_autofree char *output = NULL;
+    if (!LVM_RUN(place, &output, error, program, "--config", "log/report_command_log=0",
+                 "--reportformat", "json", "--units", "b", "--nosuffix", "--options", fields,
+                 "--", about))
+        return NULL;
+    g_autoptr(json_t) report = json_loads(output, 0, NULL);
+    json_t *rows = json_object_iter_value(
+        json_object_iter(json_array_get(json_object_get(report, "report"), 0)));
+    if (!json_is_array(rows))
+        return wire_fail_null(error, WIRE_ERROR_FAILED, "storage %s: %s answers no table",
+                              place->name, program);
+    return json_incref(rows);
+}
+
+const json_t *lvm_find_row(const json_t *rows, const char *volume)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        if (g_str_equal(lvm_text(json_array_get(rows, i), "lv_name"), volume))
+            return json_array_get(rows, i);
+    return NULL;
+}
+
+const char *lvm_text(const json_t *row, const char *field)
+{
+    return wire_get_string(row, field, "");
+}
+
+double lvm_number(const json_t *row, const char *field)
+{
+    return g_ascii_strtod(lvm_text(row, field), NULL);
+}
+
+const char *lvm_group(const StoragePlace *place)
+{
+    return wire_get_string(place->parameters, "group", "");
+}
+
+char *lvm_full_name(const StoragePlace *place, const char *volume)
+{
+    return g_strdup_printf("%s/%s", lvm_group(place), volume);
+}
+
+char *lvm_device(const StoragePlace *place, const char *volume)
+{
+    return g_strdup_printf("/dev/%s/%s", lvm_group(place), volume);
+}
+
+char *lvm_volume_at(const StoragePlace *place, const char *where)
+{
+    g_autofree char *prefix = lvm_device(place, "");
+    return g_str_has_prefix(where, prefix) ? g_strdup(where + strlen(prefix)) : NULL;
+}
+
+char *lvm_where(const StoragePlace *place, const char *volume, StorageFormat format)
+{
+    return lvm_device(place, volume);
+}
+
+char *lvm_name(const VolumeSpec *spec)
+{
+    return g_strdup(spec->name);
+}

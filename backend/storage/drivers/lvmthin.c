@@ -1,0 +1,543 @@
+/* Storages of the kind `lvmthin`: a thin pool of LVM, whose volumes are block devices that take
+ * room when a guest writes. LVM's own programs do the work.
+ *
+ *   GROUP/vm-101-disk-0                the volume, at /dev/GROUP/vm-101-disk-0
+ *   GROUP/snap_vm-101-disk-0_before    its snapshot `before`, as Proxmox VE names them
+ *   GROUP/vm-101-disk-0+next           what a rollback is about to put in the volume's place
+ *   GROUP/vm-101-disk-0.part           a copy that is not whole yet
+ *
+ * Other volumes of the group are nobody's business here.
+ */
+#include "backend/base/error.h"
+#include "backend/storage/block/mapper.h"
+#include "backend/storage/block/thin_map.h"
+#include "backend/storage/drivers/lvm_tool.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define SNAPSHOT "snap_"
+#define NEXT     "+next" /* no volume has that in its name */
+
+extern const StorageDriver storage_driver_lvmthin;
+
+#define FIELDS "lv_name,lv_size,lv_attr,pool_lv,data_percent,metadata_percent,chunk_size"
+
+static const char *parameter(const StoragePlace *place, const char *name)
+{
+    return wire_get_string(place->parameters, name, "");
+}
+
+static char *snapshot_name(const char *volume, const char *snapshot)
+{
+    return g_strdup_printf(SNAPSHOT "%s_%s", volume, snapshot);
+}
+
+/* ---- asking ---- */
+
+/* Of a group or a volume. */
+static json_t *read_rows(const StoragePlace *place, const char *what, GError **error)
+{
+    return lvm_report(place, "lvs", FIELDS, what, error);
+}
+
+/* The pool's volumes, when the changes that a killed task had begun have ended. A namesake in
+ * another pool of the group is somebody else's. */
+static json_t *read_group(const StoragePlace *place, GError **error)
+{
+    lvm_await_changes();
+    json_t *rows = read_rows(place, lvm_group(place), error);
+    for (size_t i = json_array_size(rows); i-- > 0;)
+        if (!g_str_equal(wire_get_string(json_array_get(rows, i), "pool_lv", ""),
+                         parameter(place, "pool")))
+            (void)json_array_remove(rows, i);
+    return rows;
+}
+
+static gboolean has_row(const json_t *rows, const char *name)
+{
+    return lvm_find_row(rows, name) != NULL;
+}
+
+static gboolean lvmthin_measure(const StoragePlace *place, StorageRoom *room, GError **error)
+{
+    g_autofree char *pool = lvm_full_name(place, parameter(place, "pool"));
+    g_autoptr(json_t) rows = read_rows(place, pool, error);
+    const json_t *row = json_array_get(rows, 0);
+    if (!rows)
+        return FALSE;
+    if (*wire_get_string(row, "lv_attr", "-") != 't')
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "storage %s: %s is no thin pool",
+                         place->name, pool);
+    double size = lvm_number(row, "lv_size"), data = lvm_number(row, "data_percent") / 100;
+    *room = (StorageRoom){.total = (guint64)size,
+                          .used = (guint64)(size * data),
+                          .fullness = MAX(data, lvm_number(row, "metadata_percent") / 100)};
+    return TRUE;
+}
+
+static gboolean lvmthin_activate(const StoragePlace *place, GError **error)
+{
+    StorageRoom room;
+    return lvmthin_measure(place, &room, error);
+}
+
+static gboolean lvmthin_list(const StoragePlace *place, StorageListing *listing, GError **error)
+{
+    g_autoptr(json_t) rows = read_rows(place, lvm_group(place), error);
+    StorageListing found = {0};
+    if (!rows)
+        return FALSE;
+    found.volumes = g_ptr_array_new_with_free_func((GDestroyNotify)storage_volume_free);
+    JSON_EACH (row, rows) {
+        g_autofree char *name = g_strdup(wire_get_string(row, "lv_name", ""));
+        if (g_str_has_suffix(name, NEXT)) {
+            name[strlen(name) - strlen(NEXT)] = '\0';
+            if (has_row(rows, name))
+                continue;
+        }
+        if (strcmp(wire_get_string(row, "pool_lv", ""), parameter(place, "pool")) != 0 ||
+            g_str_has_prefix(name, SNAPSHOT) || g_str_has_suffix(name, STORAGE_TOOL_PART))
+            continue;
+        found.more = found.volumes->len >= STORAGE_VOLUMES_MAX;
+        if (found.more)
+            break;
+        StorageVolume *volume = g_new0(StorageVolume, 1);
+        volume->name = g_steal_pointer(&name);
+        volume->format = "raw";
+        volume->size = (guint64)lvm_number(row, "lv_size");
+        volume->allocation =
+            (guint64)(lvm_number(row, "lv_size") * lvm_number(row, "data_percent") / 100);
+        g_ptr_array_add(found.volumes, volume);
+    }
+    g_ptr_array_sort(found.volumes, storage_volume_compare);
+    *listing = found;
+    return TRUE;
+}
+
+/* The thin pools of all groups: "group" and "pool" are chosen one after the other. */
+static void lvmthin_offer(const StoragePlace *place, json_t *offers)
+{
+    g_autofree char *output = NULL;
+    json_t *groups = json_array(), *pools = json_array();
+    const char *chosen = lvm_group(place);
+    (void)LVM_RUN(place, &output, NULL, "lvs", "--noheadings", "--separator", "/", "--options",
+                  "vg_name,lv_name", "--select", "segtype=thin-pool");
+    g_auto(GStrv) lines = g_strsplit(output ? output : "", "\n", -1);
+    for (size_t i = 0; lines[i]; i++) {
+        char *slash = strchr(g_strstrip(lines[i]), '/');
+        if (!slash)
+            continue;
+        *slash = '\0';
+        json_array_append_new(groups, wire_string(lines[i]));
+        if (!*chosen || strcmp(chosen, lines[i]) == 0)
+            json_array_append_new(pools, wire_string(slash + 1));
+    }
+    json_object_set_new(offers, "group", groups);
+    json_object_set_new(offers, "pool", pools);
+}
+
+/* See StorageAddress.stale_block: that is a pool after lvchange -Zn. */
+static gboolean read_stale_block(const StoragePlace *place, guint64 *bytes, GError **error)
+{
+    enum { ZERO = 7 }; /* in lv_attr, see lvs(8) */
+    g_autofree char *pool = lvm_full_name(place, parameter(place, "pool"));
+    g_autoptr(json_t) rows = read_rows(place, pool, error);
+    const json_t *row = json_array_get(rows, 0);
+    const char *attributes = wire_get_string(row, "lv_attr", "");
+    gboolean zeroes = strlen(attributes) > ZERO && attributes[ZERO] == 'z';
+    *bytes = zeroes ? 0 : (guint64)lvm_number(row, "chunk_size");
+    return rows != NULL;
+}
+
+static gboolean rename_volume(const StoragePlace *place, const char *from, const char *to,
+                              GError **error)
+{
+    return LVM_CHANGE(place, error, "lvrename", lvm_group(place), from, to);
+}
+
+static gboolean activate(const StoragePlace *place, const char *volume, GError **error)
+{
+    g_autofree char *full = lvm_full_name(place, volume);
+    return LVM_RUN(place, NULL, error, "lvchange", "--activate", "y", "--ignoreactivationskip",
+                   full);
+}
+
+/* A rollback has removed the volume, and its successor is whole: whoever comes first gives it
+ * the name, so the result of that is not asked for. */
+static void finish_rollback(const StoragePlace *place, const char *volume)
+{
+    g_autofree char *next = g_strconcat(volume, NEXT, NULL);
+    (void)rename_volume(place, next, volume, NULL);
+}
+
+static gboolean is_between(const json_t *rows, const char *volume)
+{
+    g_autofree char *next = g_strconcat(volume, NEXT, NULL);
+    return has_row(rows, next) && !has_row(rows, volume);
+}
+
+static gboolean lvmthin_locate(const StoragePlace *place, const char *volume,
+                               StorageAddress *address, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    guint64 stale = 0;
+    if (!storage_tool_check_name(place, volume, error))
+        return FALSE;
+    if (!activate(place, volume, &failure)) {
+        g_autoptr(json_t) rows = read_group(place, NULL);
+        if (is_between(rows, volume)) {
+            finish_rollback(place, volume);
+        } else if (!has_row(rows, volume)) {
+            return wire_pass(error, &failure);
+        }
+    }
+    if ((failure && !activate(place, volume, error)) || !read_stale_block(place, &stale, error))
+        return FALSE;
+    *address =
+        (StorageAddress){STORAGE_AT_BLOCK, lvm_device(place, volume), NULL, STORAGE_RAW, stale};
+    return TRUE;
+}
+
+/* ---- making ---- */
+
+static gboolean create(const StoragePlace *place, const char *name, const VolumeSpec *spec,
+                       GError **error)
+{
+    StorageRoom room = {0};
+    g_autofree char *pool = lvm_full_name(place, parameter(place, "pool"));
+    g_autofree char *text = g_strdup_printf("%" G_GUINT64_FORMAT "b", spec->size);
+    return lvmthin_measure(place, &room, error) &&
+           storage_room_suffices(place, room.total - room.used, spec, error) &&
+           LVM_CHANGE(place, error, "lvcreate", "--yes", "--wipesignatures", "y",
+                      "--virtualsize", text, "--name", name, "--thinpool", pool);
+}
+
+static gboolean lvmthin_allocate(const StoragePlace *place, const VolumeSpec *spec,
+                                 char **volume, GError **error)
+{
+    if (!storage_tool_check_name(place, spec->name, error) ||
+        !create(place, spec->name, spec, error))
+        return FALSE;
+    *volume = lvm_name(spec);
+    return TRUE;
+}
+
+static gboolean remove_volume(const StoragePlace *place, const char *name, GError **error)
+{
+    g_autofree char *full = lvm_full_name(place, name);
+    g_autoptr(GError) failure = NULL;
+    if (LVM_CHANGE(place, &failure, "lvremove", "--yes", full) ||
+        g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
+        return TRUE;
+    return wire_pass(error, &failure);
+}
+
+/* What follows snap_VOLUME_ in the names of the group; of char *. snap_a_b_c is not a's when
+ * there is a volume a_b. */
+static GPtrArray *find_snapshots(const json_t *rows, const char *volume)
+{
+    GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
+    g_autofree char *prefix = snapshot_name(volume, "");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const char *name = wire_get_string(json_array_get(rows, i), "lv_name", "");
+        const char *own = g_str_has_prefix(name, prefix) ? name + strlen(prefix) : NULL;
+        for (const char *at = own; own && (at = strchr(at, '_')); at++) {
+            g_autofree char *other =
+                g_strndup(name + strlen(SNAPSHOT), (gsize)(at - name) - strlen(SNAPSHOT));
+            own = has_row(rows, other) ? NULL : own;
+        }
+        if (own)
+            g_ptr_array_add(names, g_strdup(own));
+    }
+    return names;
+}
+
+static gboolean remove_snapshots(const StoragePlace *place, const json_t *rows,
+                                 const char *volume, GError **error)
+{
+    g_autoptr(GPtrArray) snapshots = find_snapshots(rows, volume);
+    for (guint i = 0; i < snapshots->len; i++) {
+        g_autofree char *name = snapshot_name(volume, snapshots->pdata[i]);
+        if (!remove_volume(place, name, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* Snapshots without their volume are of a commit or a release that was not finished. The volume
+ * goes before its snapshots: while a guest has it open, nothing is removed. */
+static gboolean clear(const StoragePlace *place, const char *volume, gboolean whole,
+                      GError **error)
+{
+    g_autofree char *part = g_strconcat(volume, STORAGE_TOOL_PART, NULL);
+    g_autofree char *next = g_strconcat(volume, NEXT, NULL);
+    g_autoptr(json_t) rows =
+        storage_tool_check_name(place, volume, error) ? read_group(place, error) : NULL;
+    if (!rows || (has_row(rows, part) && !remove_volume(place, part, error)) ||
+        !remove_snapshots(place, rows, part, error))
+        return FALSE;
+    if (!whole && (has_row(rows, volume) || has_row(rows, next)))
+        return TRUE;
+    return (!has_row(rows, next) || remove_volume(place, next, error)) &&
+           (!has_row(rows, volume) || remove_volume(place, volume, error)) &&
+           remove_snapshots(place, rows, volume, error);
+}
+
+static gboolean lvmthin_sweep(const StoragePlace *place, const char *volume, GError **error)
+{
+    return clear(place, volume, FALSE, error);
+}
+
+static gboolean lvmthin_release(const StoragePlace *place, const char *volume, GError **error)
+{
+    return clear(place, volume, TRUE, error);
+}
+
+static gboolean lvmthin_resize(const StorageHandle *volume, guint64 size, GError **error)
+{
+    g_autofree char *full = lvm_full_name(&volume->place, volume->volume);
+    g_autofree char *text = g_strdup_printf("%" G_GUINT64_FORMAT "b", size);
+    g_autoptr(json_t) rows = read_rows(&volume->place, full, error);
+    /* It may have grown before a crash, with the QEMU that has it open still to be told. */
+    return rows && (lvm_number(json_array_get(rows, 0), "lv_size") == (double)size ||
+                    LVM_CHANGE(&volume->place, error, "lvextend", "--size", text, full));
+}
+
+/* ---- snapshots ---- */
+
+static GPtrArray *lvmthin_snapshots(const StorageHandle *volume, GError **error)
+{
+    g_autoptr(json_t) rows = read_group(&volume->place, error);
+    return rows ? find_snapshots(rows, volume->volume) : NULL;
+}
+
+static gboolean lvmthin_snapshot(const StorageHandle *volume, const char *snapshot,
+                                 const Job *job, GError **error)
+{
+    g_autofree char *name = snapshot_name(volume->volume, snapshot);
+    g_autofree char *full = lvm_full_name(&volume->place, volume->volume);
+    return storage_tool_check_snapshot(snapshot, error) &&
+           LVM_CHANGE(&volume->place, error, "lvcreate", "--snapshot", "--setactivationskip",
+                      "y", "--name", name, full);
+}
+
+/* An empty volume of the same size, because lvcreate --snapshot holds the origin's writes up
+ * while it works. Only a snapshot inherits an external origin, the third word of the table. */
+static gboolean reserve_snapshot(const StorageHandle *volume, const char *snapshot,
+                                 const char *name, GError **error)
+{
+    const StoragePlace *place = &volume->place;
+    struct stat status;
+    g_auto(GStrv) thin =
+        stat(volume->address.path, &status) == 0 ? mapper_table(status.st_rdev, "thin") : NULL;
+    if (!thin || g_strv_length(thin) != 2)
+        return lvmthin_snapshot(volume, snapshot, NULL, error);
+    g_autofree char *full = lvm_full_name(place, volume->volume);
+    g_autofree char *pool = lvm_full_name(place, parameter(place, "pool"));
+    g_autoptr(json_t) rows =
+        storage_tool_check_snapshot(snapshot, error) ? read_rows(place, full, error) : NULL;
+    g_autofree char *size =
+        g_strdup_printf("%.0fb", lvm_number(json_array_get(rows, 0), "lv_size"));
+    return rows &&
+           LVM_CHANGE(place, error, "lvcreate", "--activate", "n", "--setactivationskip", "y",
+                      "--virtualsize", size, "--name", name, "--thinpool", pool);
+}
+
+/* lvcreate reads and writes the group's metadata, one volume after the other. But all that it
+ * records of a snapshot's content is its number in the pool, so the kernel can fill it later.
+ */
+static gboolean lvmthin_snapshot_prepare(const StorageHandle *volume, const char *snapshot,
+                                         gint64 *prepared, GError **error)
+{
+    g_autofree char *name = snapshot_name(volume->volume, snapshot);
+    g_autofree char *full = lvm_full_name(&volume->place, name);
+    g_autoptr(json_t) rows =
+        reserve_snapshot(volume, snapshot, name, error)
+            ? lvm_report(&volume->place, "lvs", "lv_name,thin_id", full, error)
+            : NULL;
+    return rows &&
+           (g_ascii_string_to_signed(lvm_text(lvm_find_row(rows, name), "thin_id"), 10, 1,
+                                     G_MAXUINT32, prepared, NULL) ||
+            wire_fail(error, WIRE_ERROR_FAILED, "storage %s: lvs reports no thin_id of %s",
+                      volume->place.name, full));
+}
+
+static gboolean lvmthin_snapshot_finish(const StorageHandle *volume, const char *snapshot,
+                                        gint64 prepared, GError **error)
+{
+    struct stat status;
+    int change = lvm_begin_change();
+    int problem = change < 0 || stat(volume->address.path, &status) < 0
+                      ? errno
+                      : mapper_snapshot_again(status.st_rdev, (guint32)prepared);
+    if (change >= 0)
+        (void)close(change);
+    return !problem ||
+           wire_fail(error, WIRE_ERROR_STORAGE,
+                     "storage %s: the kernel takes no snapshot of %s: %s; see dmesg",
+                     volume->place.name, volume->volume, g_strerror(problem));
+}
+
+/* A copy of the snapshot takes the volume's place. LVM's own merge would do that in one step,
+ * but only for a snapshot of the volume as it is now, and so only until the first rollback. */
+static gboolean lvmthin_roll_back(const StorageHandle *volume, const char *snapshot,
+                                  gint64 staged, GError **error)
+{
+    const StoragePlace *place = &volume->place;
+    g_autofree char *name = snapshot_name(volume->volume, snapshot);
+    g_autofree char *from = lvm_full_name(place, name);
+    g_autofree char *next = g_strconcat(volume->volume, NEXT, NULL);
+    g_autoptr(json_t) rows =
+        storage_tool_check_snapshot(snapshot, error) ? read_group(place, error) : NULL;
+    if (is_between(rows, volume->volume))
+        finish_rollback(place, volume->volume);
+    else if (!rows || (has_row(rows, next) && !remove_volume(place, next, error)))
+        return FALSE;
+    if (!LVM_CHANGE(place, error, "lvcreate", "--snapshot", "--setactivationskip", "n",
+                    "--activate", "n", "--name", next, from) ||
+        !remove_volume(place, volume->volume, error))
+        return FALSE;
+    finish_rollback(place, volume->volume);
+    return activate(place, volume->volume, error) &&
+           storage_tool_await_device(volume->address.path, error);
+}
+
+static gboolean lvmthin_snapshot_release(const StorageHandle *volume, const char *snapshot,
+                                         GError **error)
+{
+    g_autofree char *name = snapshot_name(volume->volume, snapshot);
+    g_autoptr(json_t) rows = read_group(&volume->place, error);
+    return rows && (!has_row(rows, name) || remove_volume(&volume->place, name, error));
+}
+
+static gboolean lvmthin_snapshot_locate(const StorageHandle *volume, const char *snapshot,
+                                        StorageAddress *address, GError **error)
+{
+    g_autofree char *name = snapshot_name(volume->volume, snapshot);
+    return lvmthin_locate(&volume->place, name, address, error);
+}
+
+/* ---- copies ---- */
+
+static GArray *lvmthin_extents(const StorageHandle *volume, const char *snapshot)
+{
+    g_autofree char *name =
+        snapshot ? snapshot_name(volume->volume, snapshot) : g_strdup(volume->volume);
+    g_autofree char *device = lvm_device(&volume->place, name);
+    return access(device, F_OK) == 0 || activate(&volume->place, name, NULL)
+               ? thin_map_read(device)
+               : NULL;
+}
+
+static gboolean lvmthin_begin(const StoragePlace *place, const VolumeSpec *spec,
+                              StorageHandle *part, GError **error)
+{
+    g_autofree char *name = g_strconcat(spec->name, STORAGE_TOOL_PART, NULL);
+    g_autofree char *device = lvm_device(place, name);
+    guint64 stale = 0;
+    if (!lvmthin_sweep(place, spec->name, error) || !read_stale_block(place, &stale, error) ||
+        !create(place, name, spec, error) || !storage_tool_await_device(device, error))
+        return FALSE;
+    *part =
+        (StorageHandle){&storage_driver_lvmthin,
+                        *place,
+                        g_steal_pointer(&name),
+                        {STORAGE_AT_BLOCK, g_steal_pointer(&device), NULL, STORAGE_RAW, stale}};
+    return TRUE;
+}
+
+static gboolean lvmthin_commit(const StorageHandle *part, const VolumeSpec *spec,
+                               GError **error)
+{
+    g_autoptr(json_t) rows = read_group(&part->place, error);
+    g_autoptr(GPtrArray) snapshots = find_snapshots(rows, part->volume);
+    for (guint i = 0; i < snapshots->len && !has_row(rows, spec->name); i++) {
+        g_autofree char *from = snapshot_name(part->volume, snapshots->pdata[i]);
+        g_autofree char *to = snapshot_name(spec->name, snapshots->pdata[i]);
+        if (!rename_volume(&part->place, from, to, error))
+            return FALSE;
+    }
+    return rows && rename_volume(&part->place, part->volume, spec->name, error);
+}
+
+/* The name of the volume at that address, if it is in this pool and at least that large. */
+static char *find_in_pool(const StoragePlace *place, const StorageAddress *address,
+                          guint64 size)
+{
+    g_autofree char *name = address->path ? lvm_volume_at(place, address->path) : NULL;
+    g_autofree char *full = name ? lvm_full_name(place, name) : NULL;
+    g_autoptr(json_t) rows = full ? read_rows(place, full, NULL) : NULL;
+    const json_t *row = json_array_get(rows, 0);
+    return g_str_equal(wire_get_string(row, "pool_lv", ""), parameter(place, "pool")) &&
+                   lvm_number(row, "lv_size") >= (double)size
+               ? g_steal_pointer(&full)
+               : NULL;
+}
+
+/* Within a pool, a snapshot is a volume like any other and needs nothing of its origin. */
+static gboolean lvmthin_clone(const StoragePlace *place, const StorageAddress *from,
+                              const char *snapshot, const VolumeSpec *spec, const Job *job,
+                              char **clone, GError **error)
+{
+    g_autofree char *origin =
+        from->format == STORAGE_RAW ? find_in_pool(place, from, spec->size) : NULL;
+    g_autofree char *device = lvm_device(place, spec->name);
+    if (!origin)
+        return storage_tool_make(&storage_driver_lvmthin, place, from, snapshot, spec, job,
+                                 clone, error);
+    if (!storage_tool_check_name(place, spec->name, error) ||
+        !LVM_CHANGE(place, error, "lvcreate", "--snapshot", "--setactivationskip", "n",
+                    "--permission", "rw", "--name", spec->name, origin) ||
+        !storage_tool_await_device(device, error))
+        return FALSE;
+    *clone = lvm_name(spec);
+    return TRUE;
+}
+
+/* ---- the table ---- */
+
+static const StorageAbility abilities[] = {
+    {STORAGE_RAW,
+     STORAGE_CAN_CREATE | STORAGE_CAN_RESIZE | STORAGE_CAN_SNAPSHOT | STORAGE_CAN_ROLL_BACK |
+         STORAGE_CAN_CLONE | STORAGE_CAN_LINKED_CLONE | STORAGE_CAN_MOVE | STORAGE_CAN_DELETE,
+     STORAGE_CAN_RESIZE | STORAGE_CAN_SNAPSHOT | STORAGE_CAN_MOVE},
+};
+
+const StorageDriver storage_driver_lvmthin = {
+    .kind = "lvmthin",
+    .label = "LVM thin pool",
+    .parameters = "group pool",
+    .needed = 2,
+    .contents = STORAGE_IMAGES,
+    .thin = TRUE,
+    .stores_zeros = TRUE,
+    .abilities = abilities,
+    .ability_count = G_N_ELEMENTS(abilities),
+    .activate = lvmthin_activate,
+    .measure = lvmthin_measure,
+    .list = lvmthin_list,
+    .offer = lvmthin_offer,
+    .locate = lvmthin_locate,
+    .volume_at = lvm_volume_at,
+    .where = lvm_where,
+    .name = lvm_name,
+    .allocate = lvmthin_allocate,
+    .sweep = lvmthin_sweep,
+    .release = lvmthin_release,
+    .resize = lvmthin_resize,
+    .snapshots = lvmthin_snapshots,
+    .snapshot = lvmthin_snapshot,
+    .snapshot_prepare = lvmthin_snapshot_prepare,
+    .snapshot_finish = lvmthin_snapshot_finish,
+    .snapshot_locate = lvmthin_snapshot_locate,
+    .extents = lvmthin_extents,
+    .roll_back = lvmthin_roll_back,
+    .snapshot_release = lvmthin_snapshot_release,
+    .clone = lvmthin_clone,
+    .begin = lvmthin_begin,
+    .commit = lvmthin_commit,
+};

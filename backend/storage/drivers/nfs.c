@@ -1,0 +1,197 @@
+/* Storages of the kind `nfs`: a directory that a server exports, mounted on every node by the
+ * kernel (remote.h). Its volumes are those of the kind dir.
+ *
+ * By default a server maps root to nobody (root_squash). That does for backups and media, but
+ * root can then give a disk neither to QEMU's user nor to a container's. Both are refused
+ * before anything is made, with the remedy; VM disks do work where all users are one
+ * (all_squash).
+ */
+#include "backend/base/error.h"
+#include "backend/base/program.h"
+#include "backend/storage/drivers/files.h"
+#include "backend/storage/drivers/remote.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/fsuid.h>
+#include <unistd.h>
+
+#define REMEDY                                                                                 \
+    "add no_root_squash to the export's options on the server, and run 'exportfs -ra'"
+
+enum {
+    PORT = 2049,
+    MOUNT_SECONDS = 60,
+    LOOK_SECONDS = 10,
+    OFFERS_MAX = 100,
+    STRANGER = 64055 /* any user but root and nobody; this one is Debian's libvirt-qemu */
+};
+
+static const char *parameter(const StoragePlace *place, const char *name)
+{
+    return wire_get_string(place->parameters, name, "");
+}
+
+static gboolean mount_export(const StoragePlace *place, const char *source, const char *path,
+                             GError **error)
+{
+    const char *options = parameter(place, "options");
+    const char *argv[] = {"mount", "-t",   "nfs", "-o", *options ? options : "rw",
+                          "--",    source, path,  NULL};
+    if (program_run(argv, MOUNT_SECONDS, NULL, error))
+        return TRUE;
+    g_prefix_error(error, "storage %s: its export can't be mounted: ", place->name);
+    return FALSE;
+}
+
+static gboolean nfs_activate(const StoragePlace *place, GError **error)
+{
+    const char *server = parameter(place, "server");
+    g_autofree char *source = g_strdup_printf("%s:%s", server, parameter(place, "export"));
+    return remote_answers(place, server, PORT, "NFS server", NULL, error) &&
+           remote_mount(place, source, mount_export, error);
+}
+
+/* ---- what root may do ---- */
+
+static gboolean fail_squashed(const StoragePlace *place, const char *so, GError **error)
+{
+    return wire_fail(error, WIRE_ERROR_STORAGE,
+                     "storage %s: %s does not treat root as root, so %s: " REMEDY, place->name,
+                     parameter(place, "server"), so);
+}
+
+/* An export that root can't write to is still good for reading media, unless it has none. */
+static gboolean check_of_use(const StoragePlace *place, GError **error)
+{
+    g_autofree char *path = storage_files_path(place);
+    if (access(path, W_OK) == 0 || errno != EACCES)
+        return TRUE;
+    g_autoptr(GDir) directory = g_dir_open(path, 0, NULL);
+    for (const char *name; directory && (name = g_dir_read_name(directory));)
+        if (!g_str_equal(name, "lost+found"))
+            return TRUE;
+    return fail_squashed(place, "nothing can be written", error);
+}
+
+/* The file system's user is this thread's alone. */
+static gboolean opens_for_stranger(const char *path)
+{
+    int before = setfsuid(STRANGER);
+    int file = open(path, O_RDWR | O_CLOEXEC);
+    (void)setfsuid((uid_t)before);
+    return file >= 0 && close(file) == 0;
+}
+
+/* Tries it on a file. Other failures are left to whoever makes the volume. */
+static gboolean check_owners(const StoragePlace *place, const VolumeSpec *spec, GError **error)
+{
+    g_autofree char *top = storage_files_path(place);
+    g_autofree char *path = g_build_filename(top, ".gantry-probe-XXXXXX", NULL);
+    int file = g_mkstemp_full(path, O_RDWR | O_CLOEXEC, 0600);
+    if (file < 0)
+        return errno != EACCES || fail_squashed(place, "nothing can be written", error);
+    gboolean tree = spec->format == STORAGE_TREE;
+    gboolean works =
+        fchown(file, STRANGER, (gid_t)-1) == 0 || (!tree && opens_for_stranger(path));
+    (void)close(file);
+    (void)unlink(path);
+    return works || fail_squashed(place,
+                                  tree ? "a container's files can't keep their owners"
+                                       : "QEMU could not open the disk",
+                                  error);
+}
+
+static gboolean nfs_begin(const StoragePlace *place, const VolumeSpec *spec,
+                          StorageHandle *part, GError **error)
+{
+    return nfs_activate(place, error) && check_owners(place, spec, error) &&
+           storage_dir_begin(place, spec, part, error);
+}
+
+static gboolean nfs_allocate(const StoragePlace *place, const VolumeSpec *spec, char **volume,
+                             GError **error)
+{
+    return nfs_activate(place, error) && check_owners(place, spec, error) &&
+           storage_dir_allocate(place, spec, volume, error);
+}
+
+static gboolean nfs_clone(const StoragePlace *place, const StorageAddress *from,
+                          const char *snapshot, const VolumeSpec *spec, const Job *job,
+                          char **clone, GError **error)
+{
+    return nfs_activate(place, error) && check_owners(place, spec, error) &&
+           storage_dir_clone(place, from, snapshot, spec, job, clone, error);
+}
+
+/* ---- looking ---- */
+
+static gboolean nfs_measure(const StoragePlace *place, StorageRoom *room, GError **error)
+{
+    GError *failure = NULL;
+    if (!nfs_activate(place, &failure))
+        return remote_fail_measure(place, failure, error);
+    return check_of_use(place, error) && storage_dir_measure(place, room, error);
+}
+
+static gboolean nfs_list(const StoragePlace *place, StorageListing *listing, GError **error)
+{
+    return nfs_activate(place, error) && storage_dir_list(place, listing, error);
+}
+
+/* "/srv/images 192.0.2.0/24" a line. */
+static void nfs_offer(const StoragePlace *place, json_t *offers)
+{
+    const char *server = parameter(place, "server");
+    g_autofree char *output = NULL;
+    const char *argv[] = {"showmount", "--exports", "--no-headers", "--", server, NULL};
+    if (!*server || !program_run(argv, LOOK_SECONDS, &output, NULL))
+        return;
+    g_auto(GStrv) lines = g_strsplit(output, "\n", OFFERS_MAX);
+    json_t *exports = json_array();
+    for (size_t i = 0; lines[i]; i++) {
+        lines[i][strcspn(lines[i], " \t")] = '\0';
+        if (*lines[i] == '/')
+            json_array_append_new(exports, wire_string(lines[i]));
+    }
+    json_object_set_new(offers, "export", exports);
+}
+
+const StorageDriver storage_driver_nfs = {
+    .kind = "nfs",
+    .label = "NFS",
+    .parameters = "server export options",
+    .needed = 2,
+    .contents = STORAGE_IMAGES | STORAGE_ROOTDIR | STORAGE_ISO | STORAGE_TEMPLATE |
+                STORAGE_IMPORT | STORAGE_BACKUP,
+    .shared = TRUE,
+    .abilities = storage_dir_abilities,
+    .ability_count = STORAGE_FORMATS,
+    .activate = nfs_activate,
+    .deactivate = remote_unmount,
+    .measure = nfs_measure,
+    .marker = storage_files_marker,
+    .offer = nfs_offer,
+    .list = nfs_list,
+    .locate = storage_dir_locate,
+    .volume_at = storage_files_volume_at,
+    .where = storage_files_where,
+    .name = storage_dir_name,
+    .allocate = nfs_allocate,
+    .sweep = storage_dir_sweep,
+    .release = storage_dir_release,
+    .resize = storage_dir_resize,
+    .snapshot_check = storage_dir_snapshot_check,
+    .snapshots = storage_dir_snapshots,
+    .snapshot = storage_dir_snapshot,
+    .stage = storage_dir_stage,
+    .unstage = storage_dir_unstage,
+    .snapshot_locate = storage_dir_snapshot_locate,
+    .begin = nfs_begin,
+    .commit = storage_dir_commit,
+    .roll_back = storage_dir_roll_back,
+    .snapshot_release = storage_dir_snapshot_release,
+    .clone = nfs_clone,
+};

@@ -1,0 +1,138 @@
+#include "backend/storage/drivers/pbs.h"
+
+#include "backend/base/error.h"
+#include "backend/storage/secret.h"
+#include "backend/wire/message.h"
+#include "backend/wire/struct.h"
+
+/* clang-format off */
+#define PBS_PARAMETERS(X)                                                                      \
+    X(STRING, server) X(STRING, datastore) X(STRING, namespace) X(STRING, token)               \
+    X(STRING, fingerprint) X(INTEGER, timeout)
+WIRE_STRUCT(Pbs, pbs_of, PBS_PARAMETERS)
+/* clang-format on */
+
+/* For a question about its state: less than the agent gives the process that asks. */
+enum { LOOK_SECONDS = 10 };
+
+PbsClient *storage_pbs_client(const StoragePlace *place, GError **error)
+{
+    const Pbs pbs = pbs_of(place->parameters);
+    g_autofree char *secret = NULL;
+    if (!storage_secret(place, "secret", &secret, error))
+        return NULL;
+    return pbs_client_new(&(PbsSettings){pbs.server, pbs.fingerprint, pbs.datastore,
+                                         pbs.namespace, pbs.token, secret,
+                                         (guint)WIRE_OR(pbs, timeout, PBS_TIMEOUT_DEFAULT)},
+                          error);
+}
+
+static json_t *look(const StoragePlace *place, const char *path, GError **error)
+{
+    g_autoptr(PbsClient) client = storage_pbs_client(place, error);
+    if (!client)
+        return NULL;
+    client->seconds = MIN(client->seconds, LOOK_SECONDS);
+    return pbs_client_call(client, "GET", path, NULL, error);
+}
+
+/* The server lists the namespaces in which the token may do something. */
+static gboolean pbs_set_up(const StoragePlace *place, GError **error)
+{
+    const Pbs pbs = pbs_of(place->parameters);
+    const char *wanted = WIRE_OR(pbs, namespace, "");
+    g_autoptr(json_t) spaces = look(place, "namespace", error);
+    if (!spaces)
+        return FALSE;
+    return wire_array_find(spaces, "ns", wanted) ||
+           wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "namespace",
+                           "backup server %s: the datastore %s has no namespace '%s' that the "
+                           "token may use: check both on the server",
+                           pbs.server, pbs.datastore, wanted);
+}
+
+/* A token that is for one namespace is told zeros, which stand for an unknown size. */
+static gboolean pbs_measure(const StoragePlace *place, StorageRoom *room, GError **error)
+{
+    g_autoptr(json_t) status = look(place, "status", error);
+    if (!status)
+        return FALSE;
+    const gint64 total = MAX(wire_get_integer(status, "total", 0), 0);
+    const gint64 used = wire_get_integer(status, "used", 0);
+    *room = (StorageRoom){(guint64)total, (guint64)CLAMP(used, 0, total)};
+    return TRUE;
+}
+
+/* ---- it has no volumes ---- */
+
+/* Whoever looks for a volume in all storages must not wait for this server. */
+static gboolean pbs_activate(const StoragePlace *place, GError **error)
+{
+    return TRUE;
+}
+
+static void volume_free(gpointer volume)
+{
+    storage_volume_free(volume);
+}
+
+static gboolean pbs_list(const StoragePlace *place, StorageListing *listing, GError **error)
+{
+    *listing = (StorageListing){g_ptr_array_new_with_free_func(volume_free)};
+    return TRUE;
+}
+
+static gboolean pbs_locate(const StoragePlace *place, const char *volume,
+                           StorageAddress *address, GError **error)
+{
+    return wire_fail(error, WIRE_ERROR_NOT_FOUND,
+                     "storage %s has no volume %s: it holds only backups", place->name, volume);
+}
+
+static char *pbs_volume_at(const StoragePlace *place, const char *where)
+{
+    return NULL;
+}
+
+static char *pbs_where(const StoragePlace *place, const char *volume, StorageFormat format)
+{
+    return g_strconcat(place->name, ":", volume, NULL);
+}
+
+static char *pbs_name(const VolumeSpec *spec)
+{
+    return g_strdup(spec->name);
+}
+
+static gboolean pbs_sweep(const StoragePlace *place, const char *volume, GError **error)
+{
+    return TRUE;
+}
+
+static const char *pbs_refusal(StorageAct act)
+{
+    return "it holds only backups";
+}
+
+/* It has none, but the first is read for the format to ask about. */
+static const StorageAbility no_abilities[] = {{STORAGE_RAW}};
+
+const StorageDriver storage_driver_pbs = {
+    .kind = "pbs",
+    .label = "Proxmox Backup Server",
+    .parameters = "server datastore token secret namespace fingerprint timeout",
+    .needed = 3,
+    .contents = STORAGE_BACKUP,
+    .shared = TRUE,
+    .abilities = no_abilities,
+    .refusal = pbs_refusal,
+    .set_up = pbs_set_up,
+    .activate = pbs_activate,
+    .measure = pbs_measure,
+    .list = pbs_list,
+    .locate = pbs_locate,
+    .volume_at = pbs_volume_at,
+    .where = pbs_where,
+    .name = pbs_name,
+    .sweep = pbs_sweep,
+};

@@ -1,0 +1,11 @@
+/* drivers/pbs - storages of the kind `pbs`: a datastore of a Proxmox Backup Server. They hold
+ * backups, which backend/backup/pbs/server.h reaches, and no volumes. */
+#pragma once
+
+#include "backend/pbs/client.h"
+#include "backend/storage/driver.h"
+
+extern const StorageDriver storage_driver_pbs;
+
+/* With the token's secret, for which it reads the node's key: see storage_secret(). */
+PbsClient *storage_pbs_client(const StoragePlace *place, GError **error);

@@ -1,0 +1,669 @@
+/* Storages of the kind `rbd`: a pool of Ceph, whose volumes are images that all nodes reach.
+ *
+ * Ceph's own programs do the work: `rbd`, and `rados` for the free space. They find the
+ * cluster in the file `config` (/etc/ceph/ceph.conf). The key of `user` is the storage's secret
+ * `key`, or else in the node's keyring. QEMU reaches the images by itself, without the kernel,
+ * and gets the key by credentials.h.
+ *
+ * A volume's name is its image's. What is not whole yet ends in PART; no listing shows it. The
+ * snapshot `before` is vm-101-disk-0@before.
+ */
+#include "backend/base/error.h"
+#include "backend/base/program.h"
+#include "backend/storage/block/extents.h"
+#include "backend/storage/credentials.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/image/copy.h"
+#include "backend/storage/secret.h"
+#include "backend/storage/stream.h"
+#include "backend/storage/tool.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#define CONFIG "/etc/ceph/ceph.conf"
+#define PART   STORAGE_TOOL_PART
+
+extern const StorageDriver storage_driver_rbd;
+
+enum { LOOK = STORAGE_TOOL_LOOK, CHANGE = STORAGE_TOOL_CHANGE, BULK = STORAGE_TOOL_BULK };
+/* Microseconds: the default paxos_propose_interval, and how early to come for a commit. */
+enum { COMMIT_PERIOD = 1000000, COMMIT_MARGIN = 300000 };
+enum { WATCH_TRIES = 15, WATCH_PAUSE = 3000000 /* microseconds */ };
+
+static const char *parameter(const StoragePlace *place, const char *name, const char *other)
+{
+    return wire_get_string(place->parameters, name, other);
+}
+
+static const char *pool_of(const StoragePlace *place)
+{
+    return parameter(place, "pool", "rbd");
+}
+
+/* ---- Ceph's programs ---- */
+
+enum { WORDS_MAX = 16 };
+
+/* Without a monitor they would wait for minutes. rados asks the monitors for settings first,
+ * and would not say why they refuse it. rbd says it, and makes images by these settings. */
+static void put_argv(const StoragePlace *place, const char *const *said, const char *keyfile,
+                     const char **argv)
+{
+    const char *const common[] = {"--conf",
+                                  parameter(place, "config", CONFIG),
+                                  "--id",
+                                  parameter(place, "user", "admin"),
+                                  "--client-mount-timeout=4",
+                                  "--admin-socket=",
+                                  "--log-to-stderr=false"};
+    size_t count = 0;
+    argv[count++] = said[0];
+    for (size_t i = 0; i < G_N_ELEMENTS(common); i++)
+        argv[count++] = common[i];
+    if (keyfile) {
+        argv[count++] = "--keyfile";
+        argv[count++] = keyfile;
+    }
+    if (strcmp(said[0], "rados") == 0)
+        argv[count++] = "--no-mon-config";
+    for (size_t i = 1; said[i] && count < WORDS_MAX + G_N_ELEMENTS(common); i++)
+        argv[count++] = said[i];
+    argv[count] = NULL;
+}
+
+/* What Ceph says of a failure ends in the number and the words of an errno. */
+static const StorageToolWord known[] = {
+    {"(2) No such file", WIRE_ERROR_NOT_FOUND, "it is not there"},
+    {"(17) File exists", WIRE_ERROR_STATE, "it is there already"},
+    {"(16) Device or resource busy", WIRE_ERROR_BUSY, "a guest or another client has it"},
+    {"still has watchers", WIRE_ERROR_BUSY, "a guest or another client has it"},
+    {"(39) Directory not empty", WIRE_ERROR_BUSY, "it has snapshots"},
+    {"(110) Connection timed out", WIRE_ERROR_UNAVAILABLE,
+     "no monitor of the cluster answers: check its mon_host, and the network to it"},
+    {"(13) Permission denied", WIRE_ERROR_UNAVAILABLE,
+     "the cluster refuses the key: check the storage's key, or the keyring of its user"},
+    {"(1) Operation not permitted", WIRE_ERROR_UNAVAILABLE,
+     "the user may not do that: check its caps"},
+    {"(28) No space", WIRE_ERROR_STORAGE, "the pool is full"},
+    {NULL},
+};
+
+/* Ceph would quote a malformed key in its error. */
+static gboolean stored_key(const StoragePlace *place, char **key, GError **error)
+{
+    g_autofree char *text = NULL;
+    if (!storage_secret(place, "key", &text, error))
+        return FALSE;
+    if (text && !g_regex_match_simple(
+                    "^A[A-Za-z0-9+/]{3}([A-Za-z0-9+/]{4})+[A-Za-z0-9+/]{2}[A-Za-z0-9+/=]{2}$",
+                    text, G_REGEX_DOLLAR_ENDONLY, 0))
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                         "storage %s: its key is no key of Ceph: give what 'ceph auth get-key "
+                         "client.%s' prints",
+                         place->name, parameter(place, "user", "admin"));
+    *key = g_steal_pointer(&text);
+    return TRUE;
+}
+
+static gboolean run(const StoragePlace *place, guint seconds, char **output, GError **error,
+                    const char *const *said)
+{
+    const char *argv[2 * WORDS_MAX];
+    g_autofree char *key = NULL;
+    if (!stored_key(place, &key, error))
+        return FALSE;
+    put_argv(place, said, key ? "/dev/stdin" : NULL, argv);
+    return storage_tool_feed(place, known, argv, key, seconds, output, error);
+}
+#define RUN(place, seconds, output, error, ...)                                                \
+    run(place, seconds, output, error, (const char *const[]){__VA_ARGS__, NULL})
+
+static json_t *ask(const StoragePlace *place, GError **error, const char *const *said)
+{
+    g_autofree char *output = NULL;
+    if (!run(place, LOOK, &output, error, said))
+        return NULL;
+    json_t *answer = json_loads(output, 0, NULL);
+    if (!answer)
+        wire_error_set(error, WIRE_ERROR_FAILED, "storage %s: %s answers no JSON", place->name,
+                       said[0]);
+    return answer;
+}
+#define ASK(place, error, ...)                                                                 \
+    ask(place, error, (const char *const[]){__VA_ARGS__, "--format", "json", NULL})
+
+/* ---- the key ---- */
+
+/* Of the lines "name = value" of ceph-conf; "" when there is none. Caller frees. */
+static char *setting(const char *lines, const char *name)
+{
+    g_autofree char *start = g_strdup_printf("\n%s = ", name);
+    const char *found = strstr(lines, start), *value = found ? found + strlen(start) : "";
+    return g_strndup(value, strcspn(value, "\n"));
+}
+
+/* The key that Ceph's programs find on this node; NULL: none, as in a cluster without cephx. */
+static char *keyring_key(const StoragePlace *place)
+{
+    g_autofree char *name = g_strconcat("client.", parameter(place, "user", "admin"), NULL);
+    g_autofree char *output = NULL;
+    const char *const show[] = {"ceph-conf", "--conf", parameter(place, "config", CONFIG),
+                                "--name",    name,     "--show-config",
+                                NULL};
+    if (!program_run(show, LOOK, &output, NULL))
+        return NULL;
+    g_autofree char *given = setting(output, "key"), *file = setting(output, "keyfile");
+    g_autofree char *paths = setting(output, "keyring");
+    char *key = NULL;
+    if (*given)
+        return g_steal_pointer(&given);
+    if (g_file_get_contents(file, &key, NULL, NULL))
+        return g_strstrip(key);
+    g_auto(GStrv) keyrings = g_strsplit_set(paths, ",; \t", -1);
+    for (char **keyring = keyrings; *keyring; keyring++) {
+        const char *const print[] = {"ceph-authtool", *keyring, "--name", name,
+                                     "--print-key",   NULL};
+        if (access(*keyring, R_OK) == 0)
+            return program_run(print, LOOK, &key, NULL) ? key : NULL;
+    }
+    return NULL;
+}
+
+/* Call it after the cluster has answered, so that a wrong key never replaces a good one. */
+static gboolean provide_key(const StoragePlace *place, GError **error)
+{
+    g_autofree char *key = NULL;
+    if (!stored_key(place, &key, error))
+        return FALSE;
+    if (!key)
+        key = keyring_key(place);
+    const StorageCredential credential = {parameter(place, "config", CONFIG), pool_of(place),
+                                          parameter(place, "user", "admin"), key};
+    return !key || storage_credential_put(place->name, &credential, error);
+}
+
+static gboolean rbd_deactivate(const StoragePlace *place, GError **error)
+{
+    storage_credential_remove(place->name);
+    return TRUE;
+}
+
+/* ---- the pool ---- */
+
+static const json_t *find_pool(const json_t *pools, const char *name)
+{
+    return wire_array_find(pools, "name", name);
+}
+
+/* rados counts the bytes of all replicas, used and free; a guest's byte takes one of each. */
+static gboolean rbd_measure(const StoragePlace *place, StorageRoom *room, GError **error)
+{
+    g_autoptr(json_t) answer = ASK(place, error, "rados", "df");
+    if (!answer)
+        return FALSE;
+    const json_t *pool = find_pool(json_object_get(answer, "pools"), pool_of(place));
+    gint64 total = wire_get_integer(answer, "total_space", 0);
+    if (!pool)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                         total
+                             ? "storage %s: the cluster has no pool %s that this user sees"
+                             : "storage %s: the cluster does not tell the room of the pool %s: "
+                               "is a ceph-mgr running, and an OSD?",
+                         place->name, pool_of(place));
+    gint64 objects = wire_get_integer(pool, "num_objects", 0);
+    gint64 copies = objects > 0 ? wire_get_integer(pool, "num_object_copies", 0) / objects : 1;
+    guint64 used = (guint64)wire_get_integer(pool, "size_bytes", 0);
+    guint64 left = (guint64)wire_get_integer(answer, "total_avail", 0) * 1024;
+    if (!provide_key(place, error))
+        return FALSE;
+    copies = MAX(copies, 1);
+    *room =
+        (StorageRoom){.total = (used + left) / (guint64)copies, .used = used / (guint64)copies};
+    return TRUE;
+}
+
+/* An attribute of an object that is no image. */
+static gboolean rbd_marker(const StoragePlace *place, const char *fresh, char **marker,
+                           GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    if (RUN(place, LOOK, marker, &failure, "rados", "--pool", pool_of(place), "getxattr",
+            "gantry-storage", "marker"))
+        return TRUE;
+    if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_UNAVAILABLE))
+        return wire_pass(error, &failure);
+    return RUN(place, LOOK, NULL, error, "rados", "--pool", pool_of(place), "setxattr",
+               "gantry-storage", "marker", fresh);
+}
+
+/* Clusters by their files, and the pools of the one that is chosen. */
+static void rbd_offer(const StoragePlace *place, json_t *offers)
+{
+    g_autofree char *said = NULL;
+    json_t *configs = json_array(), *pools = json_array();
+    g_autoptr(GDir) directory = g_dir_open("/etc/ceph", 0, NULL);
+    const char *name;
+    while (directory && (name = g_dir_read_name(directory)))
+        if (g_str_has_suffix(name, ".conf"))
+            json_array_append_new(configs, json_sprintf("/etc/ceph/%s", name));
+    (void)RUN(place, LOOK, &said, NULL, "rados", "lspools");
+    g_auto(GStrv) lines = g_strsplit(said ? said : "", "\n", -1);
+    for (size_t i = 0; lines[i]; i++)
+        if (*lines[i] && *lines[i] != '.' && strcmp(lines[i], "device_health_metrics") != 0)
+            json_array_append_new(pools, wire_string(lines[i]));
+    json_object_set_new(offers, "config", configs);
+    json_object_set_new(offers, "pool", pools);
+}
+
+static gboolean rbd_activate(const StoragePlace *place, GError **error)
+{
+    return RUN(place, LOOK, NULL, error, "rbd", "ls", "--pool", pool_of(place)) &&
+           provide_key(place, error);
+}
+
+/* ---- volumes ---- */
+
+static char *image_of(const StoragePlace *place, const char *volume)
+{
+    return g_strdup_printf("%s/%s", pool_of(place), volume);
+}
+
+static gboolean rbd_list(const StoragePlace *place, StorageListing *listing, GError **error)
+{
+    g_autoptr(json_t) images =
+        ASK(place, error, "rbd", "ls", "--long", "--pool", pool_of(place));
+    if (!images)
+        return FALSE;
+    StorageListing found = {
+        .volumes = g_ptr_array_new_with_free_func((GDestroyNotify)storage_volume_free)};
+    JSON_EACH (image, images) {
+        const char *name = wire_get_string(image, "image", "");
+        const json_t *parent = json_object_get(image, "parent");
+        if (json_object_get(image, "snapshot") || g_str_has_suffix(name, PART))
+            continue;
+        found.more = found.volumes->len >= STORAGE_VOLUMES_MAX;
+        if (found.more)
+            break;
+        StorageVolume *volume = g_new0(StorageVolume, 1);
+        volume->name = g_strdup(name);
+        volume->format = "raw";
+        volume->size = (guint64)wire_get_integer(image, "size", 0);
+        if (parent)
+            volume->backing = g_strdup_printf("%s/%s@%s", wire_get_string(parent, "pool", ""),
+                                              wire_get_string(parent, "image", ""),
+                                              wire_get_string(parent, "snapshot", ""));
+        g_ptr_array_add(found.volumes, volume);
+    }
+    g_ptr_array_sort(found.volumes, storage_volume_compare);
+    *listing = found;
+    return TRUE;
+}
+
+static void put_address(const StoragePlace *place, const char *volume, StorageAddress *address)
+{
+    g_autofree char *image = image_of(place, volume);
+    *address = (StorageAddress){.kind = STORAGE_AT_NETWORK,
+                                .network = json_pack("{s:s,s:s,s:s,s:s}", "protocol", "rbd",
+                                                     "name", image, "config",
+                                                     parameter(place, "config", CONFIG), "user",
+                                                     parameter(place, "user", "admin")),
+                                .format = STORAGE_RAW};
+    json_object_set_new(address->network, "credential", json_string(place->name));
+    g_autofree char *key = storage_credential_file(address->network);
+    if (!key)
+        (void)json_object_del(address->network, "credential");
+}
+
+static gboolean rbd_locate(const StoragePlace *place, const char *volume,
+                           StorageAddress *address, GError **error)
+{
+    g_autofree char *image = image_of(place, volume);
+    if (!storage_tool_check_name(place, volume, error) ||
+        !RUN(place, LOOK, NULL, error, "rbd", "info", image))
+        return FALSE;
+    put_address(place, volume, address);
+    return TRUE;
+}
+
+/* A listing opens every image of the pool. */
+static guint64 rbd_size(const StoragePlace *place, const char *volume)
+{
+    g_autofree char *image = image_of(place, volume);
+    g_autoptr(json_t) info = storage_tool_check_name(place, volume, NULL)
+                                 ? ASK(place, NULL, "rbd", "info", image)
+                                 : NULL;
+    return (guint64)wire_get_integer(info, "size", 0);
+}
+
+static char *rbd_volume_at(const StoragePlace *place, const char *where)
+{
+    g_autofree char *pool = g_strconcat(pool_of(place), "/", NULL);
+    return g_str_has_prefix(where, pool) ? g_strdup(where + strlen(pool)) : NULL;
+}
+
+/* A definition has no path of it, and the end of one is compared. */
+static char *rbd_where(const StoragePlace *place, const char *volume, StorageFormat format)
+{
+    g_autofree char *image = image_of(place, volume);
+    return g_strconcat("/", image, NULL);
+}
+
+static char *rbd_name(const VolumeSpec *spec)
+{
+    return g_strdup(spec->name);
+}
+
+static char *size_text(guint64 size)
+{
+    return g_strdup_printf("--size=%" G_GUINT64_FORMAT "B", size);
+}
+
+static gboolean create(const StoragePlace *place, const char *name, const VolumeSpec *spec,
+                       GError **error)
+{
+    StorageRoom room = {0};
+    g_autofree char *image = image_of(place, name), *text = size_text(spec->size);
+    return rbd_measure(place, &room, error) &&
+           storage_room_suffices(place, room.total - room.used, spec, error) &&
+           RUN(place, CHANGE, NULL, error, "rbd", "create", text, image);
+}
+
+static gboolean rbd_allocate(const StoragePlace *place, const VolumeSpec *spec, char **volume,
+                             GError **error)
+{
+    if (!storage_tool_check_name(place, spec->name, error) ||
+        !create(place, spec->name, spec, error))
+        return FALSE;
+    *volume = rbd_name(spec);
+    return TRUE;
+}
+
+/* With its snapshots. One that has linked clones waits in the trash, and goes with the last. */
+static gboolean remove_image(const StoragePlace *place, const char *name, GError **error)
+{
+    g_autofree char *image = image_of(place, name);
+    g_autoptr(GError) failure = NULL;
+    if ((RUN(place, BULK, NULL, &failure, "rbd", "snap", "purge", "--no-progress", image) &&
+         RUN(place, BULK, NULL, &failure, "rbd", "rm", "--no-progress",
+             "--rbd-move-parent-to-trash-on-remove=true", image)) ||
+        g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
+        return TRUE;
+    return wire_pass(error, &failure);
+}
+
+/* Ceph takes 30 seconds to forget a program that was killed with the image open. */
+static gboolean rbd_sweep(const StoragePlace *place, const char *volume, GError **error)
+{
+    g_autofree char *part = storage_tool_part(volume);
+    g_autoptr(GError) failure = NULL;
+    if (!storage_tool_check_name(place, volume, error))
+        return FALSE;
+    for (int tries = 0; !remove_image(place, part, &failure); tries++) {
+        if (wire_error_code(failure) != WIRE_ERROR_BUSY || tries == WATCH_TRIES)
+            return wire_pass(error, &failure);
+        g_clear_error(&failure);
+        g_usleep(WATCH_PAUSE);
+    }
+    return TRUE;
+}
+
+/* First it gets another name: half of an image is nobody's disk. It gets its own back when it
+ * can't be removed, because a guest has it open, say. */
+static gboolean rbd_release(const StoragePlace *place, const char *volume, GError **error)
+{
+    g_autofree char *part = storage_tool_part(volume);
+    g_autofree char *image = image_of(place, volume), *hidden = image_of(place, part);
+    g_autoptr(GError) failure = NULL;
+    if (!rbd_sweep(place, volume, error))
+        return FALSE;
+    if (!RUN(place, CHANGE, NULL, &failure, "rbd", "rename", image, hidden)) {
+        if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
+            return TRUE;
+        return wire_pass(error, &failure);
+    }
+    if (remove_image(place, part, error))
+        return TRUE;
+    (void)RUN(place, CHANGE, NULL, NULL, "rbd", "rename", hidden, image);
+    return FALSE;
+}
+
+static gboolean rbd_resize(const StorageHandle *volume, guint64 size, GError **error)
+{
+    g_autofree char *image = image_of(&volume->place, volume->volume), *text = size_text(size);
+    return RUN(&volume->place, CHANGE, NULL, error, "rbd", "resize", "--no-progress", text,
+               image);
+}
+
+/* ---- snapshots ---- */
+
+static char *snapshot_of(const StorageHandle *volume, const char *snapshot)
+{
+    return g_strdup_printf("%s/%s@%s", pool_of(&volume->place), volume->volume, snapshot);
+}
+
+/* Oldest first, which is the order that increments need. */
+static GPtrArray *rbd_snapshots(const StorageHandle *volume, GError **error)
+{
+    g_autofree char *image = image_of(&volume->place, volume->volume);
+    g_autoptr(json_t) list = ASK(&volume->place, error, "rbd", "snap", "ls", image);
+    GPtrArray *names = list ? g_ptr_array_new_with_free_func(g_free) : NULL;
+    for (size_t i = 0; i < json_array_size(list); i++)
+        g_ptr_array_add(names, g_strdup(wire_get_string(json_array_get(list, i), "name", "")));
+    return names;
+}
+
+static gboolean change_snapshot(const StorageHandle *volume, const char *command, guint seconds,
+                                const char *snapshot, GError **error)
+{
+    g_autofree char *full = snapshot_of(volume, snapshot);
+    return storage_tool_check_snapshot(snapshot, error) &&
+           RUN(&volume->place, seconds, NULL, error, "rbd", "snap", command, "--no-progress",
+               full);
+}
+
+static gboolean rbd_snapshot(const StorageHandle *volume, const char *snapshot, const Job *job,
+                             GError **error)
+{
+    return change_snapshot(volume, "create", CHANGE, snapshot, error);
+}
+
+/* Ceph holds a disk's writes until the monitors have committed its snapshot's number, and they
+ * commit once a second. Two changes to an empty image show when, so the snapshot can be asked
+ * for shortly before the next commit. It is whole without that, so only the cleanup may fail.
+ */
+static gboolean rbd_snapshot_prepare(const StorageHandle *volume, const char *snapshot,
+                                     gint64 *prepared, GError **error)
+{
+    const StoragePlace *place = &volume->place;
+    g_autofree char *part = storage_tool_part(volume->volume), *image = image_of(place, part);
+    g_autofree char *tick = g_strconcat(image, "@tick", NULL);
+    if (!RUN(place, CHANGE, NULL, NULL, "rbd", "create", "--size=1M",
+             "--image-feature=layering", image) ||
+        !RUN(place, CHANGE, NULL, NULL, "rbd", "snap", "create", "--no-progress", tick))
+        return rbd_sweep(place, volume->volume, error);
+    gint64 first = g_get_monotonic_time();
+    gboolean ticks = RUN(place, CHANGE, NULL, NULL, "rbd", "snap", "rm", "--no-progress", tick);
+    gint64 second = g_get_monotonic_time();
+    if (!ticks || !RUN(place, CHANGE, NULL, NULL, "rbd", "rm", "--no-progress", image))
+        return rbd_sweep(place, volume->volume, error);
+    /* The next rbd will take about as long to ask as this one took in all. */
+    gint64 now = g_get_monotonic_time(), lead = now - second + COMMIT_MARGIN;
+    if (second - first > COMMIT_PERIOD / 2)
+        g_usleep((gulong)(COMMIT_PERIOD - (now - second + lead) % COMMIT_PERIOD));
+    return TRUE;
+}
+
+static gboolean rbd_snapshot_finish(const StorageHandle *volume, const char *snapshot,
+                                    gint64 prepared, GError **error)
+{
+    return rbd_snapshot(volume, snapshot, NULL, error);
+}
+
+static gboolean rbd_roll_back(const StorageHandle *volume, const char *snapshot, gint64 staged,
+                              GError **error)
+{
+    return change_snapshot(volume, "rollback", BULK, snapshot, error);
+}
+
+static gboolean rbd_snapshot_release(const StorageHandle *volume, const char *snapshot,
+                                     GError **error)
+{
+    g_autoptr(GPtrArray) names = rbd_snapshots(volume, error);
+    if (names && !g_ptr_array_find_with_equal_func(names, snapshot, g_str_equal, NULL))
+        return rbd_sweep(&volume->place, volume->volume, error); /* it may have been prepared */
+    return names && change_snapshot(volume, "rm", BULK, snapshot, error);
+}
+
+static gboolean rbd_snapshot_locate(const StorageHandle *volume, const char *snapshot,
+                                    StorageAddress *address, GError **error)
+{
+    *address = storage_address_copy(&volume->address);
+    json_object_set_new(address->network, "snapshot", wire_string(snapshot));
+    return TRUE;
+}
+
+/* ---- copies and streams ---- */
+
+/* With what its parents have. Whole objects are read from the object map (the feature
+ * fast-diff); else Ceph asks for each. */
+static GArray *rbd_extents(const StorageHandle *volume, const char *snapshot)
+{
+    g_autofree char *image =
+        snapshot ? snapshot_of(volume, snapshot) : image_of(&volume->place, volume->volume);
+    g_autofree char *output = NULL;
+    g_autoptr(json_t) list = RUN(&volume->place, CHANGE, &output, NULL, "rbd", "diff",
+                                 "--whole-object", "--format", "json", image)
+                                 ? json_loads(output, 0, NULL)
+                                 : NULL;
+    g_autoptr(GArray) extents = json_is_array(list) ? storage_extents_new() : NULL;
+    for (size_t i = 0; extents && i < json_array_size(list); i++) {
+        gint64 offset = wire_get_integer(json_array_get(list, i), "offset", -1);
+        gint64 length = wire_get_integer(json_array_get(list, i), "length", -1);
+        if (offset < 0 || length < 0)
+            return NULL;
+        g_array_append_vals(extents, &(StorageExtent){(guint64)offset, (guint64)length}, 1);
+    }
+    return g_steal_pointer(&extents);
+}
+
+static gboolean rbd_begin(const StoragePlace *place, const VolumeSpec *spec,
+                          StorageHandle *part, GError **error)
+{
+    g_autofree char *name = storage_tool_part(spec->name);
+    if (!rbd_sweep(place, spec->name, error) || !create(place, name, spec, error))
+        return FALSE;
+    *part = (StorageHandle){&storage_driver_rbd, *place, g_steal_pointer(&name)};
+    put_address(place, part->volume, &part->address);
+    return TRUE;
+}
+
+/* The snapshot below a clone of format 2 needs no protection: once it is removed, Ceph keeps it
+ * out of sight for as long as it has clones. */
+static gboolean rbd_link(const StorageHandle *origin, const char *snapshot,
+                         const VolumeSpec *spec, StorageHandle *part, GError **error)
+{
+    const StoragePlace *place = &origin->place;
+    g_autofree char *name = storage_tool_part(spec->name), *image = image_of(place, name);
+    g_autofree char *from = snapshot_of(origin, snapshot);
+    if (!rbd_sweep(place, spec->name, error) ||
+        !RUN(place, CHANGE, NULL, error, "rbd", "clone", "--rbd-default-clone-format=2", from,
+             image))
+        return FALSE;
+    *part = (StorageHandle){&storage_driver_rbd, *place, g_steal_pointer(&name)};
+    put_address(place, part->volume, &part->address);
+    return TRUE;
+}
+
+static gboolean rbd_commit(const StorageHandle *part, const VolumeSpec *spec, GError **error)
+{
+    g_autofree char *from = image_of(&part->place, part->volume);
+    g_autofree char *to = image_of(&part->place, spec->name);
+    return RUN(&part->place, CHANGE, NULL, error, "rbd", "rename", from, to);
+}
+
+static gboolean rbd_clone(const StoragePlace *place, const StorageAddress *from,
+                          const char *snapshot, const VolumeSpec *spec, const Job *job,
+                          char **clone, GError **error)
+{
+    return storage_tool_make(&storage_driver_rbd, place, from, snapshot, spec, job, clone,
+                             error);
+}
+
+static gboolean rbd_send(const StorageHandle *volume, const char *snapshot, const char *base,
+                         StorageStream *stream, GError **error)
+{
+    const char *argv[2 * WORDS_MAX];
+    g_autofree char *full = snapshot_of(volume, snapshot);
+    g_autofree char *key = storage_credential_file(volume->address.network);
+    put_argv(&volume->place,
+             (const char *const[]){"rbd", "export-diff", "--no-progress", full, "-",
+                                   base ? "--from-snap" : NULL, base, NULL},
+             key, argv);
+    return storage_stream_from_program(stream, argv, FALSE, error);
+}
+
+/* The stream has the snapshot's name and the image's size. */
+static gboolean rbd_receive(const StorageHandle *volume, const char *snapshot, const char *base,
+                            StorageStream *stream, GError **error)
+{
+    const char *argv[2 * WORDS_MAX];
+    g_autofree char *image = image_of(&volume->place, volume->volume);
+    g_autofree char *key = storage_credential_file(volume->address.network);
+    put_argv(&volume->place,
+             (const char *const[]){"rbd", "import-diff", "--no-progress", "-", image, NULL},
+             key, argv);
+    return storage_stream_to_program(stream, argv, FALSE, error);
+}
+
+/* ---- the table ---- */
+
+static const StorageAbility abilities[] = {
+    {STORAGE_RAW,
+     STORAGE_CAN_CREATE | STORAGE_CAN_RESIZE | STORAGE_CAN_SNAPSHOT | STORAGE_CAN_ROLL_BACK |
+         STORAGE_CAN_CLONE | STORAGE_CAN_LINKED_CLONE | STORAGE_CAN_MOVE | STORAGE_CAN_DELETE,
+     STORAGE_CAN_RESIZE | STORAGE_CAN_SNAPSHOT | STORAGE_CAN_MOVE},
+};
+
+const StorageDriver storage_driver_rbd = {
+    .kind = "rbd",
+    .label = "Ceph RBD",
+    .parameters = "pool config user key",
+    .needed = 1,
+    .contents = STORAGE_IMAGES,
+    .shared = TRUE,
+    .thin = TRUE,
+    .abilities = abilities,
+    .ability_count = G_N_ELEMENTS(abilities),
+    .activate = rbd_activate,
+    .deactivate = rbd_deactivate,
+    .measure = rbd_measure,
+    .marker = rbd_marker,
+    .list = rbd_list,
+    .offer = rbd_offer,
+    .locate = rbd_locate,
+    .size = rbd_size,
+    .volume_at = rbd_volume_at,
+    .where = rbd_where,
+    .name = rbd_name,
+    .allocate = rbd_allocate,
+    .sweep = rbd_sweep,
+    .release = rbd_release,
+    .resize = rbd_resize,
+    .snapshots = rbd_snapshots,
+    .snapshot = rbd_snapshot,
+    .snapshot_locate = rbd_snapshot_locate,
+    .extents = rbd_extents,
+    .snapshot_prepare = rbd_snapshot_prepare,
+    .snapshot_finish = rbd_snapshot_finish,
+    .roll_back = rbd_roll_back,
+    .snapshot_release = rbd_snapshot_release,
+    .clone = rbd_clone,
+    .begin = rbd_begin,
+    .commit = rbd_commit,
+    .link = rbd_link,
+    .stream = "rbd",
+    .send = rbd_send,
+    .receive = rbd_receive,
+};

@@ -1,0 +1,119 @@
+#include "backend/storage/drivers/remote.h"
+
+#include "backend/base/directory.h"
+#include "backend/base/error.h"
+#include "backend/base/program.h"
+#include "backend/storage/drivers/files.h"
+#include "backend/storage/lock.h"
+
+#include <mntent.h>
+#include <string.h>
+
+enum { ANSWER_SECONDS = 3, UNMOUNT_SECONDS = 10 };
+
+gboolean remote_answers(const StoragePlace *place, const char *server, guint16 port,
+                        const char *service, GInetSocketAddress **address, GError **error)
+{
+    g_autoptr(GError) problem = NULL;
+    g_autoptr(GSocketClient) client = g_socket_client_new();
+    g_autoptr(GSocketConnectable) host = g_network_address_parse(server, port, &problem);
+    if (!host)
+        return wire_fail(error, WIRE_ERROR_PARAMS, "storage %s: %s", place->name,
+                         problem->message);
+    g_socket_client_set_timeout(client, ANSWER_SECONDS);
+    g_socket_client_set_enable_proxy(client, FALSE);
+    g_autoptr(GSocketConnection) connection =
+        g_socket_client_connect(client, host, NULL, &problem);
+    GSocketAddress *peer =
+        connection ? g_socket_connection_get_remote_address(connection, &problem) : NULL;
+    if (!peer)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                         "storage %s: port %d of %s does not answer (%s): check its %s, and "
+                         "the network to it",
+                         place->name, g_network_address_get_port(G_NETWORK_ADDRESS(host)),
+                         g_network_address_get_hostname(G_NETWORK_ADDRESS(host)),
+                         problem->message, service);
+    if (address)
+        *address = G_INET_SOCKET_ADDRESS(peer);
+    else
+        g_object_unref(peer);
+    return TRUE;
+}
+
+/* The mount that came last, of those at the path or, with `below`, in it. The caller frees it.
+ */
+static char *find_mount(const char *path, gboolean below)
+{
+    FILE *mounts = setmntent("/proc/self/mounts", "re");
+    struct mntent mount;
+    char text[PATH_MAX * 2], *found = NULL;
+    size_t length = strlen(path);
+    while (mounts && getmntent_r(mounts, &mount, text, sizeof text))
+        if (g_str_has_prefix(mount.mnt_dir, path) &&
+            (!mount.mnt_dir[length] || (below && mount.mnt_dir[length] == '/'))) {
+            g_free(found);
+            found = g_strdup(mount.mnt_dir);
+        }
+    if (mounts)
+        (void)endmntent(mounts);
+    return found;
+}
+
+gboolean remote_is_mounted(const char *path)
+{
+    g_autofree char *found = find_mount(path, FALSE);
+    return found != NULL;
+}
+
+gboolean remote_unmount(const StoragePlace *place, GError **error)
+{
+    g_autofree char *top = storage_files_path(place);
+    for (;;) {
+        g_autofree char *path = find_mount(top, TRUE);
+        const char *argv[] = {"umount", "--no-canonicalize", "--", path, NULL};
+        if (!path)
+            return TRUE;
+        if (!program_run(argv, UNMOUNT_SECONDS, NULL, error))
+            return FALSE;
+    }
+}
+
+/* The kernel's list spells the source its own way, so a file beside the mount says what was
+ * asked for; without one it is trusted. */
+static gboolean has_source(const char *path, const char *note, const char *source)
+{
+    g_autofree char *mounted = NULL;
+    return remote_is_mounted(path) &&
+           (!g_file_get_contents(note, &mounted, NULL, NULL) || g_str_equal(mounted, source));
+}
+
+gboolean remote_mount(const StoragePlace *place, const char *source,
+                      gboolean (*mount)(const StoragePlace *place, const char *source,
+                                        const char *path, GError **error),
+                      GError **error)
+{
+    g_autofree char *path = storage_files_path(place);
+    g_autofree char *note = g_strdup_printf(STORAGE_MOUNTS "/.%s.source", place->name);
+    g_autofree char *name = g_strconcat("mount-", place->name, NULL);
+    if (has_source(path, note, source))
+        return TRUE;
+    g_autoptr(StorageLock) lock = storage_lock_take(name, FALSE, error);
+    if (!lock || has_source(path, note, source))
+        return lock != NULL;
+    if (!remote_unmount(place, error)) {
+        g_prefix_error(error,
+                       "storage %s: what it was before can't be unmounted: ", place->name);
+        return FALSE;
+    }
+    return directory_make(path, error) && g_file_set_contents(note, source, -1, error) &&
+           mount(place, source, path, error);
+}
+
+gboolean remote_fail_measure(const StoragePlace *place, GError *failure, GError **error)
+{
+    g_autofree char *path = storage_files_path(place);
+    if (wire_error_code(failure) == WIRE_ERROR_UNAVAILABLE && remote_is_mounted(path))
+        failure->code = WIRE_ERROR_TIMEOUT;
+    g_propagate_error(error, failure);
+    return FALSE;
+}

@@ -1,0 +1,656 @@
+/* Storages of the kind `zfs`: a pool of ZFS, or a file system in one, whose volumes are
+ * datasets of their own.
+ *
+ *   tank/guests/vm-101-disk-0    a disk of a VM: a block device, at /dev/zvol/...
+ *   tank/guests/ct-102-disk-0    a container's root file system, mounted at /tank/guests/...
+ *   ...@before                   the snapshot `before`
+ *
+ * ZFS's own program does the work. What is not whole yet ends in STORAGE_TOOL_PART.
+ *
+ * The snapshot below a linked clone is marked for deferred destruction: ZFS removes it with the
+ * clone, and it is in no list of snapshots here. When its own volume is released, the clone is
+ * promoted and takes it over.
+ */
+#include "backend/base/error.h"
+#include "backend/base/program.h"
+#include "backend/storage/drivers/zfs_extents.h"
+#include "backend/storage/handle.h"
+#include "backend/storage/stream.h"
+#include "backend/storage/tool.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define DEVICES "/dev/zvol/"
+/* The dataset of a disk's device, as udev's zvol_id asks for it. */
+#define DATASET_MAX 256
+#define BLKZNAME    _IOR(0x12, 125, char[DATASET_MAX])
+
+extern const StorageDriver storage_driver_zfs;
+
+enum { LOOK = STORAGE_TOOL_LOOK, CHANGE = STORAGE_TOOL_CHANGE, STEP = 1 << 20 };
+enum { SETTLE = 30 /* seconds */, DEVICE_LOOKS = 600, DEVICE_PAUSE = 50000 /* microseconds */ };
+
+static const StorageToolWord known[] = {
+    {"dataset does not exist", WIRE_ERROR_NOT_FOUND, "it is not there"},
+    {"could not find any snapshots", WIRE_ERROR_NOT_FOUND, "it has no such snapshot"},
+    {"dataset already exists", WIRE_ERROR_STATE, "it is there already"},
+    {"more recent snapshots", WIRE_ERROR_STATE,
+     "it has newer snapshots, and ZFS goes back to the newest only: delete them first"},
+    {"being held", WIRE_ERROR_BUSY, "another program holds it: see 'zfs holds'"},
+    {"is busy", WIRE_ERROR_BUSY, "a guest or a program uses it"},
+    {"has dependent clones", WIRE_ERROR_BUSY, "copies stand on it"},
+    {"out of space", WIRE_ERROR_STORAGE, "the pool is full"},
+    {"/dev/zfs", WIRE_ERROR_UNAVAILABLE, "this node's kernel has no ZFS: modprobe zfs"},
+    {NULL},
+};
+
+#define RUN(place, seconds, output, error, ...)                                                \
+    storage_tool_run(place, known, (const char *const[]){"zfs", __VA_ARGS__, NULL}, seconds,   \
+                     output, error)
+
+static const char *pool_of(const StoragePlace *place)
+{
+    return wire_get_string(place->parameters, "pool", "");
+}
+
+static char *dataset(const StoragePlace *place, const char *volume)
+{
+    return g_strdup_printf("%s/%s", pool_of(place), volume);
+}
+
+/* ---- asking ---- */
+
+static gboolean zfs_measure(const StoragePlace *place, StorageRoom *room, GError **error)
+{
+    g_autofree char *output = NULL;
+    g_autoptr(GError) failure = NULL;
+    if (!RUN(place, LOOK, &output, &failure, "get", "-Hp", "-o", "value", "used,available",
+             pool_of(place))) {
+        /* An object that is not there is one thing, a storage another. */
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "%s%s", failure->message,
+                         g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND)
+                             ? ": is the pool imported? zpool import lists those that are not"
+                             : "");
+    }
+    char *rest = output;
+    guint64 used = g_ascii_strtoull(output, &rest, 10), left = g_ascii_strtoull(rest, NULL, 10);
+    *room = (StorageRoom){.total = used + left, .used = used, .filesystem = g_strdup("zfs")};
+    return TRUE;
+}
+
+static gboolean zfs_activate(const StoragePlace *place, GError **error)
+{
+    StorageRoom room = {0};
+    gboolean good = zfs_measure(place, &room, error);
+    g_free(room.filesystem);
+    return good;
+}
+
+/* "tank/guests/vm-101-disk-0 volume 1073741824 8192 1700000000 -" */
+static StorageVolume *read_line(const char *line, const char *pool)
+{
+    g_auto(GStrv) words = g_strsplit(line, "\t", -1);
+    size_t length = strlen(pool);
+    if (g_strv_length(words) < 6 || !g_str_has_prefix(words[0], pool) ||
+        words[0][length] != '/' || g_str_has_suffix(words[0], STORAGE_TOOL_PART))
+        return NULL;
+    StorageVolume *volume = g_new0(StorageVolume, 1);
+    volume->name = g_strdup(words[0] + length + 1);
+    gboolean disk = strcmp(words[1], "volume") == 0;
+    volume->format = disk ? "raw" : "tree";
+    volume->size = g_ascii_strtoull(words[disk ? 2 : 5], NULL, 10);
+    volume->allocation = g_ascii_strtoull(words[3], NULL, 10);
+    volume->modified = (gint64)g_ascii_strtoull(words[4], NULL, 10);
+    return volume;
+}
+
+static gboolean zfs_list(const StoragePlace *place, StorageListing *listing, GError **error)
+{
+    g_autofree char *output = NULL;
+    StorageListing found = {0};
+    if (!RUN(place, LOOK, &output, error, "list", "-Hp", "-d", "1", "-t", "filesystem,volume",
+             "-o", "name,type,volsize,referenced,creation,refquota", pool_of(place)))
+        return FALSE;
+    g_auto(GStrv) lines = g_strsplit(output, "\n", -1);
+    found.volumes = g_ptr_array_new_with_free_func((GDestroyNotify)storage_volume_free);
+    for (size_t i = 0; lines[i] && !found.more; i++) {
+        StorageVolume *volume = read_line(lines[i], pool_of(place));
+        found.more = volume && found.volumes->len >= STORAGE_VOLUMES_MAX;
+        if (volume && !found.more)
+            g_ptr_array_add(found.volumes, volume);
+        else
+            storage_volume_free(volume);
+    }
+    g_ptr_array_sort(found.volumes, storage_volume_compare);
+    *listing = found;
+    return TRUE;
+}
+
+static void zfs_offer(const StoragePlace *place, json_t *offers)
+{
+    g_autofree char *output = NULL;
+    json_t *pools = json_array();
+    (void)RUN(place, LOOK, &output, NULL, "list", "-H", "-d", "1", "-t", "filesystem", "-o",
+              "name");
+    g_auto(GStrv) lines = g_strsplit(output ? output : "", "\n", -1);
+    for (size_t i = 0; lines[i]; i++)
+        if (*lines[i])
+            json_array_append_new(pools, wire_string(lines[i]));
+    json_object_set_new(offers, "pool", pools);
+}
+
+static StorageAddress address_of(const StoragePlace *place, const char *volume,
+                                 StorageFormat format)
+{
+    g_autofree char *full = dataset(place, volume);
+    return format == STORAGE_TREE
+               ? (StorageAddress){STORAGE_AT_FILE, g_strconcat("/", full, NULL), NULL, format}
+               : (StorageAddress){STORAGE_AT_BLOCK, g_strconcat(DEVICES, full, NULL), NULL,
+                                  format};
+}
+
+/* A dataset that is not mounted leaves an empty directory at its mount point. A disk has "-"
+ * for the property. */
+static gboolean zfs_activate_tree(const StoragePlace *place, const char *volume, GError **error)
+{
+    g_autofree char *full = dataset(place, volume), *before = NULL, *after = NULL;
+    g_autoptr(GError) failure = NULL;
+    if (!RUN(place, LOOK, &before, error, "get", "-H", "-o", "value", "mounted", full))
+        return FALSE;
+    if (!g_str_equal(before, "no"))
+        return TRUE;
+    /* The property decides, not the exit status: another process may mount it meanwhile. */
+    (void)RUN(place, CHANGE, NULL, &failure, "mount", full);
+    if (!RUN(place, LOOK, &after, error, "get", "-H", "-o", "value", "mounted", full))
+        return FALSE;
+    return g_str_equal(after, "yes") ||
+           wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                     "cannot mount the ZFS dataset %s: %s. If it is encrypted, load its key "
+                     "with 'zfs load-key'",
+                     full, failure ? failure->message : "zfs mount had no effect");
+}
+
+static gboolean zfs_locate(const StoragePlace *place, const char *volume,
+                           StorageAddress *address, GError **error)
+{
+    g_autofree char *full = dataset(place, volume), *output = NULL;
+    if (!storage_tool_check_name(place, volume, error) ||
+        !RUN(place, LOOK, &output, error, "get", "-H", "-o", "value", "type", full))
+        return FALSE;
+    *address =
+        address_of(place, volume, g_str_equal(output, "volume") ? STORAGE_RAW : STORAGE_TREE);
+    return TRUE;
+}
+
+static char *zfs_volume_at(const StoragePlace *place, const char *where)
+{
+    g_autofree char *prefix = dataset(place, "");
+    const char *name = g_str_has_prefix(where, DEVICES) ? where + strlen(DEVICES)
+                       : *where == '/'                  ? where + 1
+                                                        : where;
+    if (!g_str_has_prefix(name, prefix))
+        return NULL;
+    name += strlen(prefix);
+    return g_strndup(name, strcspn(name, "/")); /* a container's is .../rootfs */
+}
+
+static char *zfs_where(const StoragePlace *place, const char *volume, StorageFormat format)
+{
+    return address_of(place, volume, format).path;
+}
+
+/* A snapshot or a bookmark. */
+typedef struct {
+    char *name;  /* a bookmark's begins with '#' */
+    guint64 txg; /* when it was made; a bookmark has its snapshot's */
+    gboolean held, deferred;
+    char *clone; /* one of the datasets that stand on it, or NULL */
+} Mark;
+
+static void mark_clear(gpointer data)
+{
+    Mark *mark = data;
+    g_free(mark->name);
+    g_free(mark->clone);
+}
+
+/* Those of a volume, oldest first. */
+static GArray *read_marks(const StoragePlace *place, const char *volume, GError **error)
+{
+    g_autofree char *full = dataset(place, volume), *output = NULL;
+    if (!RUN(place, LOOK, &output, error, "list", "-Hp", "-d", "1", "-t", "snapshot,bookmark",
+             "-s", "createtxg", "-o", "name,createtxg,userrefs,defer_destroy,clones", full))
+        return NULL;
+    g_auto(GStrv) lines = g_strsplit(output, "\n", -1);
+    GArray *marks = g_array_new(FALSE, FALSE, sizeof(Mark));
+    g_array_set_clear_func(marks, mark_clear);
+    for (char **line = lines; *line; line++) {
+        g_auto(GStrv) words = g_strsplit(*line, "\t", -1);
+        const char *own = g_strv_length(words) >= 4 ? strpbrk(words[0], "@#") : NULL;
+        if (!own)
+            continue;
+        const char *clones = words[4] && strchr(words[4], '/') ? words[4] : NULL;
+        const Mark mark = {.name = g_strdup(*own == '@' ? own + 1 : own),
+                           .txg = g_ascii_strtoull(words[1], NULL, 10),
+                           .held = g_ascii_strtoull(words[2], NULL, 10) > 0,
+                           .deferred = g_str_equal(words[3], "on"),
+                           .clone = clones ? g_strndup(clones, strcspn(clones, ",")) : NULL};
+        g_array_append_val(marks, mark);
+    }
+    return marks;
+}
+
+static const Mark *find_mark(const GArray *marks, const char *name)
+{
+    for (guint i = 0; i < marks->len; i++)
+        if (g_str_equal(g_array_index(marks, Mark, i).name, name))
+            return &g_array_index(marks, Mark, i);
+    return NULL;
+}
+
+static char *mark_name(const StoragePlace *place, const char *volume, const char *name)
+{
+    return g_strdup_printf("%s/%s%s%s", pool_of(place), volume, *name == '#' ? "" : "@", name);
+}
+
+/* ---- making ---- */
+
+/* udev links a name to a disk's device a while after ZFS has made or renamed it. Until then the
+ * name may still lead to a device that another disk has by now. And ZFS makes the device twice
+ * when it sets volmode, so a link that is there goes again until udev has caught up. */
+static gboolean await_device(const char *path, GError **error)
+{
+    (void)program_run((const char *const[]){"udevadm", "settle", NULL}, SETTLE, NULL, NULL);
+    for (int i = 0; i < DEVICE_LOOKS; i++, g_usleep(DEVICE_PAUSE)) {
+        char name[DATASET_MAX + 1] = "";
+        int device = open(path, O_RDONLY | O_CLOEXEC);
+        if (device < 0)
+            continue;
+        gboolean known_name = ioctl(device, BLKZNAME, name) == 0;
+        (void)close(device);
+        if (known_name && g_str_equal(name, path + strlen(DEVICES)))
+            return TRUE;
+    }
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                     "the device %s does not come: is udev running?", path);
+}
+
+/* The command line that makes the dataset `name`: words, the properties of its format, origin
+ * (may be NULL), and the dataset with that ending. The node must not see a guest's partitions:
+ * LVM would activate them and hold the disk. */
+static GStrv making(const StoragePlace *place, const char *const *words, StorageFormat format,
+                    const char *origin, const char *name, const char *ending)
+{
+    g_autoptr(GStrvBuilder) argv = g_strv_builder_new();
+    g_autofree char *full = dataset(place, name), *target = g_strconcat(full, ending, NULL);
+    g_autofree char *mountpoint = g_strconcat("mountpoint=/", full, NULL);
+    g_strv_builder_addv(argv, (const char **)(gintptr)words);
+    if (format == STORAGE_TREE)
+        g_strv_builder_add_many(argv, "-o", "acltype=posix", "-o", "xattr=sa", "-o", mountpoint,
+                                NULL);
+    else
+        g_strv_builder_add_many(argv, "-o", "volmode=dev", NULL);
+    if (origin)
+        g_strv_builder_add(argv, origin);
+    g_strv_builder_add(argv, target);
+    return g_strv_builder_end(argv);
+}
+
+static char *size_text(const char *before, guint64 size)
+{
+    return g_strdup_printf("%s%" G_GUINT64_FORMAT, before, (size + STEP - 1) / STEP * STEP);
+}
+
+/* ZFS removes only the mount points that it has named itself. */
+static void remove_mount_point(const StoragePlace *place, const char *name)
+{
+    g_autofree char *path = zfs_where(place, name, STORAGE_TREE);
+    (void)rmdir(path);
+}
+
+static char *zfs_name(const VolumeSpec *spec)
+{
+    return g_strdup(spec->name);
+}
+
+/* Without a reservation: a disk is thin. A file system gets its limit when it is committed. */
+static gboolean create(const StoragePlace *place, const char *name, const VolumeSpec *spec,
+                       GError **error)
+{
+    StorageRoom room = {0};
+    g_autofree char *size = size_text("", spec->size);
+    const char *const words[] = {"zfs", "create", spec->format == STORAGE_TREE ? NULL : "-s",
+                                 "-V",  size,     NULL};
+    g_auto(GStrv) argv = making(place, words, spec->format, NULL, name, NULL);
+    if (!zfs_measure(place, &room, error))
+        return FALSE;
+    g_free(room.filesystem);
+    return storage_room_suffices(place, room.total - room.used, spec, error) &&
+           storage_tool_run(place, known, (const char *const *)argv, CHANGE, NULL, error);
+}
+
+static gboolean destroy(const StoragePlace *place, const char *name, GError **error)
+{
+    g_autofree char *full = dataset(place, name);
+    g_autoptr(GError) failure = NULL;
+    /* udev opens a disk for a moment after each writer. */
+    for (int tries = 0; !RUN(place, CHANGE, NULL, &failure, "destroy", "-r", full) &&
+                        g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_BUSY) && tries < 10;
+         tries++, g_usleep(G_USEC_PER_SEC / 2))
+        g_clear_error(&failure);
+    if (!failure || g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND)) {
+        remove_mount_point(place, name);
+        return TRUE;
+    }
+    g_propagate_error(error, g_steal_pointer(&failure));
+    return FALSE;
+}
+
+static gboolean give_to(const char *path, const VolumeSpec *spec, GError **error)
+{
+    if (chmod(path, 0755) == 0 && chown(path, spec->uid, spec->gid) == 0)
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be given to its container: %s", path,
+                     g_strerror(errno));
+}
+
+static gboolean zfs_begin(const StoragePlace *place, const VolumeSpec *spec,
+                          StorageHandle *part, GError **error)
+{
+    g_autofree char *name = g_strconcat(spec->name, STORAGE_TOOL_PART, NULL);
+    g_auto(StorageAddress) address = address_of(place, name, spec->format);
+    if (!storage_tool_check_name(place, spec->name, error) || !destroy(place, name, error) ||
+        !create(place, name, spec, error) ||
+        !(spec->format == STORAGE_TREE ? give_to(address.path, spec, error)
+                                       : await_device(address.path, error)))
+        return FALSE;
+    *part = (StorageHandle){&storage_driver_zfs, *place, g_steal_pointer(&name),
+                            storage_address_copy(&address)};
+    return TRUE;
+}
+
+static gboolean zfs_link(const StorageHandle *origin, const char *snapshot,
+                         const VolumeSpec *spec, StorageHandle *part, GError **error)
+{
+    const StoragePlace *place = &origin->place;
+    g_autofree char *name = g_strconcat(spec->name, STORAGE_TOOL_PART, NULL);
+    g_autofree char *from = mark_name(place, origin->volume, snapshot);
+    g_auto(StorageAddress) address = address_of(place, name, spec->format);
+    g_auto(GStrv) argv = making(place, (const char *const[]){"zfs", "clone", NULL},
+                                spec->format, from, name, NULL);
+    if (!storage_tool_check_name(place, spec->name, error) || !destroy(place, name, error) ||
+        !storage_tool_run(place, known, (const char *const *)argv, CHANGE, NULL, error) ||
+        (spec->format != STORAGE_TREE && !await_device(address.path, error)))
+        return FALSE;
+    *part = (StorageHandle){&storage_driver_zfs, *place, g_steal_pointer(&name),
+                            storage_address_copy(&address)};
+    return TRUE;
+}
+
+/* What is whole under its first name gets its own, and a file system its limit and its place.
+ */
+static gboolean zfs_commit(const StorageHandle *part, const VolumeSpec *spec, GError **error)
+{
+    const StoragePlace *place = &part->place;
+    gboolean tree = spec->format == STORAGE_TREE;
+    g_autofree char *from = dataset(place, part->volume), *to = dataset(place, spec->name);
+    g_autofree char *mountpoint = g_strdup_printf("mountpoint=/%s", to);
+    g_autofree char *limit = size_text("refquota=", spec->size);
+    g_auto(StorageAddress) address = address_of(place, spec->name, spec->format);
+    if ((tree && spec->size && !RUN(place, CHANGE, NULL, error, "set", limit, from)) ||
+        !RUN(place, CHANGE, NULL, error, "rename", from, to))
+        return FALSE;
+    gboolean good = tree ? RUN(place, CHANGE, NULL, error, "set", mountpoint, to)
+                         : await_device(address.path, error);
+    if (!good)
+        (void)destroy(place, spec->name, NULL);
+    remove_mount_point(place, part->volume);
+    return good;
+}
+
+static gboolean zfs_allocate(const StoragePlace *place, const VolumeSpec *spec, char **volume,
+                             GError **error)
+{
+    return storage_tool_make(&storage_driver_zfs, place, NULL, NULL, spec, NULL, volume, error);
+}
+
+static gboolean zfs_clone(const StoragePlace *place, const StorageAddress *from,
+                          const char *snapshot, const VolumeSpec *spec, const Job *job,
+                          char **clone, GError **error)
+{
+    return storage_tool_make(&storage_driver_zfs, place, from, snapshot, spec, job, clone,
+                             error);
+}
+
+static gboolean zfs_sweep(const StoragePlace *place, const char *volume, GError **error)
+{
+    g_autofree char *part = g_strconcat(volume, STORAGE_TOOL_PART, NULL);
+    return storage_tool_check_name(place, volume, error) && destroy(place, part, error);
+}
+
+/* The newest linked clone takes over the snapshots up to its own, and with them the other
+ * clones. The volume's own snapshots go first, or they would become that clone's. */
+static gboolean hand_over(const StoragePlace *place, const char *volume, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(GArray) marks = read_marks(place, volume, &failure);
+    const char *heir = NULL;
+    if (!marks && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND) {
+        g_propagate_error(error, g_steal_pointer(&failure));
+        return FALSE;
+    }
+    for (guint i = 0; marks && i < marks->len; i++) {
+        const Mark *mark = &g_array_index(marks, Mark, i);
+        if (mark->clone && !mark->deferred)
+            return wire_fail(error, WIRE_ERROR_BUSY,
+                             "%s:%s can't be deleted: the ZFS clone %s stands on its snapshot "
+                             "'%s'. Destroy or promote that first",
+                             place->name, volume, mark->clone, mark->name);
+        heir = mark->clone ? mark->clone : heir;
+    }
+    for (guint i = 0; heir && i < marks->len; i++) {
+        const Mark *mark = &g_array_index(marks, Mark, i);
+        g_autofree char *full = mark_name(place, volume, mark->name);
+        if (!mark->deferred && !RUN(place, CHANGE, NULL, error, "destroy", full))
+            return FALSE;
+    }
+    return !heir || RUN(place, CHANGE, NULL, error, "promote", heir);
+}
+
+static gboolean zfs_release(const StoragePlace *place, const char *volume, GError **error)
+{
+    return zfs_sweep(place, volume, error) && hand_over(place, volume, error) &&
+           destroy(place, volume, error);
+}
+
+static gboolean zfs_resize(const StorageHandle *volume, guint64 size, GError **error)
+{
+    g_autofree char *full = dataset(&volume->place, volume->volume);
+    g_autofree char *text =
+        size_text(volume->address.format == STORAGE_TREE ? "refquota=" : "volsize=", size);
+    return RUN(&volume->place, CHANGE, NULL, error, "set", text, full);
+}
+
+/* ---- snapshots ---- */
+
+static char *snapshot_of(const StorageHandle *volume, const char *snapshot)
+{
+    return mark_name(&volume->place, volume->volume, snapshot);
+}
+
+static GPtrArray *zfs_snapshots(const StorageHandle *volume, GError **error)
+{
+    g_autoptr(GArray) marks = read_marks(&volume->place, volume->volume, error);
+    GPtrArray *names = marks ? g_ptr_array_new_with_free_func(g_free) : NULL;
+    for (guint i = 0; marks && i < marks->len; i++) {
+        const Mark *mark = &g_array_index(marks, Mark, i);
+        if (*mark->name != '#' && !mark->deferred)
+            g_ptr_array_add(names, g_strdup(mark->name));
+    }
+    return names;
+}
+
+/* ZFS refuses a rollback while there is a newer snapshot, or a bookmark of a newer one. */
+static GPtrArray *zfs_discards(const StorageHandle *volume, const char *snapshot,
+                               GError **error)
+{
+    g_autoptr(GArray) marks = read_marks(&volume->place, volume->volume, error);
+    if (!marks)
+        return NULL;
+    g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);
+    g_autofree char *name = storage_handle_name(volume);
+    const Mark *goal = find_mark(marks, snapshot);
+    for (guint i = marks->len; goal && i-- > 0;) {
+        const Mark *mark = &g_array_index(marks, Mark, i);
+        if (mark->txg <= goal->txg)
+            break;
+        if (mark->clone)
+            return wire_fail_null(error, WIRE_ERROR_BUSY,
+                                  "%s has a newer snapshot that the clone %s stands on: delete "
+                                  "that clone, or move it to another storage",
+                                  name, mark->clone);
+        if (mark->held)
+            return wire_fail_null(
+                error, WIRE_ERROR_BUSY,
+                "another program holds the newer snapshot '%s' of %s: see 'zfs "
+                "holds' and 'zfs release'",
+                mark->name, name);
+        g_ptr_array_add(names, g_strdup(mark->name));
+    }
+    return g_steal_pointer(&names);
+}
+
+static gboolean zfs_snapshot(const StorageHandle *volume, const char *snapshot, const Job *job,
+                             GError **error)
+{
+    g_autofree char *full = snapshot_of(volume, snapshot);
+    return storage_tool_check_snapshot(snapshot, error) &&
+           RUN(&volume->place, CHANGE, NULL, error, "snapshot", full);
+}
+
+static gboolean zfs_roll_back(const StorageHandle *volume, const char *snapshot, gint64 staged,
+                              GError **error)
+{
+    g_autofree char *full = snapshot_of(volume, snapshot);
+    return RUN(&volume->place, CHANGE, NULL, error, "rollback", full);
+}
+
+/* Only a name from the list: "a%b" and "a,b" would be several, and other programs' snapshots
+ * have names that Gantry would not give. */
+static gboolean zfs_snapshot_release(const StorageHandle *volume, const char *snapshot,
+                                     GError **error)
+{
+    g_autoptr(GArray) marks = read_marks(&volume->place, volume->volume, error);
+    g_autofree char *full = snapshot_of(volume, snapshot);
+    const Mark *mark = marks ? find_mark(marks, snapshot) : NULL;
+    if (!mark || mark->deferred)
+        return marks != NULL;
+    return mark->clone ? RUN(&volume->place, CHANGE, NULL, error, "destroy", "-d", full)
+                       : RUN(&volume->place, CHANGE, NULL, error, "destroy", full);
+}
+
+/* ---- streams ---- */
+
+static gboolean zfs_send(const StorageHandle *volume, const char *snapshot, const char *base,
+                         StorageStream *stream, GError **error)
+{
+    g_autofree char *full = snapshot_of(volume, snapshot);
+    g_autofree char *parent = base ? snapshot_of(volume, base) : NULL;
+    g_autofree char *own = dataset(&volume->place, volume->volume), *datasets = NULL;
+    if (!RUN(&volume->place, LOOK, &datasets, error, "list", "-H", "-d", "1", "-t",
+             "filesystem,volume", "-o", "name", own))
+        return FALSE;
+    if (strchr(g_strchomp(datasets), '\n'))
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "%s has datasets below it, which a copy would lose: move them elsewhere "
+            "with 'zfs rename'",
+            own);
+    const char *argv[] = {"zfs", "send", base ? "-i" : full, parent, full, NULL};
+    return storage_stream_from_program(stream, argv, FALSE, error);
+}
+
+/* Finding the holes reads the data once more, so it pays only where they are most of a disk. */
+static GArray *zfs_extents(const StorageHandle *volume, const char *snapshot)
+{
+    g_autofree char *full =
+        snapshot ? snapshot_of(volume, snapshot) : dataset(&volume->place, volume->volume);
+    g_autofree char *sizes = NULL;
+    if (!RUN(&volume->place, LOOK, &sizes, NULL, "get", "-Hp", "-o", "value",
+             "volsize,logicalreferenced", full))
+        return NULL;
+    char *rest = sizes;
+    guint64 size = g_ascii_strtoull(sizes, &rest, 10), data = g_ascii_strtoull(rest, NULL, 10);
+    return data < size / 2 ? zfs_extents_read(full) : NULL;
+}
+
+/* A whole stream makes the dataset anew: it has a disk's block size, and ZFS does not let one
+ * replace an encrypted dataset. The new one inherits the encryption of the storage. */
+static gboolean zfs_receive(const StorageHandle *volume, const char *snapshot, const char *base,
+                            StorageStream *stream, GError **error)
+{
+    StorageFormat format = volume->address.format;
+    g_autofree char *ending = g_strconcat("@", snapshot, NULL);
+    const char *const words[] = {"zfs", "receive", base ? "-F" : NULL, NULL};
+    g_auto(GStrv) argv = making(&volume->place, words, format, NULL, volume->volume, ending);
+    return (base || destroy(&volume->place, volume->volume, error)) &&
+           storage_stream_to_program(stream, (const char *const *)argv, FALSE, error) &&
+           (format == STORAGE_TREE || await_device(volume->address.path, error));
+}
+
+/* ---- the table ---- */
+
+enum {
+    STOPPED = STORAGE_CAN_CREATE | STORAGE_CAN_RESIZE | STORAGE_CAN_SNAPSHOT |
+              STORAGE_CAN_ROLL_BACK | STORAGE_CAN_CLONE | STORAGE_CAN_LINKED_CLONE |
+              STORAGE_CAN_MOVE | STORAGE_CAN_DELETE,
+    RUNNING = STORAGE_CAN_RESIZE | STORAGE_CAN_SNAPSHOT,
+};
+
+static const StorageAbility abilities[] = {
+    {STORAGE_RAW, STOPPED, RUNNING | STORAGE_CAN_MOVE},
+    {STORAGE_TREE, STOPPED, RUNNING},
+};
+
+const StorageDriver storage_driver_zfs = {
+    .kind = "zfs",
+    .label = "ZFS",
+    .parameters = "pool",
+    .needed = 1,
+    .contents = STORAGE_IMAGES | STORAGE_ROOTDIR,
+    .thin = TRUE,
+    .abilities = abilities,
+    .ability_count = G_N_ELEMENTS(abilities),
+    .activate = zfs_activate,
+    .measure = zfs_measure,
+    .list = zfs_list,
+    .offer = zfs_offer,
+    .locate = zfs_locate,
+    .activate_tree = zfs_activate_tree,
+    .volume_at = zfs_volume_at,
+    .where = zfs_where,
+    .name = zfs_name,
+    .allocate = zfs_allocate,
+    .sweep = zfs_sweep,
+    .release = zfs_release,
+    .resize = zfs_resize,
+    .snapshots = zfs_snapshots,
+    .discards = zfs_discards,
+    .snapshot = zfs_snapshot,
+    .roll_back = zfs_roll_back,
+    .snapshot_release = zfs_snapshot_release,
+    .extents = zfs_extents,
+    .clone = zfs_clone,
+    .begin = zfs_begin,
+    .commit = zfs_commit,
+    .link = zfs_link,
+    .stream = "zfs",
+    .send = zfs_send,
+    .receive = zfs_receive,
+};

@@ -1,0 +1,102 @@
+#include "backend/storage/drivers/zfs_extents.h"
+
+#include "backend/base/io.h"
+#include "backend/storage/block/extents.h"
+#include "backend/storage/tool.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+enum { BEGIN, OBJECT, FREE_OBJECTS, WRITE, FREE, END };
+enum { DISK_OBJECT = 1, PAYLOAD_MAX = 128 << 10 /* without --large-block */ };
+
+/* In the sender's byte order. A payload may follow it. */
+typedef struct {
+    guint32 type, begin_payload;
+    guint64 object, ignored;
+    union {
+        guint64 offset; /* WRITE */
+        struct {
+            guint32 block_size, bonus; /* OBJECT */
+        };
+    };
+    guint64 length; /* WRITE */
+    guint64 guid;   /* BEGIN and WRITE: the snapshot's */
+    guint8 rest[264];
+} Record;
+G_STATIC_ASSERT(sizeof(Record) == 312);
+
+/* More than PAYLOAD_MAX for a record that a plain stream of a disk does not have. */
+static guint64 payload_of(const Record *record, guint64 guid)
+{
+    switch (record->type) {
+    case OBJECT:
+        return ((guint64)record->bonus + 7) / 8 * 8;
+    case WRITE:
+        return record->guid == guid ? record->length : G_MAXUINT64;
+    case FREE_OBJECTS:
+    case FREE:
+        return 0;
+    default:
+        return G_MAXUINT64;
+    }
+}
+
+static void add(GArray *extents, StorageExtent extent)
+{
+    StorageExtent *last =
+        extents->len ? &g_array_index(extents, StorageExtent, extents->len - 1) : NULL;
+    if (last && last->offset + last->length == extent.offset)
+        last->length += extent.length;
+    else
+        g_array_append_val(extents, extent);
+}
+
+static gboolean read_stream(int stream, GArray *extents)
+{
+    g_autofree guint8 *payload = g_malloc(PAYLOAD_MAX);
+    Record first, record;
+    if (!io_read_all(stream, &first, sizeof first) || first.type != BEGIN)
+        return FALSE;
+    for (guint64 length = first.begin_payload;
+         length <= PAYLOAD_MAX && io_read_all(stream, payload, length) &&
+         io_read_all(stream, &record, sizeof record);
+         length = payload_of(&record, first.guid)) {
+        if (record.type == END)
+            return io_read_up_to(stream, payload, 1) == 0;
+        if (record.type == WRITE && record.object == DISK_OBJECT)
+            add(extents, (StorageExtent){record.offset, record.length});
+    }
+    return FALSE;
+}
+
+/* Only a snapshot can be sent. When this process is killed the pipe closes, zfs send ends, and
+ * the snapshot is still destroyed. */
+static const char present_script[] = "zfs snapshot \"$1\" || exit; zfs send \"$1\"; status=$?; "
+                                     "zfs destroy \"$1\"; exit $status";
+
+GArray *zfs_extents_read(const char *name)
+{
+    g_autofree char *moment =
+        g_strdup_printf("%s@" STORAGE_SEND_SNAPSHOT ":%08x", name, g_random_int());
+    const char *of_snapshot[] = {"zfs", "send", name, NULL};
+    const char *of_present[] = {"setsid",       "-fw", "sh",   "-c",
+                                present_script, "sh",  moment, NULL};
+    const char *const *argv = strchr(name, '@') ? of_snapshot : of_present;
+    g_autoptr(GArray) extents = storage_extents_new();
+    GPid process = 0;
+    int stream = -1, status = -1;
+    if (!g_spawn_async_with_pipes_and_fds(
+            "/", argv, NULL,
+            G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD | G_SPAWN_CLOEXEC_PIPES |
+                G_SPAWN_STDERR_TO_DEV_NULL,
+            NULL, NULL, -1, -1, -1, NULL, NULL, 0, &process, NULL, &stream, NULL, NULL))
+        return NULL;
+    gboolean whole = read_stream(stream, extents);
+    (void)close(stream);
+    while (waitpid(process, &status, 0) < 0 && errno == EINTR)
+        ;
+    return whole && status == 0 ? g_steal_pointer(&extents) : NULL;
+}

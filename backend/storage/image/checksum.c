@@ -1,0 +1,160 @@
+#include "backend/storage/image/checksum.h"
+
+#include "backend/base/error.h"
+#include "backend/base/text.h"
+#include "backend/wire/values/image_name.h"
+
+#include <string.h>
+
+enum { MD5_DIGITS = 32, SHA256_DIGITS = 64, SHA512_DIGITS = 128, LINE_MAX_BYTES = 4096 };
+
+/* The algorithms whose sums are as long as those of SHA-2. */
+#define LOOKALIKES                                                                             \
+    "BLAKE|SHA3-|SHA-?512[/_-]|SHA2-512/|WHIRLPOOL|STREEBOG|GOST|SM3|SKEIN|KECCAK"
+
+static gboolean is_hex(const char *word)
+{
+    size_t length = strlen(word);
+    return length >= MD5_DIGITS && strspn(word, "0123456789abcdefABCDEF") == length;
+}
+
+static gboolean is_sha2_length(const char *sum)
+{
+    return strlen(sum) == SHA256_DIGITS || strlen(sum) == SHA512_DIGITS;
+}
+
+char *storage_checksum_parse(const char *text, GError **error)
+{
+    g_autofree char *lower = g_strstrip(g_ascii_strdown(text, -1));
+    g_autoptr(GRegex) label =
+        g_regex_new("^sha(2-|-)?(256|512) ?[:= ] *", G_REGEX_RAW, 0, NULL);
+    g_autofree char *sum = g_regex_replace_literal(label, lower, -1, 0, "", 0, NULL);
+    if (is_hex(sum) && is_sha2_length(sum))
+        return g_steal_pointer(&sum);
+    return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "checksum",
+                                "the checksum is no SHA-256 or SHA-512 sum, which has 64 or "
+                                "128 hexadecimal digits; MD5 "
+                                "and SHA-1 are not taken, as they can be forged");
+}
+
+/* ---- lists ---- */
+
+typedef struct {
+    char *sum;      /* its first SHA-2 sum, or NULL */
+    gboolean sums;  /* it has one of any kind */
+    gboolean names; /* it is about a file */
+    size_t fit;     /* how well that file's name fits the path; 0: it is another file */
+} Line;
+
+typedef struct {
+    const char *path;
+    GRegex *field, *lookalike, *label;
+    gboolean foreign; /* the last heading has named a lookalike */
+    Line best;
+} List;
+
+/* The whole name at the end of the path counts by its length, its last part alone as 1. */
+static size_t fit_of(const char *path, const char *written)
+{
+    g_autofree char *plain = g_uri_unescape_string(written, NULL);
+    g_autofree char *name = g_strdelimit(g_strdup(plain ? plain : written), "\\", '/');
+    g_autofree char *last = g_path_get_basename(name), *wanted = g_path_get_basename(path);
+    g_autofree char *end =
+        g_strconcat("/", name + (g_str_has_prefix(name, "./") ? 2 : 0), NULL);
+    return g_str_has_suffix(path, end) ? strlen(end) : g_str_equal(last, wanted);
+}
+
+/* The tools' own forms have the name in a field, where it may have spaces. */
+static char *read_field(const List *list, const char *text)
+{
+    g_autoptr(GMatchInfo) match = NULL;
+    return g_regex_match(list->field, text, 0, &match) ? g_match_info_fetch(match, 1) : NULL;
+}
+
+static Line read_line(List *list, const char *text)
+{
+    g_autofree char *field = read_field(list, text);
+    g_auto(GStrv) words = g_strsplit_set(text, " \t()=*:,;\"'|#", -1);
+    Line line = {.names = field != NULL, .fit = field ? fit_of(list->path, field) : 0};
+    gboolean foreign = list->foreign;
+    for (char **word = words; *word; word++) {
+        size_t fit = **word && !field ? fit_of(list->path, *word) : 0;
+        if (is_hex(*word)) {
+            line.sums = TRUE;
+            if (!line.sum && !foreign && is_sha2_length(*word))
+                line.sum = g_ascii_strdown(*word, -1);
+        } else if (fit || image_name_kind(*word, NULL)) {
+            line.names = TRUE;
+            line.fit = MAX(line.fit, fit);
+        } else if (g_regex_match(list->label, *word, 0, NULL)) {
+            foreign = g_regex_match(list->lookalike, *word, 0, NULL);
+        }
+    }
+    if (!line.sums)
+        list->foreign = foreign;
+    return line;
+}
+
+/* Of two entries for the file, one with a sum that can be used is the better. */
+static void consider(List *list, const Line *sum, size_t fit)
+{
+    Line *best = &list->best;
+    if (!fit || fit < best->fit || (fit == best->fit && best->sum))
+        return;
+    g_free(best->sum);
+    *best = (Line){g_strdup(sum->sum), .fit = fit};
+}
+
+/* Where names and sums have lines of their own, the list's first one says which comes first. */
+static void read_lines(List *list, char **lines)
+{
+    Line name = {0}, bare = {0};
+    gboolean named = FALSE, sum_first = FALSE;
+    for (; *lines; lines++) {
+        Line line =
+            strlen(*lines) < LINE_MAX_BYTES ? read_line(list, g_strstrip(*lines)) : (Line){0};
+        if (line.sums && line.names) {
+            consider(list, &line, line.fit);
+        } else if (line.names && sum_first) {
+            consider(list, &bare, bare.sums ? line.fit : 0);
+            g_free(bare.sum);
+            bare = (Line){0};
+        } else if (line.names) {
+            name = line;
+        } else if (line.sums && name.names) {
+            consider(list, &line, name.fit);
+        } else if (line.sums && !bare.sum) {
+            sum_first = TRUE;
+            bare = (Line){g_strdup(line.sum), TRUE};
+        }
+        named |= line.names;
+        g_free(line.sum);
+    }
+    consider(list, &bare, bare.sums && !named);
+    g_free(bare.sum);
+}
+
+char *storage_checksum_find(const char *bytes, gsize size, const char *path, GError **error)
+{
+    g_autofree char *text = wire_text_decode(bytes, size), *name = g_path_get_basename(path);
+    g_auto(GStrv) lines = g_strsplit_set(text ? text : "", "\r\n", -1);
+    g_autoptr(GRegex) field =
+        g_regex_new("^(?|[\\w/-]+ ?\\((.+)\\) ?= "
+                    "?[[:xdigit:]]{32,}|[[:xdigit:]]{32,}\\s++\\*?+((?!-$).+))$",
+                    G_REGEX_RAW, 0, NULL);
+    g_autoptr(GRegex) lookalike =
+        g_regex_new("^(" LOOKALIKES ")", G_REGEX_RAW | G_REGEX_CASELESS, 0, NULL);
+    g_autoptr(GRegex) label =
+        g_regex_new("^(SHA|" LOOKALIKES ")[\\w/-]*$", G_REGEX_RAW | G_REGEX_CASELESS, 0, NULL);
+    g_autofree char *rooted = g_strconcat("/", path, NULL);
+    List list = {rooted, field, lookalike, label};
+    read_lines(&list, lines);
+    if (list.best.sum)
+        return list.best.sum;
+    return wire_fail_null(
+        error, WIRE_ERROR_NOT_FOUND,
+        list.best.fit
+            ? "it has no SHA-256 or SHA-512 sum of %s, only one of another kind, such as MD5"
+            : "it has no sum of %s",
+        name);
+}

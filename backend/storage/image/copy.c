@@ -1,0 +1,274 @@
+#include "backend/storage/image/copy.h"
+
+#include "backend/base/error.h"
+#include "backend/base/program.h"
+#include "backend/storage/credentials.h"
+#include "backend/storage/device.h"
+#include "backend/storage/tree/extras.h"
+#include "backend/storage/tree/subvolume.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/fs.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum {
+    QUICK = 60, /* seconds for a program that only reads or writes headers */
+    WALK = 3600 /* for one that reads where a whole disk has holes */
+};
+
+char *storage_address_name(const StorageAddress *address)
+{
+    /* If that fails, qemu-img says that the device is not there. */
+    (void)storage_device_hold(address->path, NULL);
+    if (address->kind != STORAGE_AT_NETWORK)
+        return g_strdup(address->path);
+    GString *name = g_string_new(NULL);
+    g_string_append_printf(name, "%s:%s", wire_get_string(address->network, "protocol", "rbd"),
+                           wire_get_string(address->network, "name", ""));
+    const char *snapshot = wire_get_string(address->network, "snapshot", NULL);
+    if (snapshot)
+        g_string_append_printf(name, "@%s", snapshot);
+    const char *user = wire_get_string(address->network, "user", NULL);
+    const char *config = wire_get_string(address->network, "config", NULL);
+    if (user)
+        g_string_append_printf(name, ":id=%s", user);
+    if (config)
+        g_string_append_printf(name, ":conf=%s", config);
+    g_autofree char *key = storage_credential_file(address->network);
+    if (key)
+        g_string_append_printf(name, ":keyfile=%s", key);
+    return g_string_free(name, FALSE);
+}
+
+int storage_copy_settle(const char *path)
+{
+    struct stat status;
+    int file = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    int problem = file < 0 || fstat(file, &status) < 0 ||
+                          (S_ISDIR(status.st_mode) ? syncfs(file) : fsync(file)) < 0
+                      ? errno
+                      : 0;
+    if (file >= 0)
+        (void)close(file);
+    return problem;
+}
+
+/* Both files share their blocks from now on, until one writes. */
+static gboolean share_blocks(const StorageAddress *from, const StorageAddress *to)
+{
+    if (from->kind != STORAGE_AT_FILE || to->kind != STORAGE_AT_FILE ||
+        from->format != STORAGE_RAW || to->format != STORAGE_RAW)
+        return FALSE;
+    int source = open(from->path, O_RDONLY | O_CLOEXEC);
+    int target = open(to->path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    gboolean shared =
+        source >= 0 && target >= 0 && ioctl(target, FICLONE, source) == 0 && fsync(target) == 0;
+    if (source >= 0)
+        (void)close(source);
+    if (target >= 0)
+        (void)close(target);
+    return shared;
+}
+
+/* Written past the page cache a copy is on the disk in half the time, and pushes nothing else
+ * out of memory. O_TMPFILE is for local file systems, where that holds: NFS lacks it, and wants
+ * the cache. */
+static const char *cache_mode(const StorageAddress *to)
+{
+    g_autofree char *directory =
+        to->kind == STORAGE_AT_FILE ? g_path_get_dirname(to->path) : NULL;
+    int file =
+        directory ? open(directory, O_TMPFILE | O_RDWR | O_DIRECT | O_CLOEXEC, 0600) : -1;
+    if (file >= 0)
+        (void)close(file);
+    return file >= 0 ? "none" : "writeback";
+}
+
+gboolean storage_copy_image(const StoragePlace *place, const StorageAddress *from,
+                            const char *snapshot, const StorageAddress *to,
+                            StorageCopyTarget kind, const Job *job, GError **error)
+{
+    if (!snapshot && share_blocks(from, to))
+        return TRUE;
+    g_autofree char *at = snapshot ? g_strdup_printf("snapshot.name=%s", snapshot) : NULL;
+    g_autofree char *source = storage_address_name(from), *target = storage_address_name(to);
+    g_autofree char *limit = g_strdup_printf("%" G_GUINT64_FORMAT, storage_place_limit(place));
+    const char *argv[26] = {"qemu-img",
+                            "convert",
+                            "-p",
+                            "-t",
+                            cache_mode(to),
+                            "-f",
+                            storage_format_name(from->format),
+                            "-O",
+                            storage_format_name(to->format)};
+    size_t count = 9;
+    if (to->kind == STORAGE_AT_NETWORK) { /* as many at a time as keep all its disks busy */
+        argv[count++] = "-W";
+        argv[count++] = "-m";
+        argv[count++] = "16";
+    }
+    if (storage_place_limit(place)) {
+        argv[count++] = "-r";
+        argv[count++] = limit;
+    }
+    if (kind == STORAGE_COPY_SPARSE)
+        argv[count++] = "--target-is-zero";
+    if (kind != STORAGE_COPY_CREATE)
+        argv[count++] = "-n";
+    else if (to->format == STORAGE_QCOW2) {
+        argv[count++] = "-o";
+        argv[count++] = "cluster_size=1M";
+    }
+    if (at) { /* a VM that runs changes nothing of a snapshot */
+        argv[count++] = "-U";
+        argv[count++] = "-l";
+        argv[count++] = at;
+    }
+    argv[count++] = source;
+    argv[count++] = target;
+    return program_work(argv, job, "copying the disk", error);
+}
+
+/* One figure of what qemu-img reports. */
+static gboolean read_figure(const char *const *argv, guint seconds, const char *key,
+                            guint64 *figure, GError **error)
+{
+    g_autofree char *output = NULL;
+    if (!program_run(argv, seconds, &output, error))
+        return FALSE;
+    g_autoptr(json_t) report = json_loads(output, 0, NULL);
+    gint64 found = wire_get_integer(report, key, -1);
+    if (found < 0)
+        return wire_fail(error, WIRE_ERROR_FAILED, "qemu-img %s reports no %s", argv[1], key);
+    *figure = (guint64)found;
+    return TRUE;
+}
+
+gboolean storage_image_size(const StorageAddress *image, guint64 *size, GError **error)
+{
+    g_autofree char *name = storage_address_name(image);
+    const char *argv[] = {"qemu-img", "info", "-f", storage_format_name(image->format),
+                          "--output", "json", "-U", name,
+                          NULL};
+    return read_figure(argv, QUICK, "virtual-size", size, error);
+}
+
+gboolean storage_image_data(const StorageAddress *image, guint64 *bytes, GError **error)
+{
+    g_autofree char *name = storage_address_name(image);
+    const char *argv[] = {"qemu-img",
+                          "measure",
+                          "-f",
+                          storage_format_name(image->format),
+                          "-Oqcow2",
+                          "-ocluster_size=1M",
+                          "--output=json",
+                          "-U",
+                          name,
+                          NULL};
+    return read_figure(argv, WALK, "required", bytes, error);
+}
+
+gboolean storage_image_resize(const StorageAddress *image, guint64 size, GError **error)
+{
+    g_autofree char *name = storage_address_name(image);
+    g_autofree char *text = g_strdup_printf("%" G_GUINT64_FORMAT, size);
+    const char *argv[] = {"qemu-img", "resize", "-q", "-f", storage_format_name(image->format),
+                          name,       text,     NULL};
+    return program_run(argv, QUICK, NULL, error);
+}
+
+/* ---- trees ---- */
+
+static gboolean written(const char *path, int problem, GError **error)
+{
+    return !problem ||
+           wire_fail(error, WIRE_ERROR_STORAGE, "writing %s: %s", path, g_strerror(problem));
+}
+
+/* The extras prove that nothing is mounted in from, so cp may cross into its subvolumes. It
+ * does not report the extended attributes that it drops. */
+static gboolean copy_files(const char *from, const char *to, const json_t *extras,
+                           const Job *job, GError **error)
+{
+    g_autofree char *content = g_build_filename(from, ".", NULL);
+    const char *argv[] = {"cp", "--archive", "--reflink=auto", content, to, NULL};
+    return tree_extras_prepare(to, extras, error) &&
+           program_work(argv, job, "copying files", error) &&
+           tree_extras_compare_attributes(from, to, error) &&
+           tree_extras_apply(to, extras, job, error);
+}
+
+gboolean storage_copy_tree(const char *from, const char *to, const Job *job, GError **error)
+{
+    g_autoptr(json_t) extras = tree_extras_read(from, job, error);
+    return extras && copy_files(from, to, extras, job, error) &&
+           written(to, storage_copy_settle(to), error);
+}
+
+static int open_directory(const char *path)
+{
+    return open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
+static int close_with(int file, int result)
+{
+    if (file >= 0)
+        (void)close(file);
+    return result;
+}
+
+guint64 storage_tree_limit(const char *path)
+{
+    int directory = open_directory(path);
+    guint64 limit = subvolume_get_limit(directory);
+    (void)close_with(directory, 0);
+    return limit;
+}
+
+static gboolean is_subvolume(const char *path)
+{
+    int directory = open_directory(path);
+    return close_with(directory, subvolume_is_top(directory));
+}
+
+/* A snapshot of from, or an empty one for NULL; 0 or an errno. */
+static int make_subvolume(const char *path, const char *from)
+{
+    g_autofree char *above = g_path_get_dirname(path), *name = g_path_get_basename(path);
+    int folder = open_directory(above), source = from ? open_directory(from) : -1;
+    int problem =
+        from ? subvolume_copy(folder, name, source, FALSE) : subvolume_make(folder, name);
+    return close_with(folder, close_with(source, problem));
+}
+
+gboolean storage_copy_tree_like(const char *from, const char *to, const char *model,
+                                const Job *job, GError **error)
+{
+    g_autofree char *above = g_path_get_dirname(to);
+    g_autoptr(json_t) extras = tree_extras_read(from, job, error);
+    if (!extras)
+        return FALSE;
+    gboolean subvolume = is_subvolume(model) && subvolume_path_is_on_btrfs(above);
+    /* A snapshot has empty directories in the place of nested subvolumes. Of a plain directory,
+     * older kernels snapshot the subvolume around it. */
+    gboolean at_once = subvolume && is_subvolume(from) &&
+                       !tree_extras_have(extras, "subvolume") && !make_subvolume(to, from);
+    if (!at_once) {
+        int problem = subvolume ? make_subvolume(to, NULL) : mkdir(to, 0700) < 0 ? errno : 0;
+        if (!written(to, problem, error) || !copy_files(from, to, extras, job, error))
+            return FALSE;
+    }
+    guint64 limit = subvolume ? storage_tree_limit(model) : 0;
+    /* btrfs has written a snapshot out. A paused guest need not wait for all other files. */
+    if (at_once && !limit)
+        return TRUE;
+    int copy = limit ? open_directory(to) : -1;
+    return written(to, close_with(copy, limit ? subvolume_limit(copy, limit) : 0), error) &&
+           written(to, storage_copy_settle(to), error);
+}

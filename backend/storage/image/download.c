@@ -1,0 +1,349 @@
+#include "backend/storage/image/download.h"
+
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/base/program.h"
+#include "backend/storage/drivers/files.h"
+#include "backend/storage/image/checksum.h"
+#include "backend/storage/image/image.h"
+#include "backend/wire/message.h"
+#include "backend/wire/values/image_name.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum {
+    LIST_SECONDS = 60,
+    PIECE = 1 << 20,
+    LIST_MAX = 16 << 20,
+    WAIT = 200000 /* us */
+};
+
+static const char *trust_option(gboolean insecure)
+{
+    return insecure ? "--insecure" : "--no-insecure";
+}
+
+/* A URL may hold a password or a signature, and every user can read a program's arguments. So
+ * curl gets it by --config from a file in memory, which only this process's user can open. */
+typedef struct {
+    int file;
+    char *path;
+} UrlFile;
+
+static UrlFile url_file_new(const char *url)
+{
+    g_autoptr(GString) config = g_string_new("url = \"");
+    for (const char *c = url; *c; c++)
+        if (g_ascii_iscntrl(*c) || strchr("\"\\", *c))
+            g_string_append_printf(config, "%%%02X", (unsigned char)*c);
+        else
+            g_string_append_c(config, *c);
+    int file = io_memory_file("url", g_string_append(config, "\"\n")->str);
+    return (UrlFile){file, g_strdup_printf("/proc/%d/fd/%d", (int)getpid(), file)};
+}
+
+static void url_file_clear(UrlFile *url)
+{
+    if (url->file >= 0)
+        (void)close(url->file);
+    g_free(url->path);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(UrlFile, url_file_clear)
+
+/* ---- checksums ---- */
+
+/* Of a sum with so many digits; FALSE: there is none. */
+static gboolean find_type(size_t digits, GChecksumType *type)
+{
+    static const GChecksumType types[] = {G_CHECKSUM_MD5, G_CHECKSUM_SHA1, G_CHECKSUM_SHA256,
+                                          G_CHECKSUM_SHA384, G_CHECKSUM_SHA512};
+    for (size_t i = 0; i < G_N_ELEMENTS(types); i++)
+        if (2 * (size_t)g_checksum_type_get_length(types[i]) == digits) {
+            *type = types[i];
+            return TRUE;
+        }
+    return FALSE;
+}
+
+/* A sum that can be forged still finds a damaged download, and is better than none. */
+static char *parse_sum(const StorageDownload *download, GError **error)
+{
+    const char *text = download->checksum;
+    GChecksumType type;
+    return download->weak && !text[strspn(text, "0123456789abcdefABCDEF")] &&
+                   find_type(strlen(text), &type)
+               ? g_ascii_strdown(text, -1)
+               : storage_checksum_parse(text, error);
+}
+
+/* The list may be in UTF-16, so it comes as a file and not as a program's output. */
+static char *fetch_sum(const StorageDownload *download, GError **error)
+{
+    const char *url = download->url, *checksums = download->checksums;
+    int file = io_memory_file("checksums", "");
+    g_autofree char *output = g_strdup_printf("/proc/%d/fd/%d", (int)getpid(), file);
+    g_autofree char *most = g_strdup_printf("%d", LIST_MAX), *path = image_name_of_url(url);
+    g_auto(UrlFile) source = url_file_new(checksums);
+    const char *words[] = {"curl",     "--silent",       "--show-error",
+                           "--fail",   "--location",     "--max-time",
+                           "50",       "--max-filesize", most,
+                           "--proto",  "=http,https",    "--output",
+                           output,     "--globoff",      trust_option(download->insecure),
+                           "--config", source.path,      NULL};
+    gboolean fetched = program_run(words, LIST_SECONDS, NULL, error);
+    g_autoptr(GString) list = fetched ? io_read_rest(file, LIST_MAX) : NULL;
+    if (file >= 0)
+        (void)close(file);
+    if (fetched && !list)
+        wire_error_set(error, WIRE_ERROR_LIMIT, "it is larger than 16 MiB");
+    char *sum = list ? storage_checksum_find(list->str, list->len, path, error) : NULL;
+    if (!sum)
+        g_prefix_error(error, "the list of checksums %s: ", checksums);
+    return sum;
+}
+
+char *storage_file_sum(const char *path, const char *like, const Job *job, GError **error)
+{
+    g_autofree guint8 *piece = g_malloc(PIECE);
+    struct stat status;
+    int file = open(path, O_RDONLY | O_CLOEXEC);
+    GChecksumType type = G_CHECKSUM_SHA256;
+    (void)find_type(strlen(like), &type);
+    g_autoptr(GChecksum) sum = g_checksum_new(type);
+    ssize_t got = file < 0 || fstat(file, &status) < 0 ? -1 : 1;
+    for (gint64 done = 0; got > 0 && job_continue(job, error); done += got) {
+        got = read(file, piece, PIECE);
+        if (got > 0)
+            g_checksum_update(sum, piece, got);
+        job_progress(job, 100.0 * (double)done / (double)MAX(status.st_size, 1), "checking it");
+    }
+    int problem = errno;
+    if (file >= 0)
+        (void)close(file);
+    if (got < 0)
+        wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be read: %s", path,
+                       g_strerror(problem));
+    return got == 0 ? g_strdup(g_checksum_get_string(sum)) : NULL;
+}
+
+/* ---- the file ---- */
+
+gboolean storage_part_check(const char *part, const char *name, GError **error)
+{
+    guint8 head[STORAGE_IMAGE_HEAD];
+    int file = open(part, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    ssize_t length = file < 0 ? 0 : io_read_up_to_at(file, head, sizeof head, 0);
+    const char *why = length > 0 ? storage_image_web_page(head, (size_t)length) : NULL;
+    if (file >= 0)
+        (void)close(file);
+    if (!why)
+        return TRUE;
+    (void)unlink(part);
+    return wire_fail(error, WIRE_ERROR_PARAMS, "%s is not kept: %s", name, why);
+}
+
+static gboolean has_come(const char *part)
+{
+    struct stat status;
+    return stat(part, &status) == 0 && status.st_size > 0;
+}
+
+/* curl's own words went by with its progress, and its status tells people nothing. */
+static void explain(const StorageDownload *download, GError **failure)
+{
+    g_autoptr(GError) refusal = NULL;
+    json_decref(storage_download_probe(download->url, download->insecure, &refusal));
+    if (!refusal || wire_error_code(refusal) != WIRE_ERROR_FAILED)
+        return;
+    g_clear_error(failure);
+    *failure = g_steal_pointer(&refusal);
+}
+
+/* One that was whole already is refused by some servers: its sum decides then. */
+static gboolean load(const StoragePlace *place, const StorageDownload *download,
+                     const char *part, const char *sum, const Job *job, GError **error)
+{
+    const char *url = download->url;
+    g_autofree char *limit = /* 0: none */
+        g_strdup_printf("%" G_GUINT64_FORMAT, storage_place_limit(place));
+    g_auto(UrlFile) source = url_file_new(url);
+    const char *words[] = {"curl",
+                           "--fail",
+                           "--globoff",
+                           trust_option(download->insecure),
+                           "--limit-rate",
+                           limit,
+                           "--location",
+                           "--continue-at",
+                           "-",
+                           "--proto",
+                           "=http,https",
+                           "--retry",
+                           "3",
+                           "--progress-bar",
+                           "--stderr",
+                           "-",
+                           "--output",
+                           part,
+                           "--config",
+                           source.path,
+                           NULL};
+    g_autoptr(GError) failure = NULL;
+    gboolean loaded = program_work(words, job, "downloading", &failure);
+    if (!storage_part_check(part, url, error))
+        return FALSE;
+    g_autofree char *found =
+        sum && (loaded || has_come(part)) ? storage_file_sum(part, sum, job, NULL) : NULL;
+    if (sum ? g_strcmp0(found, sum) == 0 : loaded)
+        return TRUE;
+    if (!loaded) {
+        if (!has_come(part) && job_continue(job, NULL))
+            explain(download, &failure);
+        g_propagate_prefixed_error(
+            error, g_steal_pointer(&failure), "%s",
+            has_come(part) ? "what has come so far is kept, ask for it again to go on: " : "");
+        if (!has_come(part))
+            (void)unlink(part);
+        return FALSE;
+    }
+    if (!found)
+        return job_continue(job, error) && storage_file_sum(part, sum, job, error) != NULL;
+    (void)unlink(part);
+    return wire_fail(error, WIRE_ERROR_FAILED,
+                     "%s is not what its publisher made: its sum is %s, not %s; it was removed",
+                     url, found, sum);
+}
+
+gboolean storage_part_is_at(int file, const char *path)
+{
+    struct stat opened, named;
+    return fstat(file, &opened) == 0 && stat(path, &named) == 0 &&
+           opened.st_dev == named.st_dev && opened.st_ino == named.st_ino;
+}
+
+int storage_part_take(const char *part, const Job *job, GError **error)
+{
+    for (; job_continue(job, error); g_usleep(WAIT)) {
+        int file = open(part, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+        int problem = file < 0 || flock(file, LOCK_EX | LOCK_NB) < 0 ? errno : 0;
+        if (!problem && storage_part_is_at(file, part))
+            return file;
+        if (file >= 0)
+            (void)close(file);
+        if (problem && problem != EWOULDBLOCK) {
+            wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", part,
+                           g_strerror(problem));
+            break;
+        }
+        job_progress(job, -1, "waiting for another task that downloads it");
+    }
+    return -1;
+}
+
+/* Another task, of any node, has made the file meanwhile, perhaps from another address. */
+static gboolean check_other(const char *path, const char *sum, const Job *job, GError **error)
+{
+    g_autofree char *found = sum ? storage_file_sum(path, sum, job, error) : NULL;
+    if (!sum || !found)
+        return !sum;
+    return g_str_equal(found, sum) ||
+           wire_fail(error, WIRE_ERROR_STATE,
+                     "another task has downloaded a different file as %s: choose another name",
+                     path);
+}
+
+/* Terraform's provider knows the first words, and then deletes the file if it may. */
+gboolean storage_download_refuse(const char *path, GError **error)
+{
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "refusing to override existing file: %s is there already; delete that "
+                     "volume first to have it anew",
+                     path);
+}
+
+static gboolean check_present(const char *path, const char *sum, const Job *job, GError **error)
+{
+    g_autofree char *found = storage_file_sum(path, sum, job, error);
+    if (found && g_str_equal(found, sum)) {
+        job_log(job, "%s is there already and has that checksum", path);
+        return TRUE;
+    }
+    return found &&
+           wire_fail(
+               error, WIRE_ERROR_STATE,
+               "checksum mismatch: %s is there already, and its sum is %s, not %s; delete "
+               "that volume first to have it anew",
+               path, found, sum);
+}
+
+gboolean storage_download(const StoragePlace *place, const StorageDownload *download,
+                          const char *path, const Job *job, GError **error)
+{
+    g_autofree char *part = storage_files_temporary(path);
+    g_autofree char *sum = download->checksum ? parse_sum(download, error) : NULL;
+    gboolean present = g_file_test(path, G_FILE_TEST_EXISTS);
+    if (download->checksum && !sum)
+        return FALSE;
+    if (present && (!download->reuse || (!sum && !download->checksums)))
+        return storage_download_refuse(path, error);
+    if (!sum && download->checksums && !(sum = fetch_sum(download, error)))
+        return FALSE;
+    if (present)
+        return check_present(path, sum, job, error);
+    int held = storage_part_take(part, job, error);
+    if (held < 0)
+        return FALSE;
+    if (!sum) /* nothing could tell whether the part that is there is of this image */
+        (void)!ftruncate(held, 0);
+    gboolean good =
+        g_file_test(path, G_FILE_TEST_EXISTS) || load(place, download, part, sum, job, error);
+    if (good && g_file_test(path, G_FILE_TEST_EXISTS)) {
+        (void)unlink(part);
+        good = check_other(path, sum, job, error);
+    } else if (good) {
+        (void)fchmod(held, 0644); /* QEMU reads CDs as they are */
+        good = storage_files_put(part, path, error);
+    }
+    (void)close(held);
+    return good;
+}
+
+json_t *storage_download_probe(const char *url, gboolean insecure, GError **error)
+{
+    g_auto(UrlFile) source = url_file_new(url);
+    const char *words[] = {"curl",
+                           "--silent",
+                           "--show-error",
+                           "--fail",
+                           "--location",
+                           "--head",
+                           "--globoff",
+                           "--max-time",
+                           "15",
+                           "--proto",
+                           "=http,https",
+                           "--output",
+                           "/dev/null",
+                           "--write-out",
+                           "%header{content-length} %{content_type}",
+                           trust_option(insecure),
+                           "--config",
+                           source.path,
+                           NULL};
+    g_autofree char *said = NULL, *path = image_name_of_url(url);
+    g_autofree char *name = g_path_get_basename(path);
+    if (!program_run(words, LIST_SECONDS, &said, error)) {
+        g_prefix_error(error, "%s: ", url);
+        return NULL;
+    }
+    char *type;
+    gint64 size = g_ascii_strtoll(said, &type, 10);
+    return json_pack("{s:o,s:o*,s:o*}", "name", wire_string(name), "size",
+                     size > 0 ? json_integer(size) : NULL, "type",
+                     *g_strstrip(type) ? wire_string(type) : NULL);
+}

@@ -1,0 +1,83 @@
+#include "backend/storage/image/foreign.h"
+
+#include "backend/base/error.h"
+#include "backend/base/program.h"
+#include "backend/storage/image/image.h"
+#include "backend/wire/message.h"
+
+enum {
+    LOOK_SECONDS = 600,   /* to read an image's tables */
+    CHECK_UNFINISHED = 1, /* exit statuses of qemu-img check */
+    CHECK_CORRUPT = 2,
+    CHECK_LEAKS = 3,       /* it only wastes space */
+    CHECK_UNSUPPORTED = 63 /* the format has no check */
+};
+
+/* qemu-img would take the size of some VHDs from their geometry, and drop their ends. */
+static char *source_name(const char *path, const char *format)
+{
+    if (!g_str_equal(format, "vpc"))
+        return g_strdup(path);
+    g_autoptr(json_t) options =
+        json_pack("{s:s,s:{s:s,s:o}}", "force_size_calc", "current_size", "file", "driver",
+                  "file", "filename", wire_string(path));
+    g_autofree char *text = json_dumps(options, JSON_COMPACT);
+    return g_strconcat("json:", text, NULL);
+}
+
+static gboolean is_alone(const json_t *info, const char *path)
+{
+    const json_t *data = json_object_get(json_object_get(info, "format-specific"), "data");
+    const json_t *extents = json_object_get(data, "extents");
+    for (size_t i = 0; i < json_array_size(extents); i++)
+        if (!g_str_equal(wire_get_string(json_array_get(extents, i), "filename", ""), path))
+            return FALSE;
+    return !json_object_get(info, "backing-filename") && !json_object_get(data, "data-file");
+}
+
+/* A copy reads what is cut off as zeros, without a word. */
+static gboolean check_whole(const char *path, const char *format, GError **error)
+{
+    const char *argv[] = {"qemu-img", "check", "-U", "-q", "-f", format, path, NULL};
+    g_autoptr(GError) failure = NULL;
+    int status = 0;
+    if (g_str_equal(format, "raw") ||
+        program_feed_status(argv, NULL, LOOK_SECONDS, &status, &failure) ||
+        status == CHECK_LEAKS || status == CHECK_UNSUPPORTED)
+        return TRUE;
+    if (status == CHECK_UNFINISHED || status == CHECK_CORRUPT)
+        return wire_fail(
+            error, WIRE_ERROR_PARAMS,
+            "it is damaged or cut short; get it again, or see what 'qemu-img check' says");
+    g_propagate_prefixed_error(error, g_steal_pointer(&failure), "it could not be checked: ");
+    return FALSE;
+}
+
+gboolean storage_foreign_check(const char *path, const char *format, guint64 *size,
+                               GError **error)
+{
+    g_autofree char *source = source_name(path, format), *output = NULL;
+    const char *argv[] = {"qemu-img", "info", "-U",   "--output=json",
+                          "-f",       format, source, NULL};
+    if (!program_run(argv, LOOK_SECONDS, &output, error)) {
+        if (error && wire_error_code(*error) == WIRE_ERROR_FAILED)
+            g_prefix_error(error, "it is damaged or cut short: ");
+        return FALSE;
+    }
+    g_autoptr(json_t) info = json_loads(output, 0, NULL);
+    if (!is_alone(info, path))
+        return wire_fail(error, WIRE_ERROR_PARAMS, STORAGE_IMAGE_DEPENDENT);
+    if (!check_whole(path, format, error))
+        return FALSE;
+    *size = (guint64)wire_get_integer(info, "virtual-size", 0);
+    return TRUE;
+}
+
+gboolean storage_foreign_convert(const char *path, const char *format, const char *to,
+                                 const Job *job, GError **error)
+{
+    g_autofree char *source = source_name(path, format);
+    const char *argv[] = {"qemu-img", "convert", "-p",   "-f", format,
+                          "-O",       "qcow2",   source, to,   NULL};
+    return program_work(argv, job, "converting the image", error);
+}

@@ -1,0 +1,332 @@
+#include "backend/storage/image/image.h"
+
+#include <string.h>
+
+enum {
+    SECTOR = 512,
+    QCOW_CLUSTER_BITS_MIN = 9,
+    QCOW_CLUSTER_BITS_MAX = 21,
+    QCOW2_HEADER = 72,
+    QCOW3_HEADER = 104,
+    QCOW_INCOMPATIBLE_CORRUPT = 1 << 1,
+    QCOW_EXTENSIONS_MAX = 32,
+    QCOW_INCOMPATIBLE_DATA_FILE = 1 << 2,
+    VDI_DIFFERENCING = 4,
+    VHD_FIXED = 2,
+    VHD_DIFFERENCING = 4,
+    MBR_ENTRIES = 446,
+    MBR_ENTRY = 16,
+    MBR_SIGNATURE = 510,
+    MBR_PROTECTIVE = 0xee,
+    TAR_NAME = 100,
+};
+
+#define QCOW_BACKING_FORMAT 0xe2792acau /* a header extension's type */
+
+/* A number at a place; 0 past the end. */
+static guint64 number_at(const guint8 *head, size_t length, size_t at, size_t size,
+                         gboolean big_endian)
+{
+    guint64 number = 0;
+    if (at > length || length - at < size)
+        return 0;
+    for (size_t i = 0; i < size; i++)
+        number = number << 8 | head[at + (big_endian ? i : size - 1 - i)];
+    return number;
+}
+
+static guint64 big(const guint8 *head, size_t length, size_t at, size_t size)
+{
+    return number_at(head, length, at, size, TRUE);
+}
+
+static guint64 little(const guint8 *head, size_t length, size_t at, size_t size)
+{
+    return number_at(head, length, at, size, FALSE);
+}
+
+static void set_size(StorageImage *image, guint64 size)
+{
+    if (size > G_MAXINT64)
+        image->damaged = TRUE;
+    else
+        image->size = size;
+}
+
+/* The name lies in the first cluster, which may end past what is at hand; then it is
+ * not known, and the image is not called damaged for it. */
+static void read_backing(const guint8 *head, size_t length, StorageImage *image,
+                         guint64 first_cluster)
+{
+    guint64 at = big(head, length, 8, 8), size = big(head, length, 16, 4);
+    if (at == 0 || size == 0)
+        return;
+    image->dependent = TRUE;
+    if (size > STORAGE_BACKING_MAX || at > first_cluster || first_cluster - at < size) {
+        image->damaged = TRUE;
+        return;
+    }
+    if (at > length || length - at < size)
+        return;
+    memcpy(image->backing, head + at, size);
+    image->backing[size] = '\0';
+}
+
+/* The extensions lie behind the header, each with type, length and data to a multiple of 8. */
+static void read_backing_format(const guint8 *head, size_t length, StorageImage *image,
+                                guint64 at)
+{
+    for (int i = 0; i < QCOW_EXTENSIONS_MAX && at < length; i++) {
+        guint64 type = big(head, length, at, 4), size = big(head, length, at + 4, 4);
+        if (type == 0)
+            return;
+        at += 8;
+        if (type == QCOW_BACKING_FORMAT) {
+            if (size <= STORAGE_FORMAT_MAX && at + size <= length)
+                memcpy(image->backing_format, head + at, size);
+            return;
+        }
+        at += (size + 7) & ~(guint64)7;
+    }
+}
+
+static void probe_qcow(const guint8 *head, size_t length, StorageImage *image)
+{
+    guint64 version = big(head, length, 4, 4);
+    if (version == 1) {
+        image->format = "qcow";
+        set_size(image, big(head, length, 24, 8));
+        image->encrypted = big(head, length, 36, 4) != 0;
+        read_backing(head, length, image, STORAGE_IMAGE_HEAD);
+        return;
+    }
+    image->format = "qcow2";
+    guint64 cluster_bits = big(head, length, 20, 4);
+    if ((version != 2 && version != 3) || cluster_bits < QCOW_CLUSTER_BITS_MIN ||
+        cluster_bits > QCOW_CLUSTER_BITS_MAX ||
+        length < (version == 2 ? QCOW2_HEADER : QCOW3_HEADER)) {
+        image->damaged = TRUE;
+        return;
+    }
+    if (version == 3 && big(head, length, 72, 8) & QCOW_INCOMPATIBLE_DATA_FILE)
+        image->dependent = image->data_file = TRUE;
+    if (version == 3 && big(head, length, 72, 8) & QCOW_INCOMPATIBLE_CORRUPT)
+        image->damaged = TRUE;
+    set_size(image, big(head, length, 24, 8));
+    image->encrypted = big(head, length, 32, 4) != 0;
+    read_backing(head, length, image, (guint64)1 << cluster_bits);
+    read_backing_format(head, length, image,
+                        version == 2 ? QCOW2_HEADER : big(head, length, 100, 4));
+}
+
+static gboolean has_text(const guint8 *head, size_t length, const char *text)
+{
+    return memmem(head, length, text, strlen(text)) != NULL;
+}
+
+static void probe_vmdk(const guint8 *head, size_t length, StorageImage *image)
+{
+    guint64 sectors = little(head, length, 12, 8);
+    image->format = "vmdk";
+    /* Without a capacity it is only a descriptor of other files. */
+    image->dependent = sectors == 0 || has_text(head, length, "parentFileNameHint");
+    if (sectors > G_MAXINT64 / SECTOR)
+        image->damaged = TRUE;
+    else
+        image->size = sectors * SECTOR;
+}
+
+static void probe_vdi(const guint8 *head, size_t length, StorageImage *image)
+{
+    image->format = "vdi";
+    image->dependent = little(head, length, 76, 4) == VDI_DIFFERENCING;
+    set_size(image, little(head, length, 368, 8));
+}
+
+static void probe_vpc(const guint8 *head, size_t length, StorageImage *image)
+{
+    image->format = "vpc";
+    image->dependent = big(head, length, 60, 4) == VHD_DIFFERENCING;
+    set_size(image, big(head, length, 48, 8));
+}
+
+static void probe_qed(const guint8 *head, size_t length, StorageImage *image)
+{
+    image->format = "qed";
+    set_size(image, little(head, length, 48, 8));
+}
+
+static void probe_luks(const guint8 *head, size_t length, StorageImage *image)
+{
+    image->format = "luks";
+    image->encrypted = TRUE;
+}
+
+static const struct {
+    const char *magic;
+    size_t length, at;
+    const char *format; /* when nothing more is to be read */
+    void (*probe)(const guint8 *head, size_t length, StorageImage *image);
+    gboolean packed;
+} formats[] = {
+    {"QFI\xfb", 4, 0, NULL, probe_qcow},
+    {"KDMV", 4, 0, NULL, probe_vmdk},
+    {"# Disk DescriptorFile", 21, 0, "vmdk", NULL},
+    {"\x7f\x10\xda\xbe", 4, 64, NULL, probe_vdi},
+    {"vhdxfile", 8, 0, "vhdx", NULL},
+    {"conectix", 8, 0, NULL, probe_vpc},
+    {"QED\0", 4, 0, NULL, probe_qed},
+    {"LUKS\xba\xbe", 6, 0, NULL, probe_luks},
+    {"CD001", 5, 32769, "iso", NULL},
+    {"VMA\0", 4, 0, "vma", NULL},
+    {"\x28\xb5\x2f\xfd", 4, 0, "zstd", NULL, TRUE},
+    {"\x1f\x8b\x08", 3, 0, "gzip", NULL, TRUE},
+    {"\xfd\x37zXZ\0", 6, 0, "xz", NULL, TRUE},
+    {"1AY&SY", 6, 4, "bzip2", NULL, TRUE}, /* its first block, behind "BZh9" */
+};
+
+static gboolean has_at(const guint8 *head, size_t length, size_t at, const char *magic,
+                       size_t size)
+{
+    return length >= at + size && memcmp(head + at, magic, size) == 0;
+}
+
+void storage_image_probe(const guint8 *head, size_t length, StorageImage *image)
+{
+    *image = (StorageImage){.format = "raw"};
+    for (size_t i = 0; i < G_N_ELEMENTS(formats); i++) {
+        if (!has_at(head, length, formats[i].at, formats[i].magic, formats[i].length))
+            continue;
+        image->packed = formats[i].packed;
+        if (formats[i].probe)
+            formats[i].probe(head, length, image);
+        else
+            image->format = formats[i].format;
+        return;
+    }
+}
+
+/* ---- images from outside ---- */
+
+#define CUT_SHORT "it is cut short; get it again"
+#define ARCHIVE   "it is an archive, not a disk; unpack it, and give the disk that is in it"
+
+static gboolean is_text(const guint8 *head, size_t length)
+{
+    for (size_t i = 0; i < length; i++)
+        if (g_ascii_iscntrl(head[i]) && !g_ascii_isspace(head[i]))
+            return FALSE;
+    return TRUE;
+}
+
+const char *storage_image_web_page(const guint8 *head, size_t length)
+{
+    g_autofree char *begin = g_strndup((const char *)head, MIN(length, SECTOR));
+    return is_text(head, length) &&
+                   g_regex_match_simple(
+                       "^(\\xef\\xbb\\xbf)?\\s*<(!doctype|!--|\\?xml|html|head|body|error)",
+                       begin, G_REGEX_CASELESS | G_REGEX_RAW, 0)
+               ? "it is a web page, which a server may have sent in place of the file; get it "
+                 "from the link on that page"
+               : NULL;
+}
+
+/* In sectors: where the disk ends at the least, by its partition table. 0: it has none. */
+static guint64 partitions_end(const guint8 *head, size_t length)
+{
+    guint64 end = 0;
+    if (has_at(head, length, SECTOR, "EFI PART", 8))
+        return little(head, length, SECTOR + 48, 8); /* the last usable sector */
+    if (!has_at(head, length, MBR_SIGNATURE, "\x55\xaa", 2))
+        return 0;
+    for (size_t at = MBR_ENTRIES; at < MBR_SIGNATURE; at += MBR_ENTRY) {
+        if (head[at] & 0x7f) /* no table, but the code of a boot sector */
+            return 0;
+        if (head[at + 4] && head[at + 4] != MBR_PROTECTIVE)
+            end = MAX(end, little(head, length, at + 8, 4) + little(head, length, at + 12, 4));
+    }
+    return end;
+}
+
+/* A raw disk has no signature, so it is known only by what it is not. */
+static const char *judge_raw(const StorageImageFile *file, StorageImage *image)
+{
+    static const char *const archives[] = {"PK\x03\x04", "7z\xbc\xaf", "Rar!",
+                                           "\x04\x22\x4d\x18", "\x89LZO"};
+    const guint8 *head = file->head;
+    if (file->size == 0)
+        return "it is empty";
+    if (has_at(head, file->length, 257, "ustar", 5))
+        return has_text(head, TAR_NAME, ".ovf")
+                   ? "it is an OVA archive, not a disk; unpack it with 'tar xf', and give the "
+                     ".vmdk file that is in it"
+                   : ARCHIVE;
+    for (size_t i = 0; i < G_N_ELEMENTS(archives); i++)
+        if (has_at(head, file->length, 0, archives[i], 4))
+            return ARCHIVE;
+    if (storage_image_web_page(head, file->length))
+        return storage_image_web_page(head, file->length);
+    if (file->size % SECTOR && is_text(head, file->length))
+        return "it is a text file, not a disk";
+    if (has_at(file->tail, STORAGE_IMAGE_TAIL, 0, "conectix", 8) &&
+        big(file->tail, STORAGE_IMAGE_TAIL, 60, 4) == VHD_FIXED)
+        probe_vpc(file->tail, STORAGE_IMAGE_TAIL, image);
+    return partitions_end(head, file->length) > file->size / SECTOR
+               ? "it is cut short, as its partitions go on past its end; get it again"
+               : NULL;
+}
+
+static const char *judge_vmdk(const StorageImageFile *file, StorageImage *image)
+{
+    return has_at(file->head, file->length, 0, "KDMV", 4) &&
+                   has_text(file->head, file->length, "createType")
+               ? NULL
+               : "it is one file of a VMDK that has several; give the one that ends in "
+                 "-flat.vmdk, "
+                 "or make one of them with 'qemu-img convert'";
+}
+
+static const char *judge_vpc(const StorageImageFile *file, StorageImage *image)
+{
+    return has_text(file->tail, STORAGE_IMAGE_TAIL, "conectix") ? NULL : CUT_SHORT;
+}
+
+/* Its blocks lie one after the other, from the offset of its data on. */
+static const char *judge_vdi(const StorageImageFile *file, StorageImage *image)
+{
+    guint64 data = little(file->head, file->length, 344, 4),
+            block = little(file->head, file->length, 376, 4),
+            allocated = little(file->head, file->length, 388, 4);
+    return data + block * allocated > file->size ? CUT_SHORT : NULL;
+}
+
+const char *storage_image_judge(const StorageImageFile *file, StorageImage *image)
+{
+    static const struct {
+        const char *format, *why;
+        const char *(*judge)(const StorageImageFile *file, StorageImage *image);
+    } known[] = {
+        {"raw", NULL, judge_raw},
+        {"qcow2"},
+        {"vmdk", NULL, judge_vmdk},
+        {"vhdx"},
+        {"vpc", NULL, judge_vpc},
+        {"vdi", NULL, judge_vdi},
+        {"iso", "it is a CD, not a disk; give it as --iso"},
+        {"vma", "it is a backup of Proxmox VE, not a disk; see 'gantry backup restore'"},
+    };
+    storage_image_probe(file->head, file->length, image);
+    if (image->damaged)
+        return "its header is damaged";
+    if (image->dependent)
+        return STORAGE_IMAGE_DEPENDENT;
+    if (image->encrypted)
+        return "it is encrypted; decrypt it with 'qemu-img convert'";
+    if (image->packed)
+        return "it is packed twice; unpack it once";
+    for (size_t i = 0; i < G_N_ELEMENTS(known); i++)
+        if (g_str_equal(image->format, known[i].format))
+            return known[i].judge ? known[i].judge(file, image) : known[i].why;
+    return "its format is none of qcow2, raw, vmdk, vhdx, vhd and vdi; turn it into one with "
+           "'qemu-img convert'";
+}

@@ -1,0 +1,150 @@
+#include "backend/storage/image/qcow2.h"
+
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/base/program.h"
+#include "backend/storage/drivers/files.h"
+#include "backend/storage/image/copy.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+enum {
+    SECONDS = 600,         /* for a program that changes an image's tables */
+    SNAPSHOTS_MAX = 65536, /* QEMU's limit, as is the next */
+    TABLE_MAX = 64 << 20,
+};
+
+static json_t *read_info(const char *path, GError **error)
+{
+    const char *argv[] = {"qemu-img", "info", "-U", "--output=json", "-f", "qcow2", path, NULL};
+    g_autofree char *output = NULL;
+    if (access(path, F_OK) < 0 && errno == ENOENT)
+        return json_object();
+    if (!program_run(argv, SECONDS, &output, error))
+        return NULL;
+    json_t *info = json_loads(output, 0, NULL);
+    if (!info)
+        wire_error_set(error, WIRE_ERROR_PARSE, "what qemu-img says of %s can't be read", path);
+    return info;
+}
+
+static guint64 big_endian(const guint8 *bytes, size_t length)
+{
+    guint64 number = 0;
+    for (size_t i = 0; i < length; i++)
+        number = number << 8 | bytes[i];
+    return number;
+}
+
+static gboolean read_at(int file, void *data, size_t length, guint64 offset)
+{
+    return offset < G_MAXINT64 / 2 &&
+           io_read_up_to_at(file, data, length, (off_t)offset) == (ssize_t)length;
+}
+
+/* The format is in QEMU's docs/interop/qcow2.txt. An entry has a fixed part with three lengths:
+ * of its extra data, its identifier and its name, which follow it in that order. */
+static gboolean read_names(int file, GPtrArray *names)
+{
+    guint8 header[72], entry[40];
+    if (!read_at(file, header, sizeof header, 0) || memcmp(header, "QFI\xfb", 4) != 0)
+        return FALSE;
+    guint64 count = big_endian(header + 60, 4), at = big_endian(header + 64, 8),
+            end = at + TABLE_MAX;
+    while (names->len < count && count <= SNAPSHOTS_MAX && at < end &&
+           read_at(file, entry, sizeof entry, at)) {
+        size_t length = big_endian(entry + 14, 2);
+        g_autofree char *name = g_malloc0(length + 1);
+        at += sizeof entry + big_endian(entry + 36, 4) + big_endian(entry + 12, 2);
+        if (!read_at(file, name, length, at))
+            return FALSE;
+        g_ptr_array_add(names, g_steal_pointer(&name));
+        at = (at + length + 7) / 8 * 8;
+    }
+    return names->len == count;
+}
+
+/* Without qemu-img, whose start would be a quarter of the time that a snapshot takes. */
+GPtrArray *qcow2_snapshots(const char *path, GError **error)
+{
+    g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);
+    int file = open(path, O_RDONLY | O_CLOEXEC);
+    if (file < 0 && errno != ENOENT)
+        return wire_fail_null(error, WIRE_ERROR_FAILED, "%s can't be opened: %s", path,
+                              g_strerror(errno));
+    gboolean whole = file < 0 || read_names(file, names);
+    if (file >= 0)
+        (void)close(file);
+    return whole ? g_steal_pointer(&names)
+                 : wire_fail_null(error, WIRE_ERROR_PARSE,
+                                  "the list of snapshots in %s can't be read: check it with "
+                                  "'qemu-img check'",
+                                  path);
+}
+
+static gboolean change(const char *path, const char *option, const char *snapshot,
+                       GError **error)
+{
+    const char *argv[] = {"qemu-img", "snapshot", "-q", option, snapshot, path, NULL};
+    return program_run(argv, SECONDS, NULL, error);
+}
+
+gboolean qcow2_snapshot(const char *path, const char *snapshot, GError **error)
+{
+    return change(path, "-c", snapshot, error);
+}
+
+gboolean qcow2_snapshot_delete(const char *path, const char *snapshot, GError **error)
+{
+    g_autoptr(GPtrArray) names = qcow2_snapshots(path, error);
+    return names && (!g_ptr_array_find_with_equal_func(names, snapshot, g_str_equal, NULL) ||
+                     change(path, "-d", snapshot, error));
+}
+
+gboolean qcow2_roll_back(const char *path, const char *snapshot, GError **error)
+{
+    g_autoptr(json_t) info = read_info(path, error);
+    const json_t *bitmaps = json_object_get(
+        json_object_get(json_object_get(info, "format-specific"), "data"), "bitmaps");
+    for (size_t i = 0; i < json_array_size(bitmaps); i++) {
+        const char *name = wire_get_string(json_array_get(bitmaps, i), "name", "");
+        const char *argv[] = {"qemu-img", "bitmap", "--remove", "-f",
+                              "qcow2",    path,     name,       NULL};
+        if (!program_run(argv, SECONDS, NULL, error))
+            return FALSE;
+    }
+    return info && change(path, "-a", snapshot, error);
+}
+
+gboolean qcow2_repair(const char *path, const Job *job, GError **error)
+{
+    const char *argv[] = {"qemu-img", "check", "-q", "-r", "all", "-f", "qcow2", path, NULL};
+    return program_work(argv, job, "checking its disks", error);
+}
+
+gboolean qcow2_overlay(const char *path, const StorageAddress *below, guint64 size,
+                       GError **error)
+{
+    g_autofree char *name = storage_address_name(below);
+    g_autofree char *bytes = g_strdup_printf("%" G_GUINT64_FORMAT, size);
+    const char *argv[] = {"qemu-img", "create", "-qu",
+                          "-f",       "qcow2",  "-b",
+                          name,       "-F",     storage_format_name(below->format),
+                          path,       bytes,    NULL};
+    int file = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    int problem = file < 0 || close(file) < 0 ? errno : storage_files_sync_name(path);
+    if (problem)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", path,
+                         g_strerror(problem));
+    return program_run(argv, SECONDS, NULL, error);
+}
+
+gboolean qcow2_merge(const char *path, GError **error)
+{
+    const char *argv[] = {"qemu-img", "commit", "-qd", "-f", "qcow2", path, NULL};
+    return program_work(argv, NULL, "merging an overlay", error);
+}

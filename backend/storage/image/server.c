@@ -1,0 +1,166 @@
+#include "backend/storage/image/server.h"
+
+#include "backend/base/error.h"
+#include "backend/base/program.h"
+#include "backend/storage/credentials.h"
+#include "backend/storage/device.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glib/gstdio.h>
+#include <libnbd.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+enum { POLL_US = 20000 };
+
+/* It ends with whoever asked for it. */
+static void follow_parent(gpointer user)
+{
+    (void)prctl(PR_SET_PDEATHSIG, SIGTERM);
+}
+
+/* With a handshake and a goodbye: the server logs an error for less. */
+static gboolean listens(const char *path)
+{
+    struct nbd_handle *probe = nbd_create();
+    gboolean good = probe && nbd_connect_unix(probe, path) == 0;
+    if (good)
+        (void)nbd_shutdown(probe, 0);
+    nbd_close(probe);
+    return good;
+}
+
+static void remove_place(ImageServer *server)
+{
+    (void)g_unlink(server->socket);
+    (void)g_rmdir(server->place);
+    g_clear_pointer(&server->socket, g_free);
+    g_clear_pointer(&server->place, g_free);
+}
+
+/* Until it listens or has ended; it says why on the standard error of the task. */
+static gboolean wait_for(const ImageServer *server, const char *image, GError **error)
+{
+    int status;
+    while (!listens(server->socket)) {
+        if (waitpid(server->process, &status, WNOHANG) == server->process)
+            return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                             "qemu-nbd can't open the image %s: the task's log has its reason",
+                             image);
+        g_usleep(POLL_US);
+    }
+    return TRUE;
+}
+
+/* QEMU reads two commas as one that belongs to the value. */
+static void add_option(GString *options, const char *name, const char *value)
+{
+    g_autoptr(GString) escaped = g_string_new(value);
+    (void)g_string_replace(escaped, ",", ",,", 0);
+    if (value)
+        g_string_append_printf(options, ",%s=%s", name, escaped->str);
+}
+
+static char *options_of(const StorageAddress *image, const char *format, gboolean read_only,
+                        gboolean has_key)
+{
+    GString *options =
+        g_string_new(read_only ? "force-share=on,read-only=on" : "discard=unmap");
+    g_auto(GStrv) name = g_strsplit(wire_get_string(image->network, "name", ""), "/", 2);
+    add_option(options, "driver", format);
+    add_option(options, "file.filename", image->path);
+    if (name[0]) {
+        add_option(options, "file.driver", wire_get_string(image->network, "protocol", NULL));
+        add_option(options, "file.pool", name[0]);
+        add_option(options, "file.image", name[1]);
+        add_option(options, "file.snapshot", wire_get_string(image->network, "snapshot", NULL));
+        add_option(options, "file.user", wire_get_string(image->network, "user", NULL));
+        add_option(options, "file.conf", wire_get_string(image->network, "config", NULL));
+        add_option(options, "file.key-secret", has_key ? "key" : NULL);
+    }
+    return g_string_free(options, FALSE);
+}
+
+/* A whole disk that is written once would only push the guests' files out of the page cache.
+ * But QEMU writes past the cache only to a file that ends with a whole block. */
+static const char *cache_of(const StorageAddress *image)
+{
+    struct stat status;
+    int file = image->path && stat(image->path, &status) == 0 && status.st_size % 4096 == 0
+                   ? open(image->path, O_RDONLY | O_DIRECT | O_CLOEXEC)
+                   : -1;
+    return file >= 0 && close(file) == 0 ? "--cache=none" : "--cache=writeback";
+}
+
+static gboolean start(ImageServer *server, const StorageAddress *image, const char *format,
+                      gboolean read_only, const char *snapshot, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    if (!storage_device_hold(image->path, error))
+        return FALSE;
+    server->place = g_strdup("/run/gantry-backup-XXXXXX");
+    if (!g_mkdtemp(server->place)) {
+        wire_error_set(error, WIRE_ERROR_FAILED, "%s can't be made: %s", server->place,
+                       g_strerror(errno));
+        g_clear_pointer(&server->place, g_free);
+        return FALSE;
+    }
+    server->socket = g_build_filename(server->place, "nbd", NULL);
+    g_autofree char *key = storage_credential_file(image->network);
+    g_autofree char *options = options_of(image, format, read_only, key != NULL);
+    g_autofree char *secret =
+        key ? g_strconcat("--object=secret,id=key,format=base64,file=", key, NULL) : NULL;
+    g_autofree char *at =
+        snapshot ? g_strconcat("--load-snapshot=snapshot.name=", snapshot, NULL) : NULL;
+    const char *argv[] = {"qemu-nbd",           "--persistent",
+                          "--shared=8",         "--socket",
+                          server->socket,       read_only ? "--read-only" : cache_of(image),
+                          "--image-opts",       options,
+                          secret ? secret : at, NULL};
+    /* Else it takes fresh memory from the kernel for each large request. */
+    g_auto(GStrv) environment = g_environ_setenv(
+        g_get_environ(), "GLIBC_TUNABLES",
+        "glibc.malloc.mmap_threshold=8388608:glibc.malloc.trim_threshold=67108864", TRUE);
+    if (!g_spawn_async("/", (char **)(gintptr)argv, environment,
+                       G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD, follow_parent, NULL,
+                       &server->process, &failure)) {
+        remove_place(server);
+        return program_start_failed(argv[0], failure, error);
+    }
+    if (wait_for(server, wire_get_string(image->network, "name", image->path), error))
+        return TRUE;
+    remove_place(server);
+    return FALSE;
+}
+
+gboolean image_server_start(ImageServer *server, const StorageAddress *image,
+                            const char *format, gboolean read_only, GError **error)
+{
+    return start(server, image, format, read_only, NULL, error);
+}
+
+gboolean image_server_start_snapshot(ImageServer *server, const StorageAddress *image,
+                                     const char *snapshot, GError **error)
+{
+    return start(server, image, storage_format_name(image->format), TRUE, snapshot, error);
+}
+
+gboolean image_server_stop(ImageServer *server, GError **error)
+{
+    int status = 0;
+    if (!server->place)
+        return TRUE;
+    (void)kill(server->process, SIGTERM);
+    while (waitpid(server->process, &status, 0) < 0 && errno == EINTR)
+        ;
+    remove_place(server);
+    if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_FAILED, "qemu-nbd has ended badly");
+}

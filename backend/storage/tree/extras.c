@@ -1,0 +1,280 @@
+#include "backend/storage/tree/extras.h"
+
+#include "backend/base/error.h"
+#include "backend/storage/tree/subvolume.h"
+#include "backend/storage/tree/tree.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/fs.h>
+#include <linux/limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+enum {
+    FLAGS = FS_IMMUTABLE_FL | FS_APPEND_FL | FS_NODUMP_FL | FS_NOATIME_FL | FS_SYNC_FL |
+            FS_DIRSYNC_FL,
+    /* How btrfs stores a file. New files inherit these, and only empty ones take NOCOW. */
+    BTRFS_FLAGS = FS_NOCOW_FL | FS_COMPR_FL | FS_NOCOMP_FL,
+};
+
+static int flags_of(int file)
+{
+    int flags = 0;
+    return ioctl(file, FS_IOC_GETFLAGS, &flags) == 0 ? flags : 0;
+}
+
+/* Sets the flags of mask as they are in wanted; 0 or an errno. */
+static int set_flags(int file, int mask, int wanted)
+{
+    int old = flags_of(file), flags = (old & ~mask) | (wanted & mask);
+    if (flags == old)
+        return 0;
+    if (ioctl(file, FS_IOC_SETFLAGS, &flags) < 0)
+        return errno == ENOTTY ? EOPNOTSUPP : errno;
+    return (flags_of(file) & mask) == (wanted & mask) ? 0 : EOPNOTSUPP;
+}
+
+/* The top of a source may be named by a symbolic link. */
+static gboolean walk_source(const char *top, TreeVisit visit, gpointer user, GError **error)
+{
+    char real[PATH_MAX];
+    return tree_walk(realpath(top, real) ? real : top, visit, NULL, user, error);
+}
+
+/* ---- reading ---- */
+
+typedef struct {
+    const char *top;
+    const Job *job;
+    json_t *extras;
+    GArray *inherited; /* by depth: the BTRFS_FLAGS of the directory above */
+} Survey;
+
+static void add_extra(Survey *survey, const TreeEntry *entry, int file, int flags)
+{
+    g_autofree char *path = g_uri_escape_string(entry->path, "/", FALSE);
+    json_t *extra = json_pack("{s:s,s:b,s:i}", "path", path, "directory", S_ISDIR(entry->mode),
+                              "flags", flags);
+    if (entry->subvolume && entry->depth)
+        json_object_update_new(extra, json_pack("{s:b,s:b,s:I}", "subvolume", TRUE, "read_only",
+                                                subvolume_is_read_only(file), "limit",
+                                                (json_int_t)subvolume_get_limit(file)));
+    json_array_append_new(survey->extras, extra);
+}
+
+static gboolean survey_entry(const TreeEntry *entry, gpointer user, GError **error)
+{
+    Survey *survey = user;
+    if (entry->mount)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s cannot be copied whole: another file system is mounted on %s%s. "
+                         "Unmount it, or give it to the container as a mount point",
+                         survey->top, survey->top, entry->path + 1);
+    int file = tree_entry_open(entry);
+    /* EWOULDBLOCK: a program of a running container holds a lease on it. */
+    if (file < 0)
+        return errno == ENOTTY || errno == EWOULDBLOCK ||
+               wire_fail(error, WIRE_ERROR_STORAGE, "%s%s cannot be read: %s", survey->top,
+                         entry->path + 1, g_strerror(errno));
+    int flags = flags_of(file) & (FLAGS | BTRFS_FLAGS), handed_down = flags & BTRFS_FLAGS;
+    g_array_set_size(survey->inherited, entry->depth + 1);
+    if ((flags & FLAGS) || (entry->subvolume && entry->depth) ||
+        handed_down != g_array_index(survey->inherited, int, entry->depth))
+        add_extra(survey, entry, file, flags);
+    g_array_append_val(survey->inherited, handed_down);
+    (void)close(file);
+    return job_continue(survey->job, error);
+}
+
+json_t *tree_extras_read(const char *top, const Job *job, GError **error)
+{
+    g_autoptr(json_t) extras = json_array();
+    g_autoptr(GArray) inherited = g_array_new(FALSE, TRUE, sizeof(int));
+    Survey survey = {top, job, extras, inherited};
+    return walk_source(top, survey_entry, &survey, error) ? json_incref(extras) : NULL;
+}
+
+gboolean tree_extras_have(const json_t *extras, const char *key)
+{
+    for (size_t i = 0; i < json_array_size(extras); i++)
+        if (wire_get_boolean(json_array_get(extras, i), key, FALSE))
+            return TRUE;
+    return FALSE;
+}
+
+gboolean tree_extras_need_flags(const json_t *extras)
+{
+    for (size_t i = 0; i < json_array_size(extras); i++)
+        if (wire_get_integer(json_array_get(extras, i), "flags", 0) & FLAGS)
+            return TRUE;
+    return FALSE;
+}
+
+/* ---- in the target ---- */
+
+/* Opens name in a directory, which this closes. Nothing but a regular file or a directory is
+ * opened. extra: makes it, as that says, unless it is there; NULL: it must be there. */
+static int step(int directory, const char *name, const json_t *extra)
+{
+    struct stat status;
+    int file = -1;
+    if (extra && wire_get_boolean(extra, "subvolume", FALSE))
+        (void)subvolume_make(directory, name);
+    else if (extra && wire_get_boolean(extra, "directory", TRUE))
+        (void)mkdirat(directory, name, 0700);
+    else if (extra)
+        (void)mknodat(directory, name, S_IFREG | 0600, 0);
+    if (fstatat(directory, name, &status, AT_SYMLINK_NOFOLLOW) == 0) {
+        errno = ENOTDIR;
+        if (S_ISDIR(status.st_mode) || S_ISREG(status.st_mode))
+            file = openat(directory, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    }
+    int problem = errno;
+    (void)close(directory);
+    errno = problem;
+    return file;
+}
+
+/* -1 and errno. make: with its directories, whose owners and modes the copy sets later. */
+static int open_extra(const char *top, const json_t *extra, gboolean make)
+{
+    g_autofree char *path = g_uri_unescape_string(wire_get_string(extra, "path", ""), "/");
+    g_auto(GStrv) names = g_strsplit(path ? path : "", "/", -1);
+    g_autoptr(json_t) directory = json_object();
+    errno = EINVAL;
+    if (g_strcmp0(names[0], ".") != 0 || g_strv_contains((const char *const *)names, ".."))
+        return -1;
+    int file = open(top, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    for (char **name = names + 1; file >= 0 && *name; name++)
+        file = step(file, *name, !make ? NULL : name[1] ? directory : extra);
+    return file;
+}
+
+/* As the container names it. The caller frees it. */
+static char *name_of(const json_t *extra)
+{
+    g_autofree char *path = g_uri_unescape_string(wire_get_string(extra, "path", ""), NULL);
+    return g_strdup(path && strlen(path) > 1 ? path + 1 : "/");
+}
+
+gboolean tree_extras_prepare(const char *top, const json_t *extras, GError **error)
+{
+    if (!subvolume_path_is_on_btrfs(top))
+        return TRUE;
+    for (size_t i = 0; i < json_array_size(extras); i++) {
+        const json_t *extra = json_array_get(extras, i);
+        int file = open_extra(top, extra, TRUE), problem = errno;
+        /* Since an earlier pass it may have become something else, which the copy replaces. */
+        if (file < 0 && problem == ENOTDIR)
+            continue;
+        g_autofree char *name = name_of(extra);
+        if (file < 0)
+            return wire_fail(error, WIRE_ERROR_STORAGE, "%s cannot be created in %s: %s", name,
+                             top, g_strerror(problem));
+        /* tree_extras_apply() reports what has not worked. */
+        (void)set_flags(file, BTRFS_FLAGS, (int)wire_get_integer(extra, "flags", 0));
+        (void)close(file);
+    }
+    return TRUE;
+}
+
+static int apply_subvolume(int file, const json_t *extra, const char *name, const Job *job)
+{
+    guint64 limit = (guint64)wire_get_integer(extra, "limit", 0);
+    if (!subvolume_is_top(file)) {
+        job_warn(job,
+                 "the btrfs subvolume %s is a plain directory in the copy, with all its files",
+                 name);
+        return 0;
+    }
+    int problem = limit ? subvolume_limit(file, limit) : 0;
+    if (problem)
+        job_warn(job, "the subvolume %s has no size limit in the copy: %s", name,
+                 problem == ENOTCONN ? "btrfs quotas are off there" : g_strerror(problem));
+    return wire_get_boolean(extra, "read_only", FALSE) ? subvolume_set_read_only(file, TRUE)
+                                                       : 0;
+}
+
+static int apply(int file, const json_t *extra, const char *name, const Job *job)
+{
+    int flags = (int)wire_get_integer(extra, "flags", 0);
+    if (subvolume_is_here(file) && set_flags(file, BTRFS_FLAGS, flags))
+        job_warn(job, "%s has other btrfs flags (chattr C, c, m) in the copy", name);
+    int problem = set_flags(file, FLAGS, flags);
+    return problem || !wire_get_boolean(extra, "subvolume", FALSE)
+               ? problem
+               : apply_subvolume(file, extra, name, job);
+}
+
+gboolean tree_extras_apply(const char *top, const json_t *extras, const Job *job,
+                           GError **error)
+{
+    /* Backwards: nothing can be changed in a subvolume that is read-only. */
+    for (size_t i = json_array_size(extras); i-- > 0;) {
+        const json_t *extra = json_array_get(extras, i);
+        g_autofree char *name = name_of(extra);
+        int file = open_extra(top, extra, FALSE);
+        int problem = file < 0 ? errno : apply(file, extra, name, job);
+        if (file >= 0)
+            (void)close(file);
+        if (problem)
+            return wire_fail(error, WIRE_ERROR_STORAGE,
+                             "the copy of %s cannot get its flags (see lsattr): %s. Choose "
+                             "another storage, or clear them with chattr",
+                             name, g_strerror(problem));
+    }
+    return TRUE;
+}
+
+/* ---- extended attributes ---- */
+
+typedef struct {
+    const char *to;
+    char names[XATTR_LIST_MAX], value[XATTR_SIZE_MAX], copy[XATTR_SIZE_MAX];
+} Comparison;
+
+/* These describe a file system or one inode of it, not the file. */
+static gboolean is_local_attribute(const char *name)
+{
+    return g_str_has_prefix(name, "btrfs.") || g_str_has_prefix(name, "system.nfs4") ||
+           g_str_has_prefix(name, "trusted.SGI_") || strcmp(name, "security.evm") == 0;
+}
+
+static gboolean compare_entry(const TreeEntry *entry, gpointer user, GError **error)
+{
+    Comparison *work = user;
+    g_autofree char *from = g_strdup_printf("/proc/self/fd/%d/%s", entry->parent, entry->name);
+    g_autofree char *to = g_strconcat(work->to, entry->path + 1, NULL);
+    ssize_t length = llistxattr(from, work->names, sizeof work->names);
+    if (length < 0 && errno != ENOTSUP)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "the attributes of %s cannot be read: %s",
+                         entry->path + 1, g_strerror(errno));
+    for (const char *name = work->names; name < work->names + MAX(length, 0);
+         name += strlen(name) + 1) {
+        if (is_local_attribute(name))
+            continue;
+        ssize_t size = lgetxattr(from, name, work->value, sizeof work->value);
+        if (size >= 0 && ((lgetxattr(to, name, work->copy, sizeof work->copy) == size &&
+                           memcmp(work->value, work->copy, (size_t)size) == 0) ||
+                          lsetxattr(to, name, work->value, (size_t)size, 0) == 0))
+            continue;
+        return wire_fail(error, WIRE_ERROR_STORAGE,
+                         "the copy of %s cannot get its extended attribute %s: %s. Choose "
+                         "another storage, or remove the attribute",
+                         entry->depth ? entry->path + 1 : "/", name, g_strerror(errno));
+    }
+    return TRUE;
+}
+
+gboolean tree_extras_compare_attributes(const char *from, const char *to, GError **error)
+{
+    g_autofree Comparison *work = g_new(Comparison, 1);
+    work->to = to;
+    return walk_source(from, compare_entry, work, error);
+}

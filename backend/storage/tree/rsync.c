@@ -1,0 +1,27 @@
+#include "backend/storage/tree/rsync.h"
+
+#include "backend/base/error.h"
+
+#include <string.h>
+
+/* Of 3.4.0 are the repairs of CVE-2024-12084 to 12088 and 12747: writing past a buffer, and
+ * outside of the directory that is copied. */
+gboolean storage_rsync_check(GError **error)
+{
+    static const char *const words[] = {"rsync", "--version", NULL};
+    g_autofree char *said = NULL;
+    if (!g_spawn_sync("/", (char **)(gintptr)words, NULL,
+                      G_SPAWN_SEARCH_PATH | G_SPAWN_STDERR_TO_DEV_NULL, NULL, NULL, &said, NULL,
+                      NULL, NULL))
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "there is no rsync: apt install rsync");
+    const char *version = strstr(said, " version ");
+    char *rest = NULL;
+    guint64 major = version ? g_ascii_strtoull(version + strlen(" version "), &rest, 10) : 0;
+    guint64 minor = rest && *rest == '.' ? g_ascii_strtoull(rest + 1, NULL, 10) : 0;
+    if (major > 3 || (major == 3 && minor >= 4))
+        return TRUE;
+    return wire_fail(
+        error, WIRE_ERROR_UNAVAILABLE,
+        "this node's rsync is older than 3.4.0 and has holes that a container could "
+        "use to get out: apt update && apt install rsync");
+}

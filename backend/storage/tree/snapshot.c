@@ -1,0 +1,112 @@
+#include "backend/storage/tree/snapshot.h"
+
+#include "backend/base/error.h"
+#include "backend/storage/drivers/files.h"
+#include "backend/storage/image/copy.h"
+#include "backend/storage/tree/subvolume.h"
+#include "backend/storage/tree/tree.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/fs.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+GPtrArray *tree_snapshots(const char *path, char separator)
+{
+    GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
+    g_autofree char *above = g_path_get_dirname(path), *base = g_path_get_basename(path);
+    g_autoptr(GDir) directory = g_dir_open(above, 0, NULL);
+    for (const char *name; directory && (name = g_dir_read_name(directory));)
+        if (g_str_has_prefix(name, base) && name[strlen(base)] == separator)
+            g_ptr_array_add(names, g_strdup(name + strlen(base) + 1));
+    return names;
+}
+
+gboolean tree_is_exchangeable(const char *path)
+{
+    struct statx status;
+    g_autofree char *above = g_path_get_dirname(path);
+    g_autofree char *one = g_build_filename(above, ".gantry-probe-XXXXXX", NULL);
+    g_autofree char *other = g_strdup(one);
+    if (statx(AT_FDCWD, path, 0, STATX_TYPE, &status) == 0 &&
+        (status.stx_attributes & STATX_ATTR_MOUNT_ROOT))
+        return FALSE;
+    /* Where not even these can be made, the copy fails and says why. */
+    gboolean can = !g_mkdtemp(one) || !g_mkdtemp(other) ||
+                   renameat2(AT_FDCWD, one, AT_FDCWD, other, RENAME_EXCHANGE) == 0;
+    (void)rmdir(one);
+    (void)rmdir(other);
+    return can;
+}
+
+gboolean tree_shares_blocks(const char *path)
+{
+    g_autofree char *above = g_path_get_dirname(path);
+    int one = open(above, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    int other = open(above, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    gboolean can =
+        one >= 0 && other >= 0 && write(one, "?", 1) == 1 && ioctl(other, FICLONE, one) == 0;
+    if (one >= 0)
+        (void)close(one);
+    if (other >= 0)
+        (void)close(other);
+    return can;
+}
+
+static char *stage_of(const char *path)
+{
+    g_autofree char *above = g_path_get_dirname(path), *base = g_path_get_basename(path);
+    return g_strdup_printf("%s/.gantry-rollback-%s", above, base);
+}
+
+/* Its inode. All subvolumes have the same, so they go by their negated ID. */
+static gint64 identity_of(const char *path)
+{
+    struct stat status;
+    int directory = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (directory < 0)
+        return -1;
+    guint64 id = subvolume_id(directory);
+    gint64 inode = fstat(directory, &status) == 0 ? (gint64)status.st_ino : -1;
+    (void)close(directory);
+    return id ? -(gint64)id : inode;
+}
+
+gboolean tree_stage(const char *path, const char *copy, const Job *job, gint64 *staged,
+                    GError **error)
+{
+    g_autofree char *stage = stage_of(path);
+    if (!tree_remove(stage, error) ||
+        !storage_copy_tree_like(copy, stage, access(path, F_OK) ? copy : path, job, error))
+        return FALSE;
+    *staged = identity_of(stage);
+    return TRUE;
+}
+
+static gboolean exchange(const char *from, const char *to, gint64 staged, GError **error)
+{
+    if (identity_of(from) != staged)
+        return TRUE;
+    int problem = renameat2(AT_FDCWD, from, AT_FDCWD, to,
+                            access(to, F_OK) ? RENAME_NOREPLACE : RENAME_EXCHANGE) < 0
+                      ? errno
+                      : storage_files_sync_name(to);
+    return !problem || wire_fail(error, WIRE_ERROR_STORAGE, "%s can't take the place of %s: %s",
+                                 from, to, g_strerror(problem));
+}
+
+gboolean tree_exchange(const char *path, gint64 staged, GError **error)
+{
+    g_autofree char *stage = stage_of(path);
+    return exchange(stage, path, staged, error);
+}
+
+gboolean tree_unstage(const char *path, gint64 undo, GError **error)
+{
+    g_autofree char *stage = stage_of(path);
+    return (!undo || exchange(path, stage, undo, error)) && tree_remove(stage, error);
+}

@@ -1,0 +1,109 @@
+#include "backend/storage/tree/subvolume.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/btrfs.h>
+#include <linux/btrfs_tree.h>
+#include <linux/magic.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+gboolean subvolume_is_here(int directory)
+{
+    struct statfs status;
+    return fstatfs(directory, &status) == 0 && status.f_type == BTRFS_SUPER_MAGIC;
+}
+
+gboolean subvolume_path_is_on_btrfs(const char *path)
+{
+    struct statfs status;
+    return statfs(path, &status) == 0 && status.f_type == BTRFS_SUPER_MAGIC;
+}
+
+gboolean subvolume_is_top(int directory)
+{
+    struct stat status;
+    return fstat(directory, &status) == 0 && status.st_ino == BTRFS_FIRST_FREE_OBJECTID &&
+           subvolume_is_here(directory);
+}
+
+guint64 subvolume_id(int directory)
+{
+    struct btrfs_ioctl_ino_lookup_args arguments = {.objectid = BTRFS_FIRST_FREE_OBJECTID};
+    return subvolume_is_top(directory) &&
+                   ioctl(directory, BTRFS_IOC_INO_LOOKUP, &arguments) == 0
+               ? arguments.treeid
+               : 0;
+}
+
+static int call(int folder, unsigned long request, const char *name)
+{
+    struct btrfs_ioctl_vol_args arguments = {0};
+    if (g_strlcpy(arguments.name, name, sizeof arguments.name) >= sizeof arguments.name)
+        return ENAMETOOLONG;
+    return ioctl(folder, request, &arguments) < 0 ? errno : 0;
+}
+
+int subvolume_make(int folder, const char *name)
+{
+    return call(folder, BTRFS_IOC_SUBVOL_CREATE, name);
+}
+
+int subvolume_copy(int folder, const char *name, int from, gboolean read_only)
+{
+    struct btrfs_ioctl_vol_args_v2 arguments = {.fd = from,
+                                                .flags = read_only ? BTRFS_SUBVOL_RDONLY : 0};
+    if (g_strlcpy(arguments.name, name, sizeof arguments.name) >= sizeof arguments.name)
+        return ENAMETOOLONG;
+    return ioctl(folder, BTRFS_IOC_SNAP_CREATE_V2, &arguments) < 0 ? errno : 0;
+}
+
+int subvolume_destroy(int folder, const char *name)
+{
+    return call(folder, BTRFS_IOC_SNAP_DESTROY, name);
+}
+
+int subvolume_limit(int subvolume, guint64 bytes)
+{
+    struct btrfs_ioctl_qgroup_limit_args arguments = {
+        .lim = {.flags = BTRFS_QGROUP_LIMIT_MAX_RFER, .max_rfer = bytes}};
+    /* The kernel would limit the subvolume that holds the directory. */
+    if (!subvolume_is_top(subvolume))
+        return ENOTDIR;
+    return ioctl(subvolume, BTRFS_IOC_QGROUP_LIMIT, &arguments) < 0 ? errno : 0;
+}
+
+guint64 subvolume_get_limit(int subvolume)
+{
+    guint64 id = subvolume_id(subvolume);
+    struct btrfs_qgroup_limit_item item;
+    struct btrfs_ioctl_search_args search = {.key = {.tree_id = BTRFS_QUOTA_TREE_OBJECTID,
+                                                     .min_type = BTRFS_QGROUP_LIMIT_KEY,
+                                                     .max_type = BTRFS_QGROUP_LIMIT_KEY,
+                                                     .min_offset = id,
+                                                     .max_offset = id,
+                                                     .max_transid = G_MAXUINT64,
+                                                     .nr_items = 1}};
+    if (!id || ioctl(subvolume, BTRFS_IOC_TREE_SEARCH, &search) < 0 || !search.key.nr_items)
+        return 0;
+    memcpy(&item, search.buf + sizeof(struct btrfs_ioctl_search_header), sizeof item);
+    return GUINT64_FROM_LE(item.flags) & BTRFS_QGROUP_LIMIT_MAX_RFER
+               ? GUINT64_FROM_LE(item.max_rfer)
+               : 0;
+}
+
+gboolean subvolume_is_read_only(int subvolume)
+{
+    guint64 flags = 0;
+    return ioctl(subvolume, BTRFS_IOC_SUBVOL_GETFLAGS, &flags) == 0 &&
+           (flags & BTRFS_SUBVOL_RDONLY);
+}
+
+int subvolume_set_read_only(int subvolume, gboolean read_only)
+{
+    guint64 flags = read_only ? BTRFS_SUBVOL_RDONLY : 0;
+    return ioctl(subvolume, BTRFS_IOC_SUBVOL_SETFLAGS, &flags) < 0 ? errno : 0;
+}

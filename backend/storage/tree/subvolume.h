@@ -1,0 +1,27 @@
+/* tree/subvolume - subvolumes of btrfs, by the kernel's own calls (linux/btrfs.h).
+ *
+ * Each is a directory that can be copied at once, whatever is in it. `folder` is an open
+ * directory, and a name is one in it. Errors are the errno of the call, 0 is none.
+ */
+#pragma once
+
+#include <glib.h>
+
+gboolean subvolume_is_here(int directory); /* a directory on btrfs */
+gboolean subvolume_path_is_on_btrfs(const char *path);
+gboolean subvolume_is_top(int directory); /* which may be opened with O_PATH */
+/* What tells it from the others of its file system, for good; 0: it is no subvolume. */
+guint64 subvolume_id(int directory);
+
+int subvolume_make(int folder, const char *name);
+/* A copy of the subvolume that `from` is open on, in the same file system. */
+int subvolume_copy(int folder, const char *name, int from, gboolean read_only);
+/* ENOTEMPTY when there are subvolumes in it: tree_remove() removes those too. */
+int subvolume_destroy(int folder, const char *name);
+/* What it may take of the file system. ENOTCONN: its quotas are off. ENOTDIR: it is a plain
+ * directory. */
+int subvolume_limit(int subvolume, guint64 bytes);
+guint64 subvolume_get_limit(int subvolume); /* 0: none, or it is no subvolume */
+
+gboolean subvolume_is_read_only(int subvolume);
+int subvolume_set_read_only(int subvolume, gboolean read_only);

@@ -1,0 +1,232 @@
+#include "backend/storage/tree/tree.h"
+
+#include "backend/base/error.h"
+#include "backend/storage/tree/subvolume.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/fs.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* Deeper directories are closed while the walk is below them, so descriptors can't run out. */
+enum { OPEN_LEVELS = 64 };
+
+/* ---- walking ---- */
+
+typedef struct {
+    TreeEntry entry;
+    struct statx status;
+    GPtrArray *names; /* of what is in it */
+    guint next;
+    gsize path_length;
+} Level;
+
+typedef struct {
+    const char *top;
+    GPtrArray *levels; /* of Level; the first is the directory above the top */
+    GString *path;
+} Walk;
+
+static void level_free(gpointer data)
+{
+    Level *level = data;
+    if (level->entry.file >= 0)
+        (void)close(level->entry.file);
+    g_ptr_array_unref(level->names);
+    g_free(level);
+}
+
+static Level *push(Walk *walk, TreeEntry entry)
+{
+    Level *level = g_new0(Level, 1);
+    *level = (Level){.entry = entry,
+                     .names = g_ptr_array_new_with_free_func(g_free),
+                     .path_length = walk->path->len};
+    g_ptr_array_add(walk->levels, level);
+    return level;
+}
+
+static gboolean cannot_read(const Walk *walk, int problem, GError **error)
+{
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%.300s in %s cannot be read: %s",
+                     walk->path->str, walk->top, g_strerror(problem));
+}
+
+static int read_status(int file, struct statx *status)
+{
+    return statx(file, "", AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW, STATX_TYPE | STATX_INO,
+                 status) < 0
+               ? errno
+               : 0;
+}
+
+static int read_names(Level *level)
+{
+    int directory = openat(level->entry.file, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *listing = directory < 0 ? NULL : fdopendir(directory);
+    const struct dirent *entry;
+    while (listing && (errno = 0, entry = readdir(listing)))
+        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
+            g_ptr_array_add(level->names, g_strdup(entry->d_name));
+    int problem = errno == ENOENT ? 0 : errno;
+    if (listing)
+        (void)closedir(listing);
+    else if (directory >= 0)
+        (void)close(directory);
+    return problem;
+}
+
+static gboolean descend(Walk *walk, Level *above, TreeVisit enter, gpointer user,
+                        GError **error)
+{
+    const char *name = above->names->pdata[above->next++];
+    guint depth = walk->levels->len - 1;
+    g_string_truncate(walk->path, above->path_length);
+    g_string_append_printf(walk->path, "%s%s", depth ? "/" : ".", depth ? name : "");
+    int file = openat(above->entry.file, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    if (file < 0)
+        return (errno == ENOENT && depth) || cannot_read(walk, errno, error);
+    Level *level =
+        push(walk, (TreeEntry){above->entry.file, name, walk->path->str, file, depth});
+    TreeEntry *entry = &level->entry;
+    int problem = read_status(file, &level->status);
+    if (problem)
+        return cannot_read(walk, problem, error);
+    entry->mode = level->status.stx_mode;
+    entry->mount = depth && (level->status.stx_attributes & STATX_ATTR_MOUNT_ROOT);
+    entry->subvolume = S_ISDIR(entry->mode) && !entry->mount && subvolume_is_top(file);
+    if (!enter(entry, user, error))
+        return FALSE;
+    if (S_ISDIR(entry->mode) && !entry->mount && (problem = read_names(level)))
+        return cannot_read(walk, problem, error);
+    if (depth > OPEN_LEVELS && level->names->len) {
+        (void)close(above->entry.file);
+        above->entry.file = -1;
+    }
+    return TRUE;
+}
+
+/* ".." leads elsewhere when somebody has moved the directory meanwhile. */
+static int reopen(Level *above, const Level *level)
+{
+    struct statx status;
+    above->entry.file = openat(level->entry.file, "..", O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (above->entry.file < 0 || read_status(above->entry.file, &status))
+        return errno;
+    return status.stx_ino == above->status.stx_ino &&
+                   status.stx_dev_major == above->status.stx_dev_major &&
+                   status.stx_dev_minor == above->status.stx_dev_minor
+               ? 0
+               : ESTALE;
+}
+
+static gboolean ascend(Walk *walk, Level *level, TreeVisit leave, gpointer user, GError **error)
+{
+    Level *above = walk->levels->pdata[walk->levels->len - 2];
+    g_string_truncate(walk->path, level->path_length);
+    int problem = above->entry.file < 0 ? reopen(above, level) : 0;
+    if (problem)
+        return cannot_read(walk, problem, error);
+    level->entry.parent = above->entry.file;
+    level->entry.path = walk->path->str;
+    /* NFS keeps a hidden name for a file that is removed while it is open. */
+    (void)close(level->entry.file);
+    level->entry.file = -1;
+    gboolean good = !leave || leave(&level->entry, user, error);
+    g_ptr_array_remove_index(walk->levels, walk->levels->len - 1);
+    return good;
+}
+
+gboolean tree_walk(const char *top, TreeVisit enter, TreeVisit leave, gpointer user,
+                   GError **error)
+{
+    g_autoptr(GPtrArray) levels = g_ptr_array_new_with_free_func(level_free);
+    g_autoptr(GString) path = g_string_new(NULL);
+    g_autofree char *clean = g_canonicalize_filename(top, NULL);
+    g_autofree char *folder = g_path_get_dirname(clean);
+    Walk walk = {top, levels, path};
+    int outside = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (outside < 0)
+        return cannot_read(&walk, errno, error);
+    g_ptr_array_add(push(&walk, (TreeEntry){.file = outside})->names,
+                    g_path_get_basename(clean));
+    gboolean good = TRUE;
+    do {
+        Level *level = levels->pdata[levels->len - 1];
+        good = level->next < level->names->len ? descend(&walk, level, enter, user, error)
+                                               : ascend(&walk, level, leave, user, error);
+    } while (good && levels->len > 1);
+    return good;
+}
+
+int tree_entry_open(const TreeEntry *entry)
+{
+    char link[32];
+    errno = ENOTTY;
+    if (!S_ISREG(entry->mode) && !S_ISDIR(entry->mode))
+        return -1;
+    /* By its descriptor: its name may be that of a device by now. */
+    (void)g_snprintf(link, sizeof link, "/proc/self/fd/%d", entry->file);
+    return open(link, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+}
+
+/* ---- removing ---- */
+
+static gboolean cannot_remove(const char *top, const TreeEntry *entry, const char *why,
+                              GError **error)
+{
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s%.300s cannot be removed: %s", top,
+                     entry->path + 1, why);
+}
+
+/* What stays protected is reported when it cannot be removed. */
+static gboolean unprotect(const TreeEntry *entry, gpointer top, GError **error)
+{
+    struct statx status = {0};
+    int flags = 0;
+    if (read_status(entry->file, &status) == 0 &&
+        (status.stx_attributes & STATX_ATTR_MOUNT_ROOT))
+        return cannot_remove(top, entry, "a file system is mounted there; unmount it", error);
+    if (!entry->subvolume &&
+        !(status.stx_attributes & (STATX_ATTR_IMMUTABLE | STATX_ATTR_APPEND)))
+        return TRUE;
+    int file = tree_entry_open(entry);
+    if (file < 0)
+        return TRUE;
+    if (entry->subvolume && subvolume_is_read_only(file))
+        (void)subvolume_set_read_only(file, FALSE);
+    if (ioctl(file, FS_IOC_GETFLAGS, &flags) == 0 &&
+        (flags & (FS_IMMUTABLE_FL | FS_APPEND_FL))) {
+        flags &= ~(FS_IMMUTABLE_FL | FS_APPEND_FL);
+        (void)ioctl(file, FS_IOC_SETFLAGS, &flags);
+    }
+    (void)close(file);
+    return TRUE;
+}
+
+/* rmdir(2) removes an empty subvolume too. */
+static gboolean remove_entry(const TreeEntry *entry, gpointer top, GError **error)
+{
+    return unlinkat(entry->parent, entry->name, S_ISDIR(entry->mode) ? AT_REMOVEDIR : 0) == 0 ||
+           errno == ENOENT || cannot_remove(top, entry, g_strerror(errno), error);
+}
+
+gboolean tree_remove(const char *path, GError **error)
+{
+    struct stat status;
+    g_autofree char *top = g_canonicalize_filename(path, NULL);
+    g_autofree char *above = g_path_get_dirname(top), *name = g_path_get_basename(top);
+    if (lstat(top, &status) < 0 && errno == ENOENT)
+        return TRUE;
+    /* A subvolume goes in one step, and needs no space below its limit for that. */
+    int folder = open(above, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    gboolean gone =
+        folder >= 0 && subvolume_is_here(folder) && subvolume_destroy(folder, name) == 0;
+    if (folder >= 0)
+        (void)close(folder);
+    return gone || tree_walk(top, unprotect, remove_entry, top, error);
+}

@@ -1,0 +1,37 @@
+/* tree/tree - walking and removing a directory tree whose content is a container's.
+ *
+ * Nothing in the tree is trusted. No symbolic link is followed, everything is opened relative
+ * to its directory, and depth has no limit. Nested btrfs subvolumes are part of the tree; what
+ * is mounted in it is not, and is never entered. Copies are made by image/copy.h. All functions
+ * block.
+ */
+#pragma once
+
+#include <glib.h>
+
+typedef struct {
+    int parent;       /* its directory, open */
+    const char *name; /* in parent */
+    const char *path; /* from the top of the tree, which is "." itself: "./srv/db" */
+    int file;         /* itself, opened with O_PATH; -1 when it is left */
+    guint depth;      /* the top has 0 */
+    unsigned mode;
+    gboolean subvolume; /* the top of one */
+    gboolean mount;     /* something is mounted here; never set for the top */
+} TreeEntry;
+
+/* FALSE, with an error, ends the walk. */
+typedef gboolean (*TreeVisit)(const TreeEntry *entry, gpointer user, GError **error);
+
+/* Calls enter for each entry before those in it, and leave (may be NULL) after them. What
+ * vanishes meanwhile is skipped. */
+gboolean tree_walk(const char *top, TreeVisit enter, TreeVisit leave, gpointer user,
+                   GError **error);
+
+/* Opens a regular file or a directory for reading; -1 and errno for these, else -1 and ENOTTY.
+ */
+int tree_entry_open(const TreeEntry *entry);
+
+/* Removes a file or a whole tree, with its subvolumes and immutable files. One that is not
+ * there is no error. It stops at a mount, with WIRE_ERROR_STORAGE. */
+gboolean tree_remove(const char *path, GError **error);

@@ -1,0 +1,206 @@
+/* consensus/replica - one node's part in a log that is durable on a majority of nodes.
+ *
+ * A replica is a pure state machine: it takes an event, updates its state and returns actions.
+ * It does no I/O, reads no clock and has no hidden randomness; the store (or a simulator) feeds
+ * it events and performs its actions. PROTOCOL.md in this directory describes the protocol and
+ * why it is correct. In short:
+ *
+ *    - Transactions are ordered in one log. A leader assigns the indexes, in the order in
+ *      which the cluster engine delivers the requests. An epoch has one leader, and each
+ *      (epoch, index) has one content.
+ *    - An entry is committed once voters with a majority of the votes have it on disk in
+ *      the same epoch. Committed entries are applied to the documents, in order, on every
+ *      node; only then is the requester answered.
+ *    - Each new membership begins a new epoch: the member with the best log proposes it,
+ *      a majority promises on disk to serve no lower one, then the members make their logs
+ *      equal to the leader's and record on disk that they adopted it. "Best" is the highest
+ *      adopted epoch, then the longest log. What a majority acked is in every later
+ *      leader's log.
+ *    - A lagging node fetches the missing entries, or a snapshot of the documents in
+ *      pieces, while the others continue.
+ *
+ * These invariants hold regardless of network, disk and clock faults, provided that no disk
+ * loses an acknowledged write:
+ *    - Log matching: two logs with the same hash at an index are equal up to it.
+ *    - Committed entries are never lost, replaced or reordered.
+ *    - All nodes that have applied an index have applied the same entries up to it.
+ *    - A request is in the log at most once, and never if it was REFUSED.
+ * Message delivery is needed for progress, not for these invariants.
+ *
+ * The caller must:
+ *    - perform a step's actions in order, before the next event;
+ *    - perform a WRITE atomically, and report WRITTEN only when it is durable. At most one
+ *      is outstanding;
+ *    - give each view a unique number that all its members share;
+ *    - apply entries deterministically, and report the documents' digest on request.
+ *
+ * Without a majority, new submissions are refused (UNAVAILABLE). Pending ones are held for
+ * REPLICA_DOUBT_TICKS and then answered: UNAVAILABLE if never sent, otherwise IN_DOUBT, because
+ * they may still be committed, now or later. */
+#pragma once
+
+#include "backend/base/error.h"
+#include "backend/store/consensus/log.h"
+
+/* All times are in ticks: the caller gives about ten a second. */
+#define REPLICA_HEARTBEAT_TICKS 5  /* interval of the leader's heartbeat */
+#define REPLICA_GATHER_TICKS    5  /* how long a silent member is waited for */
+#define REPLICA_ROUND_TICKS     20 /* timeout of an attempt to begin an epoch */
+#define REPLICA_LEADER_TICKS    30 /* timeout for a silent leader */
+#define REPLICA_RETRY_TICKS     10 /* until an unanswered request is resent */
+#define REPLICA_SENDING_TICKS   50 /* until an unrequested snapshot transfer is dropped */
+#define REPLICA_AGAIN_TICKS     2  /* until a message that had no effect is repeated */
+#define REPLICA_DOUBT_TICKS     50 /* how long requests are held without a leader */
+#define REPLICA_CHECK_INTERVAL  64 /* entries from one digest to the next */
+#define REPLICA_SHOW_ENTRIES    64 /* entries by which documents on disk may lag */
+#define REPLICA_SHOW_SIZE       (1u << 20) /* the same limit in bytes of entries */
+#define REPLICA_WINDOW          128        /* a node's requests that have no index yet */
+
+typedef struct Replica Replica;
+
+/* The state on disk, from which a new replica starts. */
+typedef struct {
+    guint64 cluster, birth; /* never change */
+    guint64 incarnation;    /* counts the starts */
+    guint64 promised;       /* no epoch below it is served */
+    guint64 adopted;        /* the last epoch whose leader's log this log matched */
+    gboolean diverged;      /* the documents were found to differ: see RESYNC_ASKED */
+    ReplicaBase base;
+    guint64 applied;    /* the documents reflect the entries up to here */
+    GPtrArray *entries; /* of ReplicaEntry: those after the base, in order */
+} ReplicaDurable;
+
+typedef struct {
+    guint32 node;
+    guint64 keep;     /* entries retained for lagging nodes */
+    gsize size_kept;  /* bytes retained; a node further behind gets a snapshot */
+    gsize size_max;   /* bytes of entries in memory above which none is appended */
+    gsize piece_size; /* bytes in one reply to a lagging node */
+    gsize batch_size; /* approximate bytes of entries in one write */
+} ReplicaSettings;
+
+/* Creates a replica from a copy of the state; entries share their bytes. If the state is
+ * inconsistent (a broken hash chain, or `applied` outside the log), it starts as
+ * REPLICA_DIVERGED. */
+Replica *replica_new(const ReplicaSettings *settings, const ReplicaDurable *durable);
+void replica_free(Replica *replica);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(Replica, replica_free)
+
+typedef enum {
+    REPLICA_VIEW_CHANGED,     /* view, nodes, node_count: the members now */
+    REPLICA_RECEIVED,         /* node, bytes: a multicast message, also one's own */
+    REPLICA_SUBMITTED,        /* ticket, bytes: a transaction to commit */
+    REPLICA_CHANGE_SUBMITTED, /* ticket, change: a membership change to commit */
+    REPLICA_WRITTEN,          /* token */
+    REPLICA_WRITE_FAILED,     /* token: nothing was written, as far as is known */
+    REPLICA_APPLIED,          /* index, digest: after each APPLY of a checked index */
+    REPLICA_PIECE_READ,       /* node, base, digest, offset, last, bytes: see READ_PIECE */
+    REPLICA_RESYNC_ASKED,     /* adopt the other nodes' documents */
+    REPLICA_SETTLE_ASKED,     /* write the documents up to the end of the log on disk */
+    REPLICA_TICKED,
+} ReplicaEventKind;
+
+typedef struct {
+    ReplicaEventKind kind;
+    guint64 view;
+    const guint32 *nodes; /* at most REPLICA_MEMBERS_MAX */
+    guint node_count;
+    guint electorate; /* 0, or the total votes to assume. See PROTOCOL.md */
+    gboolean claim;   /* this view's log must outrank that of any absent node */
+    guint32 node;
+    GBytes *bytes;
+    guint64 ticket, token, index, offset;
+    ReplicaChange change;
+    ReplicaHash digest;
+    const ReplicaBase *base;
+    gboolean last;
+} ReplicaEvent;
+
+/* One atomic write, performed in this order: if `install` is set, replace all documents and
+ * entries with the received snapshot; remove the entries from `first` on; write `entries` in
+ * their place; write the document changes of the entries up to `applied`, but no later ones;
+ * remove the entries up to the base; set the remaining fields. The documents on disk are never
+ * ahead of the log on disk. They may lag behind it, by REPLICA_SHOW_ENTRIES and while there are
+ * no ticks. */
+typedef struct {
+    guint64 token, incarnation, promised, adopted;
+    gboolean diverged, install;
+    guint64 first;
+    GPtrArray *entries;
+    ReplicaBase base;
+    guint64 applied;
+    gboolean same_state; /* everything except the entries is already on disk */
+} ReplicaBatch;
+void replica_batch_free(ReplicaBatch *batch);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(ReplicaBatch, replica_batch_free)
+
+typedef enum {
+    REPLICA_APPLIED_AT, /* applied at index; the caller knows the result */
+    REPLICA_REFUSED,    /* code; it is not in the log and will never be */
+    /* It may have been applied, or be applied later. With the code STORAGE: this node is
+     * standalone and its write failed; the request was withdrawn, and is lost unless the write
+     * reached the disk after all. */
+    REPLICA_IN_DOUBT,
+} ReplicaOutcome;
+
+typedef enum {
+    REPLICA_NO_MAJORITY, /* or no view at all: read-only */
+    REPLICA_ELECTING,    /* a new epoch is being established */
+    REPLICA_SYNCING,     /* behind the others, catching up */
+    REPLICA_WORKING,
+    REPLICA_STRANGER, /* not a member (any more), or known with another birth */
+    REPLICA_DISK,     /* disk writes fail */
+    REPLICA_DIVERGED, /* its documents differ from the others': needs a resync */
+} ReplicaHealth;
+
+typedef enum {
+    REPLICA_SEND,  /* bytes: multicast, also to oneself */
+    REPLICA_WRITE, /* batch: answer with WRITTEN or WRITE_FAILED */
+    /* entry: apply it to the documents. When its index is a multiple of
+     * REPLICA_CHECK_INTERVAL, feed APPLIED. */
+    REPLICA_APPLY,
+    REPLICA_ANSWER, /* ticket, outcome, index, code */
+    /* node, index, offset, base: read a snapshot piece of at most piece_size bytes for that
+     * node. If offset is 0, or the snapshot of that index is no longer held, take and hold a
+     * new snapshot of the current documents, which `base` describes. Otherwise read the held
+     * snapshot at offset. */
+    REPLICA_READ_PIECE,
+    REPLICA_KEEP_PIECE, /* offset, bytes: buffer a piece; offset 0 drops earlier ones */
+    /* index, digest: the buffered pieces replace the documents (and are written with the next
+     * batch that has `install`). */
+    REPLICA_LOAD,
+    REPLICA_REPORT, /* health changed */
+} ReplicaActionKind;
+
+typedef struct {
+    ReplicaActionKind kind;
+    GBytes *bytes;
+    ReplicaBatch *batch;
+    ReplicaEntry *entry;
+    ReplicaBase *base;
+    ReplicaHash digest;
+    guint64 ticket, index, offset;
+    guint32 node;
+    ReplicaOutcome outcome;
+    WireErrorCode code;
+    ReplicaHealth health;
+} ReplicaAction;
+
+/* Returns an array of ReplicaAction that frees the elements' contents. */
+GArray *replica_actions_new(void);
+/* Processes one event and appends the resulting actions. */
+void replica_step(Replica *replica, const ReplicaEvent *event, GArray *actions);
+
+/* For status and tests. */
+typedef struct {
+    ReplicaHealth health;
+    guint64 epoch; /* the epoch being served; 0: none */
+    guint32 leader;
+    guint64 promised, adopted, end, committed, applied, base;
+    guint pending;   /* requests not yet answered */
+    guint foreign;   /* messages of another cluster, refused */
+    guint senseless; /* messages that could not be read */
+} ReplicaStatus;
+void replica_status(const Replica *replica, ReplicaStatus *status);
+/* Borrowed. */
+const ReplicaLog *replica_log(const Replica *replica);

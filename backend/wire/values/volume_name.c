@@ -1,0 +1,147 @@
+#include "backend/wire/values/volume_name.h"
+
+#include "backend/base/error.h"
+
+#include <string.h>
+
+#define NUMBER "([1-9][0-9]{0,8})"
+/* What scripts download beside a disk, to make that from. */
+#define NO_DISK                                                                                \
+    "\\.(iso|ova|ovf|vmdk|vdi|vhdx?|vma|tar|tgz|txz|tzst|tbz2?|gz|xz|zstd?|bz2|lzo|zip)$"
+
+enum { STORAGES_NAMED = 12 };
+
+static int find_number(const char *pattern, const char *text)
+{
+    g_autoptr(GRegex) regex = g_regex_new(pattern, G_REGEX_RAW, 0, NULL);
+    g_autoptr(GMatchInfo) match = NULL;
+    int start;
+    return g_regex_match(regex, text, 0, &match) &&
+                   g_match_info_fetch_pos(match, 1, &start, NULL)
+               ? (int)g_ascii_strtoll(text + start, NULL, 10)
+               : 0;
+}
+
+static const char *last_part(const char *volume)
+{
+    const char *slash = strrchr(volume, '/'), *before = slash ? slash : strchr(volume, ':');
+    return before ? before + 1 : volume;
+}
+
+int volume_name_folder(const char *volume)
+{
+    return volume && strstr(volume, "images/")
+               ? find_number("(?:^|^[^/]*:|^/.*/)images/" NUMBER "/[^/]+$", volume)
+               : 0;
+}
+
+int volume_name_owner(const char *volume, GuestKind *kind)
+{
+    const char *name = volume ? last_part(volume) : "";
+    int number = volume_name_folder(volume);
+    if (number && g_regex_match_simple(NO_DISK, name, G_REGEX_RAW | G_REGEX_CASELESS, 0))
+        number = 0;
+    if (kind)
+        *kind = !number && g_str_has_prefix(name, "ct-") ? GUEST_KIND_CT : GUEST_KIND_VM;
+    return number ? number : find_number("^(?:vm|ct)-" NUMBER "-", name);
+}
+
+/* ---- other names ---- */
+
+/* The last part as Gantry would have named it. The caller frees it. */
+static char *own_name(const char *volume)
+{
+    static const struct {
+        const char *theirs, *ours;
+    } stems[] = {{"base-", "vm-"}, {"subvol-", "ct-"}, {"basevol-", "ct-"}};
+    const char *name = last_part(volume);
+    size_t end = strlen(name) - (g_str_has_suffix(name, ".subvol") ? strlen(".subvol") : 0);
+    for (size_t i = 0; i < G_N_ELEMENTS(stems); i++) {
+        size_t length = strlen(stems[i].theirs);
+        if (g_str_has_prefix(name, stems[i].theirs) && g_ascii_isdigit(name[length]))
+            return g_strdup_printf("%s%.*s", stems[i].ours, (int)(end - length), name + length);
+    }
+    return g_strdup(name);
+}
+
+static gboolean is_with_ending(const char *name, const char *stem)
+{
+    const char *ending = g_str_has_prefix(name, stem) ? name + strlen(stem) : "";
+    return g_str_equal(ending, ".qcow2") || g_str_equal(ending, ".raw");
+}
+
+static gboolean is_among_disks(const char *name)
+{
+    return g_regex_match_simple("^(images/([0-9]+/)?|rootdir/)?[^/]+$", name, G_REGEX_RAW, 0);
+}
+
+static gboolean name_means(const char *given, const char *volume)
+{
+    if (g_str_equal(given, volume))
+        return TRUE;
+    int wanted = volume_name_folder(given), folder = volume_name_folder(volume);
+    /* 101/a.qcow2 is also the name of a file in the storage's own directory 101/. */
+    if (wanted && g_str_has_prefix(given, "images/") &&
+        g_str_equal(given + strlen("images/"), volume))
+        return TRUE;
+    /* base-101-disk-0 means vm-101-disk-0, and not the other way round. */
+    g_autofree char *said = own_name(given);
+    g_autofree char *real =
+        g_str_equal(said, last_part(given)) ? g_strdup(last_part(volume)) : own_name(volume);
+    /* btrfs has a directory without an ending where Proxmox VE has a file. */
+    if ((!g_str_equal(said, real) && !is_with_ending(real, said) &&
+         !(is_with_ending(said, real) && g_str_has_suffix(said, ".raw"))) ||
+        !is_among_disks(given) || !is_among_disks(volume))
+        return FALSE;
+    int owner = volume_name_owner(said, NULL);
+    if (folder)
+        return folder == (wanted ? wanted : owner);
+    return owner && (!wanted || wanted == owner);
+}
+
+gboolean volume_name_means(const char *given, const char *volume)
+{
+    size_t storage = strcspn(given, ":/");
+    if (*given == '/' || *volume == '/')
+        return g_str_equal(given, volume);
+    if (given[storage] != ':')
+        return name_means(given, volume);
+    return strncmp(given, volume, storage + 1) == 0 &&
+           name_means(given + storage + 1, volume + storage + 1);
+}
+
+const char *volume_name_choose(const char *given, const GPtrArray *names, gboolean exact,
+                               GError **error)
+{
+    const char *found = NULL, *other = NULL;
+    for (guint i = 0; i < names->len; i++) {
+        const char *name = names->pdata[i];
+        if (exact && g_str_equal(name, given))
+            return name;
+        if (name_means(given, name))
+            *(found ? &other : &found) = name;
+    }
+    if (other)
+        return wire_fail_field_null(error, WIRE_ERROR_AMBIGUOUS, "volume",
+                                    "the name fits both %s and %s: give one of these", found,
+                                    other);
+    return found ? found : given;
+}
+
+/* ---- storages ---- */
+
+char *volume_name_advise_storage(const char *storage, const GPtrArray *existing)
+{
+    GString *text = g_string_new(existing->len ? "it has " : "it has none");
+    for (guint i = 0; i < MIN(existing->len, STORAGES_NAMED); i++)
+        g_string_append_printf(text, "%s%s", i ? ", " : "", (const char *)existing->pdata[i]);
+    if (existing->len > STORAGES_NAMED)
+        g_string_append_printf(text, " and %u more", existing->len - STORAGES_NAMED);
+    if (g_str_equal(storage, "local-lvm") || g_str_equal(storage, "local-zfs") ||
+        g_str_equal(storage, "local-btrfs"))
+        g_string_append_printf(text,
+                               "; 'pvesm add dir %s --path /srv/%s --content images,rootdir' "
+                               "makes one of that name",
+                               storage, storage);
+    return g_string_free(text, FALSE);
+}

@@ -1,0 +1,446 @@
+/* A guest's spec: random valid ones come back from both native formats and from JSON, and a
+ * change leaves what Gantry does not know. */
+#include "backend/guest/kvm/kvm.h"
+#include "backend/guest/kvm/spec/spec.h"
+#include "backend/guest/lxc/observe/cgroup.h"
+#include "backend/guest/lxc/spec/spec.h"
+#include "backend/guest/spec/check.h"
+#include "backend/guest/spec/fields.h"
+#include "backend/wire/message.h"
+
+#include <string.h>
+#include <unistd.h>
+
+enum { ROUNDS = 60, MIB = 1 << 20 };
+
+#define ONE_OF(...)                                                                            \
+    one_of((const char *const[]){__VA_ARGS__},                                                 \
+           sizeof((const char *const[]){__VA_ARGS__}) / sizeof(char *))
+
+static const char *one_of(const char *const *texts, size_t count)
+{
+    return texts[g_test_rand_int_range(0, (gint32)count)];
+}
+
+static gint64 between(gint64 least, gint64 most)
+{
+    return least + g_test_rand_int_range(0, (gint32)MIN(most - least + 1, 1000));
+}
+
+/* ---- random specs ---- */
+
+/* What the row allows, so that a new row without its line in a format fails here. */
+static json_t *random_value(const WireParameter *row)
+{
+    static const struct {
+        const char *name, *values;
+    } forms[] = {
+        {"address", "dhcp|10.1.2.3/24"},
+        {"address6", "auto|2001:db8::5/64"},
+        {"gateway", "10.1.2.1"},
+        {"gateway6", "2001:db8::1"},
+        {"nameserver", "10.0.0.1|10.0.0.1 ::1"},
+        {"cpu", "host|host-model|x86-64-v3|Nehalem"},
+        {"genid", "43dc0cf8-809b-4adb-9bea-a9abb5f3d90e"},
+        {"cpu_flags", "+pcid|+ssbd -md-clear|+hv-evmcs -hv-tlbflush"},
+        {"mount_types", "nfs|nfs4 cifs"},
+        {"timezone", "host|Europe/Berlin"},
+        {"snippet_user", "local:snippets/a b.yaml"},
+        {"snippet_vendor", "local:snippets/b"},
+        {"snippet_network", "nas:snippets/c"},
+        {"snippet_meta", "local:snippets/d"},
+        {"hookscript", "local:snippets/e|nas:snippets/f"},
+        {"trunks", "5|10,20-22"},
+        {"args", "-S|-name 'a <b>' -device usb-kbd|-fw_cfg opt/a,file=/a"},
+        {"lxc", "lxc.cap.drop =|lxc.idmap = u 0 1 2\nlxc.mount.entry = /a a none bind"},
+        {"smbios_uuid", "43dc0cf8-809b-4adb-9bea-a9abb5f3d90f"},
+        {"wwn", "0x5000c50015ea71ac"},
+        {"hv_vendor", "proxmox|a1"},
+        {"keyboard", "de|en-us"},
+        {"affinity", "0|2-5,7"},
+        {"hostnodes", "0|0-1"},
+        {"userdata", "#cloud-config\na: <b>\n|#!/bin/sh\n"},
+        {"remembered", "{\"a\":\"<b> & \\\\ ä\"}|two\nlines"}};
+    const char *values = row->choices ? row->choices : "one|b2|x-y_z";
+    for (size_t i = 0; i < G_N_ELEMENTS(forms); i++)
+        if (g_str_equal(forms[i].name, row->name))
+            values = forms[i].values;
+    g_auto(GStrv) choices = g_strsplit(values, "|", -1);
+    switch (row->type) {
+    case WIRE_TYPE_BOOLEAN:
+        return json_boolean(g_test_rand_bit());
+    case WIRE_TYPE_INTEGER:
+        return json_integer(between(row->min, MIN(row->max, row->min + 7)));
+    case WIRE_TYPE_BYTES:
+        return json_integer(between(16, 999) * MIB);
+    case WIRE_TYPE_STRINGS:
+        return json_pack("[s]", "ssh-ed25519 AAAAC3Nz it's <me>");
+    default:
+        return json_string(one_of((const char *const *)choices, g_strv_length(choices)));
+    }
+}
+
+/* but: the fields that the caller chooses, or that no definition has; with blanks around each.
+ */
+static void fill(GuestSpec *spec, const GuestSpecPart *part, void *object, const char *but)
+{
+    for (const WireMember *field = part->fields; field->name; field++) {
+        g_autofree char *word = g_strdup_printf(" %s ", field->name);
+        if (guest_field_applies(part, field, spec->kind) && !strstr(but, word) &&
+            !g_strv_contains(part->fixed, field->name) && g_test_rand_bit())
+            (void)guest_field_set(spec, field, object,
+                                  random_value(&part->rows[field - part->fields]));
+    }
+}
+
+/* From a few volumes and labels, so that two specs have some in common. */
+static void add_disk(GuestSpec *spec, int number)
+{
+    GuestDiskSpec *disk = guest_spec_add_disk(spec);
+    g_autofree char *path =
+        g_strdup_printf("/srv/a b/%s/ct-100-disk-%d", ONE_OF("a", "a", "b"), number);
+    StorageAddress address = {STORAGE_AT_FILE, path, NULL, STORAGE_TREE};
+    if (spec->kind == GUEST_KIND_CT && number == 0) {
+        disk->path = "/";
+        guest_spec_set_address(spec, disk, &(StorageAddress){.path = (char[]){"/srv/root"}});
+        return;
+    }
+    fill(spec, &guest_spec_part_disk, disk,
+         " name label seed volume storage size format image path bus passthrough mapping ");
+    if (g_test_rand_bit())
+        disk->label =
+            guest_spec_take(spec, g_strdup_printf("%s%d", ONE_OF("mp", "scsi"), number));
+    if (spec->kind == GUEST_KIND_CT) {
+        disk->path = guest_spec_take(spec, g_strdup_printf("/mnt/it's #%d", number));
+    } else {
+        disk->bus =
+            disk->cdrom || disk->ssd ? ONE_OF("scsi", "sata") : ONE_OF("scsi", "virtio");
+        if (!g_str_equal(disk->bus, "scsi"))
+            GUEST_UNSET(disk, wwn);
+        address.format = g_test_rand_bit() ? STORAGE_RAW : STORAGE_QCOW2;
+        address.kind = g_test_rand_bit() ? STORAGE_AT_FILE : STORAGE_AT_BLOCK;
+        disk->seed = number == 1 && !disk->cdrom && !disk->label;
+    }
+    if (!disk->cdrom || g_test_rand_bit())
+        guest_spec_set_address(spec, disk, &address);
+}
+
+static void choose_vm(GuestSpec *spec)
+{
+    json_t *boot = guest_spec_take_json(spec, json_array());
+    if (spec->hugepages)
+        GUEST_SET(spec, memory, (gint64)MAX(spec->sockets, 1) << 30);
+    if (spec->balloon >= spec->memory)
+        GUEST_UNSET(spec, balloon);
+    if (g_strcmp0(spec->bios, "ovmf") != 0)
+        GUEST_UNSET(spec, secureboot);
+    if (g_strcmp0(spec->vga, "none") == 0) {
+        GUEST_UNSET(spec, keyboard);
+        GUEST_UNSET(spec, vga_memory);
+    }
+    if (g_strcmp0(spec->machine, "q35") != 0)
+        GUEST_UNSET(spec, iommu);
+    if (!spec->watchdog)
+        GUEST_UNSET(spec, watchdog_action);
+    if (spec->scsi_controller && !g_str_equal(spec->scsi_controller, "virtio-scsi"))
+        GUEST_UNSET(spec, iothread);
+    if (spec->iothread)
+        spec->scsi_controller = "virtio-scsi";
+    if (g_test_rand_bit())
+        GUEST_SET(spec, vcpus, 1);
+    if (g_test_rand_bit())
+        spec->machine_type = g_strcmp0(spec->machine, "pc") ? "pc-q35-7.2" : "pc-i440fx-5.0";
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (disk->label)
+            json_array_insert_new(boot, 0, json_string(disk->label));
+    if (spec->nics)
+        json_array_append_new(boot, json_sprintf("net%d", (int)spec->nics->index));
+    GUEST_SET(spec, boot, wire_strings(boot));
+}
+
+static GuestSpec *random_spec(GuestKind kind, const GuestSpec *old)
+{
+    GuestSpec *spec = guest_spec_new(kind);
+    g_autoptr(GError) error = NULL;
+    g_autofree char *but = g_strconcat(
+        " name uuid boot vcpus machine_type unprivileged start_order start_delay tags notes "
+        "description pool is_template protection ",
+        kind == GUEST_KIND_VM ? "onboot " : "password sshkeys ", NULL);
+    fill(spec, &guest_spec_part_guest, spec, but);
+    spec->name = "web";
+    spec->uuid = "0c5e8f2a-6a35-4d0c-9d55-0123456789ab";
+    if (spec->cpuunits) /* control groups of version 1 have their own scale */
+        spec->cpuunits *= 50;
+    for (int number = 0, count = (int)between(1, 10); number < count; number++)
+        add_disk(spec, number);
+    for (int index = 0; index < 5; index++) {
+        GuestNicSpec *nic = g_test_rand_bit() ? guest_spec_add_nic(spec, index) : NULL;
+        if (nic)
+            fill(spec, &guest_spec_part_nic, nic, " index mac ");
+        if (nic && !nic->bridge)
+            nic->bridge = "vmbr0";
+    }
+    if (kind == GUEST_KIND_VM)
+        choose_vm(spec);
+    else if (lxc_cgroup_is_v1("memory") &&
+             (!spec->memory ||
+              access("/sys/fs/cgroup/memory/memory.memsw.limit_in_bytes", F_OK)))
+        GUEST_UNSET(spec, swap);
+    guest_spec_complete(spec, old);
+    (void)guest_spec_check(spec, old, &error);
+    g_assert_no_error(error);
+    return spec;
+}
+
+/* ---- comparing ---- */
+
+/* What was set has its value. What was not is nothing, unless a format has a value of its own:
+ * these fields, with blanks around each. */
+static void assert_part(const GuestSpecPart *part, const void *wanted, const void *read,
+                        const char *own, const char *definition)
+{
+    for (const WireMember *field = part->fields; field->name; field++) {
+        g_autoptr(json_t) value = guest_field_get(field, wanted);
+        g_autoptr(json_t) got = guest_field_get(field, read);
+        g_autofree char *word = g_strdup_printf(" %s ", field->name);
+        gboolean is_nothing = !value || json_is_false(value) ||
+                              (json_is_integer(value) && !json_integer_value(value));
+        if (g_strv_contains(part->fixed, field->name) || (!value && strstr(own, word)) ||
+            (is_nothing && !got) || !guest_field_differs(field, read, wanted))
+            continue;
+        g_error("%s is %s, not %s, in:\n%s", field->name, json_dumps(got, JSON_ENCODE_ANY),
+                json_dumps(value, JSON_ENCODE_ANY), definition);
+    }
+}
+
+static void assert_read(GuestSpec *spec, const GuestSpec *read)
+{
+    const char *text = read->definition, *name;
+    json_t *boot = guest_spec_take_json(spec, json_array());
+    for (gsize i = 0; (name = wire_strings_at(spec->boot, i)); i++)
+        json_array_append_new(boot, json_string(guest_spec_disk(spec, name)
+                                                    ? guest_spec_disk(spec, name)->name
+                                                    : name));
+    if (spec->kind == GUEST_KIND_VM)
+        spec->boot = wire_strings(boot);
+    else
+        spec->name = NULL;
+    if (spec->kind == GUEST_KIND_CT && spec->cpuunits == 100 && !read->cpuunits)
+        GUEST_UNSET(spec, cpuunits);
+    assert_part(&guest_spec_part_guest, spec, read,
+                " threads machine_type scsi_controller acpi tablet hostname cpuunits ", text);
+    int more = 0;
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next, more--) {
+        const GuestDiskSpec *got = guest_spec_disk(read, disk->name);
+        g_assert_nonnull(got);
+        GuestDiskSpec wanted = *disk;
+        wanted.format = got->format;
+        assert_part(&guest_spec_part_disk, &wanted, got, "", text);
+        if (spec->kind == GUEST_KIND_VM && disk->source) {
+            g_assert_cmpint(got->address.kind, ==, disk->address.kind);
+            g_assert_cmpint(got->address.format, ==, disk->address.format);
+        }
+    }
+    for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next, more--) {
+        g_assert_nonnull(guest_spec_nic(read, nic->index));
+        assert_part(&guest_spec_part_nic, nic, guest_spec_nic(read, nic->index), "", text);
+    }
+    for (const GuestDiskSpec *disk = read->disks; disk; disk = disk->next)
+        more++;
+    for (const GuestNicSpec *nic = read->nics; nic; nic = nic->next)
+        more++;
+    g_assert_cmpint(more, ==, 0);
+}
+
+/* ---- the formats ---- */
+
+static char *write_new(GuestSpec *spec)
+{
+    if (spec->kind == GUEST_KIND_CT)
+        return g_string_free(lxc_spec_write_new(spec, 100000, 65536), FALSE);
+    g_autoptr(KvmXml) xml = kvm_spec_write_new(spec);
+    return kvm_edit_print(xml);
+}
+
+static char *write_change(const GuestSpec *old, GuestSpec *spec)
+{
+    if (spec->kind == GUEST_KIND_CT) {
+        GString *config = g_string_new(old->definition);
+        lxc_spec_write(config, old, spec);
+        return g_string_free(config, FALSE);
+    }
+    g_autoptr(KvmXml) xml = kvm_xml_parse(old->definition, strlen(old->definition), NULL);
+    kvm_spec_name_disks(spec, old, NULL);
+    kvm_spec_write(xml, old, spec);
+    return kvm_edit_print(xml);
+}
+
+/* What others write into definitions: in front of `before`, each. */
+static const struct {
+    GuestKind kind;
+    const char *before, *text;
+} foreign[] = {
+    {GUEST_KIND_VM, "<on_crash>", "<perf/>"},
+    {GUEST_KIND_VM, "<on_crash>", "<!--a comment-->"},
+    {GUEST_KIND_VM, "<memballoon", "<hub type=\"usb\"/>"},
+    {GUEST_KIND_VM, "<apic/>", "<pae/>"},
+    {GUEST_KIND_CT, "lxc.uts.name", "# a comment\n"},
+    {GUEST_KIND_CT, "lxc.uts.name", "lxc.environment  =  A=b\n"},
+    {GUEST_KIND_CT, "lxc.uts.name", "lxc.mount.entry = tmpfs tmp tmpfs defaults 0 0\n"},
+};
+
+static void test_round_trip(gconstpointer data)
+{
+    const GuestDriver *driver = data;
+    for (int round = 0; round < ROUNDS; round++) {
+        g_autoptr(GuestSpec) first = random_spec(driver->kind, NULL);
+        g_autofree char *created = write_new(first);
+        g_autoptr(GString) text = g_string_new(created);
+        for (size_t i = 0; i < G_N_ELEMENTS(foreign); i++)
+            if (foreign[i].kind == driver->kind)
+                g_string_insert(text, strstr(text->str, foreign[i].before) - text->str,
+                                foreign[i].text);
+        g_autoptr(GuestSpec) old = driver->read_spec(text->str, NULL);
+        assert_read(first, old);
+
+        g_autoptr(GuestSpec) second = random_spec(driver->kind, old);
+        g_autofree char *changed = write_change(old, second);
+        g_autoptr(GuestSpec) read = driver->read_spec(changed, NULL);
+        assert_read(second, read);
+        for (size_t i = 0; i < G_N_ELEMENTS(foreign); i++)
+            g_assert_true(foreign[i].kind != driver->kind || strstr(changed, foreign[i].text));
+
+        /* What a client reads and sends back changes no byte. */
+        g_autoptr(json_t) json = guest_spec_to_json(read);
+        g_autoptr(GuestSpec) sent = guest_spec_from_json(driver->kind, json, NULL);
+        guest_spec_complete(sent, read);
+        g_assert_true(guest_spec_check(sent, read, NULL));
+        g_autofree char *again = write_change(read, sent);
+        g_assert_cmpstr(again, ==, changed);
+    }
+}
+
+static GuestSpec *parse(GuestKind kind, const char *text, GError **error)
+{
+    g_autofree char *quoted = g_strdelimit(g_strdup(text), "'", '"');
+    g_autoptr(json_t) json = json_loads(quoted, 0, NULL);
+    g_assert_nonnull(json);
+    return guest_spec_from_json(kind, json, error);
+}
+
+/* Values that Gantry would refuse, and elements inside of a disk and a NIC that change. */
+static void test_foreign(void)
+{
+    static const char xml[] =
+        "<domain type='kvm'><name>old</name><memory unit='MiB'>8</memory><vcpu>3</vcpu>"
+        "<os><type machine='pc-i440fx-2.8'>hvm</type><boot dev='cdrom'/><boot dev='hd'/></os>"
+        "<devices><disk type='volume' device='disk'><driver cache='default' queues='3'/>"
+        "<source pool='p' volume='v'/><target dev='vda' bus='virtio'/><wwn>5000</wwn></disk>"
+        "<disk device='cdrom'><target dev='hdc' bus='ide'/><readonly/></disk>"
+        "<interface type='network'><mac address='52:54:00:00:00:01'/></interface>"
+        "<interface type='network'><mac address='52:54:00:00:00:02'/><source network='n'/>"
+        "<model type='vmxnet3'/><filterref filter='f'/></interface>"
+        "<hostdev type='pci'><source><address domain='0' bus='0x1' slot='0' function='0'/>"
+        "</source></hostdev><video><model type='cirrus'/></video></devices></domain>";
+    g_autoptr(GuestSpec) old = kvm_spec_parse(xml, NULL);
+    g_assert_cmpstr(wire_strings_at(old->boot, 0), ==, "hdc");
+    g_assert_cmpstr(old->devices->source, ==, "0000:01:00.0");
+    g_autoptr(GuestSpec) spec = guest_spec_copy(old);
+    g_autoptr(json_t) changes =
+        json_pack("{s:b,s:s,s:i}", "vda.discard", 1, "bridge", "none", "net1.mtu", 1400);
+    g_assert_true(guest_fields_apply(spec, changes, NULL));
+    guest_spec_complete(spec, old);
+    g_assert_true(guest_spec_check(spec, old, NULL));
+    g_autofree char *text = write_change(old, spec);
+    static const char *const kept[] = {"queues=\"3\" discard=\"unmap\"",
+                                       "<wwn>",
+                                       "volume=\"v\"",
+                                       "vmxnet3",
+                                       "<filterref",
+                                       "<mtu",
+                                       "network=\"n\"",
+                                       "cirrus",
+                                       "pc-i440fx-2.8",
+                                       "<boot dev=",
+                                       "<hostdev",
+                                       "unit=\"MiB\""};
+    for (size_t i = 0; i < G_N_ELEMENTS(kept); i++)
+        g_assert_nonnull(strstr(text, kept[i]));
+    g_assert_null(strstr(text, "00:00:01"));
+    g_assert_null(strstr(text, "<cpu"));
+}
+
+static const char plain_vm[] =
+    "<domain type='kvm'><name>old</name><memory unit='MiB'>8</memory><vcpu>4</vcpu>"
+    "<os><type>hvm</type></os><devices><disk type='file' device='disk'><source file='/a'/>"
+    "<target dev='sda' bus='sata'/><boot order='1'/></disk></devices></domain>";
+
+static void test_cores_without_topology(void)
+{
+    g_autoptr(GuestSpec) old = kvm_spec_parse(plain_vm, NULL), spec = guest_spec_copy(old);
+    g_autoptr(json_t) changes = json_pack("{s:i}", "cores", 2);
+    g_assert_true(guest_fields_apply(spec, changes, NULL));
+    guest_spec_complete(spec, old);
+    g_autofree char *text = write_change(old, spec);
+    g_assert_nonnull(strstr(text, "<vcpu>2</vcpu>"));
+}
+
+static void test_boot_disk_on_another_bus(void)
+{
+    g_autoptr(GuestSpec) old = kvm_spec_parse(plain_vm, NULL), spec = guest_spec_copy(old);
+    spec->disks->bus = "virtio";
+    spec->disks->boot_order = 0; /* a spec that a client sends has none */
+    guest_spec_complete(spec, old);
+    g_autofree char *text = write_change(old, spec);
+    g_autoptr(GuestSpec) after = kvm_spec_parse(text, NULL);
+    g_assert_cmpuint(after->boot.count, ==, 1);
+    g_assert_cmpstr(wire_strings_at(after->boot, 0), ==, "vda");
+}
+
+static void test_refusals(void)
+{
+    static const struct {
+        GuestKind kind;
+        const char *json, *field;
+    } cases[] = {
+        {GUEST_KIND_VM, "{'memroy': 1}", "memroy"},
+        {GUEST_KIND_VM, "{'memory': '2G'}", "memory"},
+        {GUEST_KIND_VM, "{'cores': 513}", "cores"},
+        {GUEST_KIND_VM, "{'swap': 1}", "swap"},
+        {GUEST_KIND_VM, "{'nvram': '/etc/shadow'}", "nvram"},
+        {GUEST_KIND_VM, "{'boot': ['sdb']}", "boot"},
+        {GUEST_KIND_VM, "{'devices': [{'kind': 'pci'}]}", "hostpci0.source"},
+        {GUEST_KIND_VM, "{'disks': [{'source': '/etc/shadow'}]}", "disks[0].source"},
+        {GUEST_KIND_VM, "{'disks': [{'label': 'a', 'size': 32}]}", "a.size"},
+        {GUEST_KIND_VM, "{'disks': [{'volume': 'a:b'}, {'volume': 'a:b'}]}", "disks[0].volume"},
+        {GUEST_KIND_VM, "{'nics': [{'index': 3}]}", "net3.bridge"},
+        {GUEST_KIND_VM, "{'nics': [{'index': 32, 'bridge': 'b'}]}", "net32.index"},
+        {GUEST_KIND_VM, "{'nics': [{'bridge': 'b', 'address': '10.1'}]}", "net0.address"},
+        {GUEST_KIND_CT, "{'hostname': 'a\\nlxc.hook.start = x'}", "hostname"},
+        {GUEST_KIND_CT, "{'unknown': ['lxc.hook.start = x']}", "unknown"},
+        {GUEST_KIND_CT, "{'disks': [{'path': '/a/../b'}]}", "/a/../b.path"},
+        {GUEST_KIND_CT, "{}", "disks"},
+    };
+    for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
+        g_autoptr(GError) error = NULL;
+        g_autoptr(GuestSpec) spec = parse(cases[i].kind, cases[i].json, &error);
+        if (spec) {
+            guest_spec_complete(spec, NULL);
+            (void)guest_spec_check(spec, NULL, &error);
+        }
+        g_assert_error(error, WIRE_ERROR, WIRE_ERROR_PARAMS);
+        g_assert_cmpstr(wire_error_field(error), ==, cases[i].field);
+    }
+}
+
+int main(int argc, char **argv)
+{
+    g_test_init(&argc, &argv, NULL);
+    g_test_add_data_func("/spec/round-trip/vm", &guest_driver_kvm, test_round_trip);
+    g_test_add_data_func("/spec/round-trip/container", &guest_driver_lxc, test_round_trip);
+    g_test_add_func("/spec/foreign", test_foreign);
+    g_test_add_func("/spec/cores-without-topology", test_cores_without_topology);
+    g_test_add_func("/spec/boot-disk-on-another-bus", test_boot_disk_on_another_bus);
+    g_test_add_func("/spec/refusals", test_refusals);
+    return g_test_run();
+}

@@ -1,0 +1,105 @@
+/* The keeper: writes that killed guests left in the cache, and the bytes of its messages. */
+#include "agent/ha/keeper/private.h"
+#include "backend/ha/message.h"
+#include "backend/wire/message.h"
+
+#include <errno.h>
+#include <linux/magic.h>
+#include <sys/mman.h>
+#include <sys/vfs.h>
+
+/* ---- a file system of the test's own, which the keeper's child sees too ---- */
+
+typedef struct {
+    gint kind;
+    gint is_reached; /* its server */
+    gint tries;      /* of syncfs() */
+} FileSystem;
+
+static FileSystem *system_under_test;
+
+/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names */
+int __wrap_syncfs(int directory);
+int __wrap_fstatfs64(int directory, struct statfs *found);
+
+int __wrap_syncfs(int directory)
+{
+    g_atomic_int_inc(&system_under_test->tries);
+    errno = EIO;
+    return g_atomic_int_get(&system_under_test->is_reached) ? 0 : -1;
+}
+
+int __wrap_fstatfs64(int directory, struct statfs *found)
+{
+    *found = (struct statfs){.f_type = system_under_test->kind};
+    return 0;
+}
+/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+
+static void prepare(KeeperFlush *flush, gint kind)
+{
+    g_autoptr(json_t) paths = json_pack("[s]", "/");
+    *system_under_test = (FileSystem){.kind = kind};
+    keeper_flush_prepare(flush, paths);
+}
+
+static void await_flush(KeeperFlush *flush)
+{
+    gint64 deadline = g_get_monotonic_time() + G_TIME_SPAN_MINUTE;
+    while (!keeper_flush_run(flush)) {
+        g_assert_cmpint(g_get_monotonic_time(), <, deadline);
+        g_usleep(1000);
+    }
+}
+
+static void test_flush_waits_for_server(void)
+{
+    KeeperFlush flush = {0};
+    gint64 deadline = g_get_monotonic_time() + G_TIME_SPAN_MINUTE;
+    prepare(&flush, NFS_SUPER_MAGIC);
+    while (g_atomic_int_get(&system_under_test->tries) < 2) {
+        g_assert_false(keeper_flush_run(&flush));
+        g_assert_cmpint(g_get_monotonic_time(), <, deadline);
+        g_usleep(1000);
+    }
+    g_atomic_int_set(&system_under_test->is_reached, TRUE);
+    await_flush(&flush);
+    keeper_flush_prepare(&flush, NULL);
+}
+
+static void test_flush_passes_over_local_disks(void)
+{
+    KeeperFlush flush = {0};
+    prepare(&flush, EXT4_SUPER_MAGIC);
+    await_flush(&flush);
+    g_assert_cmpint(g_atomic_int_get(&system_under_test->tries), ==, 0);
+    keeper_flush_prepare(&flush, NULL);
+}
+
+/* ---- messages ---- */
+
+static void test_short_message_is_not_settled(void)
+{
+    const LeaseMessage sent = {.at = 7, .is_answer = TRUE, .renewed = TRUE, .is_settled = TRUE};
+    LeaseMessage read;
+    guint8 bytes[HA_MESSAGE_SIZE];
+    ha_message_write(&sent, bytes);
+    g_assert_true(ha_message_read(bytes, sizeof bytes, &read));
+    g_assert_true(read.is_settled);
+    g_assert_true(ha_message_read(bytes, 38, &read)); /* as version 0.1.0 sends it */
+    g_assert_true(read.renewed);
+    g_assert_false(read.is_settled);
+    g_assert_false(ha_message_read(bytes, 37, &read));
+}
+
+int main(int argc, char **argv)
+{
+    g_test_init(&argc, &argv, NULL);
+    system_under_test = mmap(NULL, sizeof *system_under_test, PROT_READ | PROT_WRITE,
+                             MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    g_assert_true(system_under_test != MAP_FAILED);
+    g_test_add_func("/flush/waits-for-server", test_flush_waits_for_server);
+    g_test_add_func("/flush/passes-over-local-disks", test_flush_passes_over_local_disks);
+    g_test_add_func("/message/short-is-not-settled", test_short_message_is_not_settled);
+    return g_test_run();
+}

@@ -1,0 +1,150 @@
+/* The doctor's judgement of facts that a lab cannot have, and the joining of several nodes. */
+#include "backend/base/each.h"
+#include "backend/base/error.h"
+#include "backend/doctor/doctor.h"
+#include "backend/wire/message.h"
+#include "tui/model/findings.h"
+
+/* JSON with ' for ". */
+static json_t *parse(const char *text)
+{
+    g_autofree char *json = g_strdelimit(g_strdup(text), "'", '"');
+    json_t *value = json_loads(json, 0, NULL);
+    g_assert_nonnull(value);
+    return value;
+}
+
+/* Takes the answers so far, or NULL. */
+static json_t *with_node(json_t *answers, const char *node, const char *text,
+                         const char *accepted)
+{
+    g_autoptr(json_t) facts = parse(text);
+    json_object_update_new(facts, json_pack("{s:s,s:i}", "name", node, "now", 100 * 86400));
+    answers = answers ? answers : json_array();
+    json_array_append_new(answers, json_pack("{s:s,s:s,s:o,s:o}", "node", node, "cluster", "c",
+                                             "findings", doctor_judge(facts), "accepted",
+                                             parse(accepted)));
+    return answers;
+}
+
+/* Takes the answers. Each finding's member, with blanks between; a ~ marks the accepted. */
+static void expect(json_t *answers, const char *member, const char *expected)
+{
+    g_autoptr(json_t) findings = findings_join(answers);
+    g_autoptr(GString) found = g_string_new(NULL);
+    JSON_EACH (finding, findings)
+        g_string_append_printf(found, "%s%s%s", found->len ? " " : "",
+                               json_is_null(json_object_get(finding, "accepted")) ? "" : "~",
+                               wire_get_string(finding, member, "-"));
+    g_assert_cmpstr(found->str, ==, expected);
+    json_decref(answers);
+}
+
+#define WEB "'guests':[{'id':'vm/1','name':'web','type':'vm','state':'running'}],"
+#define BACKUP                                                                                 \
+    "'backups':{'backups':[{'guest':'vm/1','name':'web','state':'good','time':7776000}]}"
+
+#define LOOPBACK "'address':{'name':'a','loopback':'127.0.1.1'}"
+
+static void test_checks(void)
+{
+    static const char *const cases[][3] = {
+        {"{}", "id", ""},
+        {"{'kvm':{'reason':null},'clock':{'synchronised':true}}", "id", ""},
+        {"{'kvm':{'reason':'off'}}", "id", "no-kvm@a"},
+        {"{'clock':{'synchronised':false}}", "command", "apt install chrony"},
+        {"{'clock':{'synchronised':false,'source':'timesyncd'}}", "remedy",
+         "give timesyncd a server that it reaches"},
+        {"{'updates':{'security':2,'reboot_needed':true}}", "id",
+         "security-updates@a reboot@a"},
+        {"{'cluster':{'nodes':[{'name':'a','agent':'0.10.0'},{'name':'b','agent':'0.9.0'},"
+         "{'name':'c','agent':'0.10.0'}]}}",
+         "text", "b runs Gantry 0.9.0, and a runs 0.10.0"},
+        {"{'cluster':{'nodes':[{'agent':'1'},{'agent':'1'}],'device':{}}}", "id", ""},
+        {"{" LOOPBACK "}", "id", ""},
+        {"{" LOOPBACK ",'cluster':{'nodes':[{'name':'a','addresses':['10.0.0.1']}]}}", "id",
+         ""},
+        {"{" LOOPBACK ",'cluster':{'nodes':[{'name':'a','addresses':[null,'a.example']}]},"
+         "'links':[{'addresses':['10.0.0.1/24']}]}",
+         "command", "sed -i 's/^127[.]0[.]1[.]1\\b/10.0.0.1/' /etc/hosts"},
+        {"{'node':{'root_total':100,'root_used':98}}", "id", "space:/@a"},
+        {"{'node':{'filesystems':[{'path':'/mnt/a b;','silent':9}]}}", "command",
+         "umount -fl '/mnt/a b;'"},
+        {"{'node':{'filesystems':[{'path':'/{node} $','silent':9}]}}", "id",
+         "hung-mount:/_node___@a"},
+        {"{" WEB "'jobs':{'jobs':[{}]}," BACKUP "}", "text",
+         "vm/1 web was last backed up 10 days ago"},
+        {"{" WEB "'jobs':{'jobs':[{'last':7776000,'next':8380800}]}," BACKUP "}", "id", ""},
+        {"{'guests':[{'id':'vm/1','name':'web','state':'crashed'}]}", "id", "crashed:vm/1/web"},
+        {"{'ha':{'guests':[{}]},'losses':{'nodes':[{'node':'a','borne':'no'}]}}", "id",
+         "ha-capacity@a"},
+        {"{'alarms':[{'id':'later/x','text':'t'},{'id':'later/y','text':'u'}]}", "id",
+         "alarm:later/x@a alarm:later/y@a"},
+        {"{'alarms':[{'id':'disk/sda','object':'a'},{'id':'disk-pool/zfs/tank','object':'a'}]}",
+         "id", "disk:sda@a pool:zfs/tank@a"},
+        {"{" WEB "'failed':{'jobs':'no store'}}", "text",
+         "a could not check no-backup, old-backup: no store"},
+    };
+    for (size_t i = 0; i < G_N_ELEMENTS(cases); i++)
+        expect(with_node(NULL, "a", cases[i][0], "[]"), cases[i][1], cases[i][2]);
+}
+
+#define DOWN "{'id':'cluster/node/c','object':'c','severity':'error'}"
+#define ZFS                                                                                    \
+    "{'programs':{'zfs':'zfsutils-linux'},'storages':[{'id':'tank','type':'zfs'}],"            \
+    "'alarms':[{'id':'storage/tank','object':'tank','severity':'error'}]}"
+
+static void test_once(void)
+{
+    json_t *answers = with_node(NULL, "a", "{'alarms':[" DOWN "]}", "[]");
+    g_autoptr(GError) error = NULL;
+    wire_error_set(&error, WIRE_ERROR_UNREACHABLE, "no route");
+    json_array_append_new(answers, findings_of_failure("c", error));
+    expect(with_node(answers, "b", "{'alarms':[" DOWN "]}", "[]"), "id", "node-down:c");
+
+    answers = with_node(NULL, "a", "{'alarms':[" DOWN "]}", "[]");
+    expect(with_node(answers, "c",
+                     "{'units':['corosync.service'],'alarms':[{'id':'cluster/corosync'}]}",
+                     "[]"),
+           "id", "corosync@c");
+    expect(with_node(NULL, "a", ZFS, "[]"), "id", "package:zfsutils-linux@a");
+
+    static const char full[] =
+        "{'storages':[{'id':'nas','shared':true},{'id':'own'}],'alarms':["
+        "{'id':'full/nas','object':'nas'},{'id':'full/own','object':'own'}]}";
+    expect(with_node(with_node(NULL, "a", full, "[]"), "b", full, "[]"), "id",
+           "storage-full:nas storage-full:own@a storage-full:own@b");
+}
+
+static void test_accepted(void)
+{
+    expect(with_node(NULL, "a", "{'units':['x','y']}", "[{'finding':'unit:x@a'}]"), "id",
+           "~unit:x@a unit:y@a");
+    expect(with_node(NULL, "a", "{'units':['x','y']}", "[{'finding':'unit'}]"), "id",
+           "~unit:x@a ~unit:y@a");
+    /* A warning that has become an error counts again. */
+    expect(with_node(NULL, "a", "{'node':{'root_total':100,'root_used':98}}",
+                     "[{'finding':'space','severity':'warning'}]"),
+           "id", "space:/@a");
+    /* An accepted cause hides nothing. */
+    expect(with_node(NULL, "a", ZFS, "[{'finding':'package','severity':'error'}]"), "id",
+           "storage-offline:tank@a ~package:zfsutils-linux@a");
+}
+
+static void test_apart(void)
+{
+    json_t *answers = with_node(NULL, "a", "{'recipients':{}}", "[{'finding':'no-recipient'}]");
+    with_node(answers, "b", "{'recipients':{}}", "[]");
+    json_object_del(json_array_get(answers, 1), "cluster");
+    expect(answers, "id", "~no-recipient no-recipient");
+}
+
+int main(int argc, char **argv)
+{
+    g_test_init(&argc, &argv, NULL);
+    g_test_add_func("/doctor/checks", test_checks);
+    g_test_add_func("/doctor/once", test_once);
+    g_test_add_func("/doctor/accepted", test_accepted);
+    g_test_add_func("/doctor/apart", test_apart);
+    return g_test_run();
+}

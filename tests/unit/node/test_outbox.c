@@ -1,0 +1,297 @@
+/* What is told of alarms and failures, when, and in which form; when schedules are due; and
+ * which guests a backup job is about. */
+#include "agent/backup/choice.h"
+#include "agent/backup/settings.h"
+#include "agent/notify/message.h"
+#include "agent/notify/outbox.h"
+#include "agent/schedule/calendar.h"
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+
+enum { PAUSE = 60, START = 1000000 };
+
+/* "!a" for an error, "-b" for a warning, "/a" for what is over. */
+static void assert_told(Outbox *outbox, gint64 now, const char *expected)
+{
+    g_autoptr(GPtrArray) lines = outbox_take(outbox, START + now);
+    g_autoptr(GString) told = g_string_new(NULL);
+    for (guint i = 0; i < lines->len; i++) {
+        const OutboxLine *line = lines->pdata[i];
+        g_string_append_printf(told, "%s%c%s", i ? " " : "",
+                               line->over    ? '/'
+                               : line->grave ? '!'
+                                             : '-',
+                               line->text);
+    }
+    g_assert_cmpstr(told->str, ==, expected);
+}
+
+static void test_alarms(void)
+{
+    Outbox *outbox = outbox_new(PAUSE, NULL, START);
+    outbox_raise(outbox, "disk", FALSE, "disk 91%");
+    outbox_raise(outbox, "net", TRUE, "net");
+    assert_told(outbox, 0, "!net -disk 91%");
+    outbox_raise(outbox, "disk", FALSE, "disk 92%"); /* the same trouble in other words */
+    assert_told(outbox, 100, "");
+    outbox_raise(outbox, "disk", TRUE, "disk 98%");
+    assert_told(outbox, 101, "!disk 98%");
+    outbox_clear(outbox, "disk");
+    assert_told(outbox, 110, ""); /* within a minute nothing */
+    assert_told(outbox, 161, "/disk 98%");
+    outbox_free(outbox);
+}
+
+/* What comes and goes is told as it is by then, or not at all. */
+static void test_flapping(void)
+{
+    Outbox *outbox = outbox_new(PAUSE, NULL, START);
+    outbox_raise(outbox, "a", TRUE, "a");
+    outbox_clear(outbox, "a");
+    assert_told(outbox, 0, "");
+    outbox_raise(outbox, "a", TRUE, "a");
+    assert_told(outbox, 1, "!a");
+    for (int i = 0; i < 10; i++) {
+        outbox_clear(outbox, "a");
+        assert_told(outbox, 2 + i, "");
+        outbox_raise(outbox, "a", TRUE, "a");
+    }
+    assert_told(outbox, 100, "");
+    outbox_free(outbox);
+}
+
+static void test_failures(void)
+{
+    Outbox *outbox = outbox_new(PAUSE, NULL, START);
+    outbox_fail(outbox, "task", "first");
+    assert_told(outbox, 0, "!first");
+    outbox_fail(outbox, "task", "second");
+    outbox_fail(outbox, "task", "third");
+    assert_told(outbox, 30, "");
+    assert_told(outbox, 60, "!third");
+    assert_told(outbox, 200, ""); /* a failure has no end */
+    outbox_free(outbox);
+}
+
+/* Each report is told, once, and its alarm adds nothing but its end. */
+static void test_reports(void)
+{
+    Outbox *outbox = outbox_new(PAUSE, NULL, START);
+    outbox_report(outbox, OUTBOX_ERROR, "job", "web", START);
+    outbox_raise(outbox, "job", TRUE, "web");
+    assert_told(outbox, 0, "!web");
+    outbox_report(outbox, OUTBOX_ERROR, "job", "db", START + 1);
+    outbox_report(outbox, OUTBOX_ERROR, "job", "db", START + 2);
+    outbox_raise(outbox, "job", TRUE, "db");
+    assert_told(outbox, 3, "!db !db");
+    assert_told(outbox, 100, "");
+    outbox_clear(outbox, "job");
+    assert_told(outbox, 101, "/db");
+    outbox_free(outbox);
+}
+
+static void test_formats(void)
+{
+    static const char *const cases[][2] = {
+        {"root", "mail"},
+        {"https://discord.com/api/webhooks/1/x", "discord"},
+        {"https://discord.com/api/webhooks/1/x/slack", "slack"},
+        {"https://hooks.slack.com/services/T/B/x", "slack"},
+        {"https://user:word@ntfy.example.org:8443/topic", "ntfy"},
+        {"https://example.org/gotify/message?token=x", "gotify"},
+        {"https://example.org/discord.com/ntfy.sh/", "json"},
+    };
+    for (size_t i = 0; i < G_N_ELEMENTS(cases); i++)
+        g_assert_cmpstr(notify_format_name(notify_format_find(NULL, cases[i][0])), ==,
+                        cases[i][1]);
+}
+
+/* A line that is longer than a message, of characters that are longer than a byte. */
+static void test_long_message(void)
+{
+    g_autoptr(GString) text = g_string_new(NULL), arrived = g_string_new(NULL);
+    for (int i = 0; i < 3000; i++)
+        g_string_append(text, "€*");
+    g_autofree char *subject = notify_subject("n1", text->str);
+    const NotifyMessage message = {"n1", subject, text->str, FALSE};
+    g_autoptr(GPtrArray) posts =
+        notify_message_posts(notify_format_find("discord", "http://host/"), &message);
+    for (guint i = 0; i < posts->len; i++) {
+        g_autoptr(json_t) body = json_loads(((NotifyPost *)posts->pdata[i])->body, 0, NULL);
+        const char *content = wire_get_string(body, "content", "");
+        g_assert_cmpuint(strlen(content), <=, 2000);
+        g_string_append(arrived, strchr(content, '\n') + 1);
+    }
+    g_assert_cmpuint(g_string_replace(arrived, "\\*", "*", 0), ==, 3000);
+    g_assert_cmpstr(arrived->str, ==, text->str);
+    g_autofree char *mail = notify_message_mail("root", &message);
+    g_auto(GStrv) lines = g_strsplit(mail, "\n", 0);
+    for (char **line = lines; *line; line++) {
+        g_assert_cmpuint(strlen(*line), <=, strstr(*line, "=?UTF-8?") ? 76 : 998);
+        g_assert_true(g_utf8_validate(*line, -1, NULL));
+    }
+}
+
+static const gint64 MINUTE = 60, HOUR = 3600, DAY = 86400;
+
+static void assert_next(const char *event, gint64 after, gint64 expected)
+{
+    g_autoptr(GError) error = NULL;
+    gint64 next = 0;
+    if (!calendar_next(event, after, &next, &error) || next != expected)
+        g_error("'%s' after %" G_GINT64_FORMAT ": %" G_GINT64_FORMAT
+                ", expected %" G_GINT64_FORMAT " %s",
+                event, after, next, expected, error ? error->message : "");
+}
+
+/* The times that Proxmox VE gives, counted from a Thursday's midnight. The cases follow those
+ * of test/calendar_event_test.pl in Proxmox's pve-common. */
+static void test_proxmox_events(void)
+{
+    static const struct {
+        const char *event;
+        int after, next; /* minutes */
+    } cases[] = {
+        {"*", 0, 1},
+        {"*/10", 0, 10},
+        {"*/10", 50, 60},
+        {"*/12:0", 13 * 60, 24 * 60},
+        {"1/12:0/15", 76, 90},
+        {"1/12:0/15", 105, 13 * 60},
+        {"1/12:0/15", 13 * 60 + 45, 25 * 60},
+        {"1,4,6", 1, 4},
+        {"1,4,6", 6, 61},
+        {"0..3", 3, 60},
+        {"23..23:0..3", 0, 23 * 60},
+        {"Mon", 0, 4 * 1440},
+        {"sat..sun", 3 * 1440, 9 * 1440},
+        {"sun..sat", 2 * 1440, 3 * 1440},
+        {"sun..mon", 3 * 1440, 4 * 1440},
+        {"sun..tue", 5 * 1440, 10 * 1440},
+        {"wed,mon..tue,fri", 1440, 4 * 1440},
+        {"mon */15", 4 * 1440, 4 * 1440 + 15},
+        {"22/1:0", 22 * 60 + 59, 23 * 60},
+        {"*/2:*", 60, 120},
+        {"*/2:*", 120, 121},
+        {"20..22:*/30", 22 * 60 + 30, 44 * 60},
+        {"0,1,3..5", 1, 3},
+        {"0,1,3..5", 5, 60},
+        {"2,4:0,1,3..5", 125, 240},
+        {"*/2:00", 1, 120},
+        {"mon..fri */1:00", 2 * 1440 - 1, 4 * 1440},
+        {"mon..fri 7..18:00/15", 0, 7 * 60},
+        {"22/5:0", 22 * 60, 46 * 60},
+        {"*-*/2-*/10 6:00", 1440, 10 * 1440 + 360},
+        {"sat *-1..7 15:00", 0, 2 * 1440 + 900},
+    };
+    static const char *const wrong[] = {"Fri..Mon",    "61", "*/61",     "*/0",     "0..80",
+                                        " mon 0 0 0",  "",   " mon 0 0", "*/24:00", "1:2:3:4",
+                                        "now and then"};
+    g_setenv("TZ", "UTC", TRUE);
+    for (size_t i = 0; i < G_N_ELEMENTS(cases); i++)
+        assert_next(cases[i].event, cases[i].after * MINUTE, cases[i].next * MINUTE);
+    for (size_t i = 0; i < G_N_ELEMENTS(wrong); i++) {
+        g_autoptr(GError) error = NULL;
+        gint64 next;
+        if (calendar_next(wrong[i], 0, &next, &error))
+            g_error("'%s' is accepted", wrong[i]);
+        g_assert_cmpint(wire_error_code(error), ==, WIRE_ERROR_PARAMS);
+    }
+}
+
+static gint64 at(const char *iso)
+{
+    g_autoptr(GDateTime) time = g_date_time_new_from_iso8601(iso, NULL);
+    return g_date_time_to_unix(time);
+}
+
+static void test_daylight_saving(void)
+{
+    gint64 spring = at("2027-03-28T03:00:00+02"), autumn = at("2027-10-31T02:30:00+02");
+    g_setenv("TZ", "Europe/Berlin", TRUE);
+    assert_next("02:30", spring - 2 * HOUR, spring);
+    assert_next("02:30", spring, at("2027-03-29T02:30:00+02"));
+    assert_next("02:00", spring - 2 * HOUR, spring);
+    assert_next("sun 02:30", spring - 6 * DAY, spring);
+    assert_next("*-03-28 02:30", spring - 90 * DAY, spring);
+    assert_next("2027-03-28 02:30", spring - 90 * DAY, spring);
+    assert_next("*/15", spring - 1, spring);
+    assert_next("*/15", spring, spring + 15 * MINUTE);
+    assert_next("03:30", spring - 2 * HOUR, spring + 30 * MINUTE);
+    assert_next("02:30 UTC", spring - 2 * HOUR, at("2027-03-28T02:30:00Z"));
+    assert_next("02:30", autumn - HOUR, autumn);
+    assert_next("02:30", autumn, at("2027-11-01T02:30:00+01"));
+    assert_next("02:30 America/New_York", at("2027-03-14T00:00:00-05"),
+                at("2027-03-14T03:00:00-04"));
+    g_setenv("TZ", "America/Santiago", TRUE); /* where midnight is skipped */
+    assert_next("daily", at("2027-09-04T12:00:00-04"), at("2027-09-05T01:00:00-03"));
+}
+
+/* After a start nothing is told twice, and what ended meanwhile is over. */
+static void test_restart(void)
+{
+    Outbox *outbox = outbox_new(PAUSE, NULL, START);
+    outbox_raise(outbox, "stays", TRUE, "stays");
+    outbox_raise(outbox, "ends", TRUE, "ends");
+    assert_told(outbox, 0, "!ends !stays");
+    g_autoptr(json_t) told = outbox_told(outbox);
+    outbox_free(outbox);
+    outbox = outbox_new(PAUSE, told, START + 190);
+    assert_told(outbox, 100, "");
+    outbox_raise(outbox, "stays", TRUE, "stays");
+    assert_told(outbox, 110, "");
+    assert_told(outbox, 190, "/ends");
+    outbox_free(outbox);
+}
+
+static void assert_choice(const char *params, const char *words, gboolean takes)
+{
+    g_autoptr(json_t) guest =
+        json_pack("{s:s,s:s,s:[s,s]}", "id", "vm/100", "name", "db", "tags", "prod", "sql");
+    g_autoptr(json_t) object = json_loads(params, 0, NULL);
+    BackupAllParams choice = backup_all_params(object);
+    g_autofree char *said = backup_choice_words(&choice);
+    g_assert_cmpint(backup_choice_takes(&choice, guest), ==, takes);
+    g_assert_cmpstr(said, ==, words);
+}
+
+static void test_choice(void)
+{
+    assert_choice("{}", "all", TRUE);
+    assert_choice("{\"guests\":[\"web\",\"100\"]}", "web 100", TRUE);
+    assert_choice("{\"guests\":[\"web\"]}", "web", FALSE);
+    assert_choice("{\"except\":[\"db\"]}", "all but db", FALSE);
+    assert_choice("{\"tags\":[\"prod\"]}", "all with the tag prod", TRUE);
+    assert_choice("{\"tags\":[\"test\"]}", "all with the tag test", FALSE);
+    assert_choice("{\"tags\":[\"prod\"],\"except\":[\"vm/100\"]}",
+                  "all with the tag prod but vm/100", FALSE);
+}
+
+/* A restored record of a replica or a lock would vouch for disks that the new nodes lack. */
+static void test_settings(void)
+{
+    static const char *const saved[] = {"storage/nas", "schedule/nightly", "cluster/settings"};
+    static const char *const left[] = {"replica/100", "lock/san", "ha/100", "guest/100",
+                                       "schedule/nightly/node1"};
+    for (size_t i = 0; i < G_N_ELEMENTS(saved); i++)
+        g_assert_true(backup_is_setting(saved[i]));
+    for (size_t i = 0; i < G_N_ELEMENTS(left); i++)
+        g_assert_false(backup_is_setting(left[i]));
+}
+
+int main(int argc, char **argv)
+{
+    g_test_init(&argc, &argv, NULL);
+    g_test_add_func("/notify/alarms", test_alarms);
+    g_test_add_func("/notify/flapping", test_flapping);
+    g_test_add_func("/notify/failures", test_failures);
+    g_test_add_func("/notify/restart", test_restart);
+    g_test_add_func("/notify/reports", test_reports);
+    g_test_add_func("/notify/formats", test_formats);
+    g_test_add_func("/notify/long-message", test_long_message);
+    g_test_add_func("/schedule/proxmox-events", test_proxmox_events);
+    g_test_add_func("/schedule/daylight-saving", test_daylight_saving);
+    g_test_add_func("/backup/choice", test_choice);
+    g_test_add_func("/backup/settings", test_settings);
+    return g_test_run();
+}

@@ -1,0 +1,85 @@
+/* A ZFS dataset that is not mounted is never taken for an empty volume. OpenZFS needs its
+ * kernel module, so a script stands in for zfs(8) here. */
+#include "backend/base/error.h"
+#include "backend/storage/handle.h"
+#include "backend/wire/message.h"
+
+#include <glib/gstdio.h>
+
+#define TREE "/tank/ct-100-disk-0"
+
+/* The files "mounted" and "locked" beside the script are the dataset's state. */
+static const char script[] =
+    "#!/bin/sh\n"
+    "cd \"${0%/*}\" || exit\n"
+    "case $* in\n"
+    "*used,available*) printf '1\\n1\\n' ;;\n"
+    "list*) printf 'tank/ct-100-disk-0\\tfilesystem\\t-\\t1\\t1\\t0\\n' ;;\n"
+    "*plain) echo 'dataset does not exist' >&2; exit 1 ;;\n"
+    "get*' type '*) echo filesystem ;;\n"
+    "get*' mounted '*) if [ -e mounted ]; then echo yes; else echo no; fi ;;\n"
+    "mount*) if [ -e locked ]; then echo 'key not loaded' >&2; exit 1; fi; : >mounted ;;\n"
+    "*) exit 2 ;;\n"
+    "esac\n";
+
+static json_t *make_catalog(void)
+{
+    return json_pack("{s:{s:s,s:{s:s}}}", "tank", "kind", "zfs", "parameters", "pool", "tank");
+}
+
+static void test_is_mounted_first(void)
+{
+    g_autoptr(json_t) catalog = make_catalog();
+    g_auto(StorageHandle) handle = {0};
+    g_assert_true(storage_handle_at_tree(catalog, TREE, &handle, NULL));
+    g_assert_cmpstr(handle.volume, ==, "ct-100-disk-0");
+    g_assert_cmpint(g_unlink("mounted"), ==, 0);
+    g_assert_true(storage_activate_tree(catalog, TREE "/rootfs", NULL));
+    g_assert_cmpint(g_unlink("mounted"), ==, 0);
+    g_assert_true(storage_activate_tree(catalog, "/tank/plain", NULL));
+}
+
+static void test_lookup_does_not_mount(void)
+{
+    g_autoptr(json_t) catalog = make_catalog();
+    g_auto(StorageHandle) found = {0};
+    g_auto(StorageHandle) opened = {0};
+    g_assert_true(storage_handle_open(catalog, "tank", "ct-100-disk-0", &opened, NULL));
+    g_assert_true(storage_handle_find(catalog, &opened.address, &found, NULL));
+    g_assert_cmpstr(found.volume, ==, "ct-100-disk-0");
+    g_assert_false(storage_name_is_free(found.driver, &found.place, found.volume, NULL));
+    g_assert_false(g_file_test("mounted", G_FILE_TEST_EXISTS));
+}
+
+static void test_is_refused_without_key(void)
+{
+    g_autoptr(json_t) catalog = make_catalog();
+    g_auto(StorageHandle) handle = {0};
+    g_autoptr(GError) error = NULL;
+    g_assert_true(g_file_set_contents("locked", "", 0, NULL));
+    g_assert_false(storage_handle_at_tree(catalog, TREE, &handle, &error));
+    g_assert_error(error, WIRE_ERROR, WIRE_ERROR_UNAVAILABLE);
+    g_assert_nonnull(g_strrstr(error->message, "key not loaded"));
+    g_assert_false(storage_activate_tree(catalog, TREE, NULL));
+    /* This is how a deletion finds it. */
+    g_assert_true(storage_handle_open(catalog, "tank", "ct-100-disk-0", &handle, NULL));
+    g_assert_cmpint(g_unlink("locked"), ==, 0);
+}
+
+int main(int argc, char **argv)
+{
+    g_test_init(&argc, &argv, NULL);
+    g_autofree char *directory = g_dir_make_tmp("gantry-zfs-XXXXXX", NULL);
+    g_autofree char *path = g_strconcat(directory, ":/usr/bin:/bin", NULL);
+    g_assert_cmpint(g_chdir(directory), ==, 0);
+    g_assert_true(
+        g_file_set_contents_full("zfs", script, -1, G_FILE_SET_CONTENTS_NONE, 0755, NULL));
+    g_assert_true(g_setenv("PATH", path, TRUE));
+    g_test_add_func("/storage-zfs/mounted-first", test_is_mounted_first);
+    g_test_add_func("/storage-zfs/lookup", test_lookup_does_not_mount);
+    g_test_add_func("/storage-zfs/no-key", test_is_refused_without_key);
+    int status = g_test_run();
+    (void)g_unlink("zfs");
+    (void)g_rmdir(directory);
+    return status;
+}

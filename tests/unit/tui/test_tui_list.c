@@ -1,0 +1,173 @@
+/* Every list page against the tables of methods and actions; and every method against the
+ * console: what people can call, they can call there. */
+#include "tui/app/page/list_page.h"
+#include "tui/app/page/sections.h"
+#include "tui/view/guest/guest_pages.h"
+
+#include <string.h>
+
+extern const ViewClass view_node_devices, view_node_disks, view_node_updates, view_backup_files;
+
+/* ListSetup each: the sections' tabs, and those of a guest or a node that have their own. */
+static GPtrArray *all_pages(void)
+{
+    static const ViewClass *const tabs[] = {
+        &view_guest_hardware, &view_guest_snapshots, &view_guest_backups, &view_node_devices,
+        &view_node_disks,     &view_node_updates,    &view_backup_files};
+    GPtrArray *pages = g_ptr_array_new();
+    for (const SectionRow *row = section_rows(); row->view; row++)
+        if (row->view->list)
+            g_ptr_array_add(pages, (gpointer)(gintptr)row->view->list);
+    for (size_t i = 0; i < G_N_ELEMENTS(tabs); i++)
+        g_ptr_array_add(pages, (gpointer)(gintptr)tabs[i]->list);
+    return pages;
+}
+
+static void check_given(const ListAction *entry, const Action *action)
+{
+    const WireMethod *method = wire_method_find(action->method);
+    g_auto(GStrv) pairs = g_strsplit(entry->given, " ", -1);
+    for (char **pair = pairs; *pair; pair++) {
+        (*pair)[strcspn(*pair, "=")] = '\0';
+        if (!g_str_equal(*pair, "method") && !g_str_equal(*pair, "guest")) /* for the message */
+            g_assert_nonnull(wire_parameter_find(method, *pair));
+    }
+    /* Without a form, nobody else could give them. */
+    for (const WireParameter *one = method->parameters; one && one->name; one++)
+        if (action->command == DO_NONE && one->required && !g_str_equal(one->name, "confirm") &&
+            !g_str_equal(one->name, "guest"))
+            g_assert_true(g_strv_contains((const char *const *)pairs, one->name));
+}
+
+static void check_page(const ListSetup *setup)
+{
+    for (const ListSource *source = setup->sources; source && (source->method || source->shape);
+         source++)
+        if (source->method)
+            g_assert_false(wire_method_find(source->method)->audited);
+    for (const ListAction *entry = setup->actions; entry && (entry->action || entry->run);
+         entry++) {
+        const Action *action = entry->action ? action_find(entry->action) : NULL;
+        g_auto(GStrv) keys = g_strsplit(entry->keys ? entry->keys : "", " ", -1);
+        Key key;
+        g_test_message("%s", entry->action ? entry->action : entry->label);
+        g_assert_true(action || !entry->action);
+        for (char **name = keys; *name; name++)
+            g_assert_true(key_parse(*name, &key));
+        if (action && entry->given && !entry->run)
+            check_given(entry, action);
+        if (entry->now_method)
+            g_assert_nonnull(wire_method_find(entry->now_method));
+    }
+}
+
+static void test_pages(void)
+{
+    g_autoptr(GPtrArray) pages = all_pages();
+    g_assert_cmpuint(pages->len, >=, 20);
+    for (guint i = 0; i < pages->len; i++)
+        check_page(pages->pdata[i]);
+}
+
+/* Methods that no action or list names, and why that is right. */
+static const struct {
+    const char *methods, *why;
+} unnamed[] = {
+    {"hello session.ping session.methods watch.open watch.close stream.resize stream.wait "
+     "task.wait",
+     "the connection itself"},
+    {"node.list guest.list storage.list link.list task.list event.list alarm.list "
+     "cluster.guests cluster.nodes cluster.console",
+     "the watch brings the same"},
+    {"node.show node.history node.syslog node.journal guest.show guest.definition "
+     "guest.snapshots "
+     "guest.disks guest.unused guest.spec guest.agent_info task.log",
+     "the page of a node, a guest or a task shows it"},
+    {"storage.show task.show disk.show", "a list has the same: Volumes, Tasks, Disks"},
+    {"guest.console guest.shell", "c and S open a pane"},
+    {"guest.media guest.fields network.list node.keys node.zones storage.scan guest.place "
+     "guest.place_new guest.devices guest.pending disk.scan node.keyboards",
+     "a form or a plan asks it what there is to choose from"},
+    {"firewall.prepare guest.plan network.plan network.confirm cluster.device_prepare "
+     "cluster.device_certify "
+     "cluster.device_accept cluster.key_accept cluster.needs guest.clone_to storage.lock "
+     "storage.unlock stream.relay network.restore_plan cluster.invitation",
+     "a step of another action"},
+    {"node.boot node.return node.upgrade_turn node.upgrade_record",
+     "the steps of a reboot or a rolling upgrade"},
+    {"import.list import.plan import.taken", "the steps of an import"},
+    {"backup.settings ha.start notify.ping vnet.assign vnet.sync", "the agent calls it"},
+    {"guest.change guest.agent guest.exec task.sequence guest.sizes storage.kinds "
+     "firewall.macros disk.init_gpt backup.config guest.attach",
+     "for scripts and Proxmox VE's API; people have forms, a shell and the manual"},
+    {NULL, NULL},
+};
+
+static bool is_in_page(const ListSetup *setup, const char *method, const char *action)
+{
+    for (const ListSource *source = setup->sources; source && (source->method || source->shape);
+         source++)
+        if (method && g_strcmp0(source->method, method) == 0)
+            return true;
+    for (const ListAction *entry = setup->actions; entry && (entry->action || entry->run);
+         entry++)
+        if (g_strcmp0(method ? entry->now_method : entry->action, method ? method : action) ==
+            0)
+            return true;
+    return false;
+}
+
+/* One of method and action is NULL. */
+static bool is_in_any_page(const char *method, const char *action)
+{
+    g_autoptr(GPtrArray) pages = all_pages();
+    for (guint i = 0; i < pages->len; i++)
+        if (is_in_page(pages->pdata[i], method, action))
+            return true;
+    return false;
+}
+
+static bool has_way(const char *method)
+{
+    for (const Action *action = actions(); action->name; action++)
+        if ((g_strcmp0(action->method, method) == 0 ||
+             g_strcmp0(action->removal, method) == 0 || g_strcmp0(action->plan, method) == 0) &&
+            (action->where || is_in_any_page(NULL, action->name)))
+            return true;
+    return is_in_any_page(method, NULL);
+}
+
+static bool is_excused(const char *method)
+{
+    for (size_t i = 0; unnamed[i].methods; i++) {
+        g_auto(GStrv) names = g_strsplit(unnamed[i].methods, " ", -1);
+        if (g_strv_contains((const char *const *)names, method))
+            return true;
+    }
+    return false;
+}
+
+static void test_every_method(void)
+{
+    g_autoptr(GString) lacking = g_string_new(NULL);
+    for (const WireMethod *method = wire_methods(); method->name; method++)
+        if (method->role != WIRE_ROLE_PEER && !has_way(method->name) &&
+            !is_excused(method->name))
+            g_string_append_printf(lacking, " %s", method->name);
+    if (lacking->len)
+        g_test_fail_printf("the console has no action or list for:%s", lacking->str);
+    for (size_t i = 0; unnamed[i].methods; i++) {
+        g_auto(GStrv) names = g_strsplit(unnamed[i].methods, " ", -1);
+        for (char **name = names; *name; name++)
+            if (!wire_method_find(*name))
+                g_test_fail_printf("%s is excused, but is no method", *name);
+    }
+}
+
+int main(int argc, char **argv)
+{
+    g_test_init(&argc, &argv, NULL);
+    g_test_add_func("/tui-list/pages", test_pages);
+    g_test_add_func("/tui-list/every-method", test_every_method);
+    return g_test_run();
+}

@@ -1,0 +1,368 @@
+/* Walks all actions, those of the pages too, through the console's real dialogs, against an
+ * agent that only notes what it is asked. */
+#include "backend/base/io.h"
+#include "backend/wire/message.h"
+#include "tests/unit/tui/terminal.h"
+#include "tui/app/action/call.h"
+#include "tui/app/action/results.h"
+
+#include <glib-unix.h>
+#include <glib/gstdio.h>
+#include <locale.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+enum { ROWS = 30, COLUMNS = 160 };
+
+typedef struct {
+    char *directory, *path;
+    int listener, socket;
+    guint reading;
+    GString *input;
+    json_t *calls; /* the last parameters, by method */
+    TestTerminal *terminal;
+    ConsoleOptions options;
+    Console console;
+} Fixture;
+
+/* ---- the agent ---- */
+
+static json_t *answer_to(const char *method, gboolean preview)
+{
+    if (preview)
+        return json_pack("{s:[{s:s,s:b}]}", "backups", "id", "vm/100/old", "kept", FALSE);
+    if (g_str_equal(method, "hello"))
+        return json_pack("{s:i,s:i,s:s,s:s}", "major", WIRE_PROTOCOL_MAJOR, "minor",
+                         WIRE_PROTOCOL_MINOR, "node", "node1", "role", "admin");
+    /* One answer does for all: each caller reads its own members. */
+    return json_pack("{s:i,s:[{s:s,s:i}],s:[s,s]}", "watch", 1, "snapshots", "name", "thing",
+                     "created", 1, "discards", "mon", "tue");
+}
+
+static gboolean on_request(int socket, GIOCondition condition, gpointer user)
+{
+    Fixture *fixture = user;
+    char piece[4096];
+    ssize_t size = read(socket, piece, sizeof piece);
+    g_assert_cmpint(size, >, 0);
+    g_string_append_len(fixture->input, piece, size);
+    for (const char *end; (end = strchr(fixture->input->str, '\n'));) {
+        gssize length = end - fixture->input->str + 1;
+        g_autoptr(json_t) request = json_loadb(fixture->input->str, (size_t)length, 0, NULL);
+        const char *method = wire_get_string(request, "method", "");
+        json_t *params = json_object_get(request, "params");
+        gboolean preview = wire_get_boolean(params, "preview", FALSE);
+        g_autoptr(json_t) reply =
+            json_pack("{s:s,s:O,s:o}", "jsonrpc", "2.0", "id", json_object_get(request, "id"),
+                      "result", answer_to(method, preview));
+        g_autofree char *line = json_dumps(reply, JSON_COMPACT);
+        if (!preview) /* which deletes nothing */
+            (void)json_object_set(fixture->calls, method, params);
+        g_assert_true(io_write_text(socket, line) && io_write_text(socket, "\n"));
+        g_string_erase(fixture->input, 0, length);
+    }
+    return G_SOURCE_CONTINUE;
+}
+
+static gboolean on_caller(int listener, GIOCondition condition, gpointer user)
+{
+    Fixture *fixture = user;
+    fixture->socket = accept(listener, NULL, NULL);
+    fixture->reading = g_unix_fd_add(fixture->socket, G_IO_IN, on_request, fixture);
+    return G_SOURCE_REMOVE;
+}
+
+/* ---- the console, with a view that shows nothing and takes every key ---- */
+
+static void draw_nothing(gpointer view, Screen *screen, Box box)
+{
+}
+
+static bool take_key(gpointer view, Key key)
+{
+    return true;
+}
+
+static bool is_full(gpointer view)
+{
+    return true;
+}
+
+static void on_cluster(Cluster *cluster, guint node, gpointer user)
+{
+}
+
+static void tell_guest(Fixture *fixture, const char *state)
+{
+    g_autoptr(json_t) delta =
+        json_pack("{s:i,s:i,s:b,s:[{s:s,s:s,s:s,s:s}]}", "watch", 1, "seq", 1, "ready", TRUE,
+                  "objects", "kind", "guest", "id", "vm/100", "name", "thing", "state", state);
+    model_watch_begin(console_model(&fixture->console), 0, 1);
+    g_assert_cmpint(model_apply(console_model(&fixture->console), 0, delta, NULL), ==,
+                    MODEL_APPLIED);
+}
+
+static void on_reply(const json_t *result, const GError *error, gpointer done)
+{
+    *(bool *)done = true;
+}
+
+/* Until the agent has heard and answered all that the console has asked. */
+static void settle(Console *console)
+{
+    bool done = false;
+    (void)cluster_ask(console_cluster(console), 0, "session.ping", NULL, 0, on_reply, &done);
+    while (!done || console->pending)
+        (void)g_main_context_iteration(NULL, TRUE);
+}
+
+static void set_up(Fixture *fixture, gconstpointer data)
+{
+    static const ViewClass blank = {.draw = draw_nothing, .key = take_key, .full = is_full};
+    static const ClusterEvents events = {on_cluster, on_cluster};
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    fixture->directory = g_dir_make_tmp("gantry-loss-XXXXXX", NULL);
+    fixture->path = g_build_filename(fixture->directory, "socket", NULL);
+    fixture->input = g_string_new(NULL);
+    fixture->calls = json_object();
+    fixture->listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    g_strlcpy(address.sun_path, fixture->path, sizeof address.sun_path);
+    g_assert_cmpint(bind(fixture->listener, (struct sockaddr *)&address, sizeof address), ==,
+                    0);
+    g_assert_cmpint(listen(fixture->listener, 1), ==, 0);
+    (void)g_unix_fd_add(fixture->listener, G_IO_IN, on_caller, fixture);
+    fixture->terminal = test_terminal_new(ROWS, COLUMNS);
+    Console *console = &fixture->console;
+    *console =
+        (Console){.options = &fixture->options,
+                  .screen = test_terminal_screen(fixture->terminal, NULL, NULL),
+                  .clusters = g_ptr_array_new_with_free_func((GDestroyNotify)cluster_free),
+                  .views = {{&blank}},
+                  .view_count = 1,
+                  .overlays = g_ptr_array_new(),
+                  .prompts = g_hash_table_new(NULL, NULL),
+                  .own_tasks = g_hash_table_new(g_str_hash, g_str_equal),
+                  .messages = g_ptr_array_new_with_free_func(message_free),
+                  .results = results_new()};
+    g_autofree char *target = g_strconcat("unix:", fixture->path, NULL);
+    g_ptr_array_add(console->clusters,
+                    cluster_new(&(ClusterSetup){"lab", &(ClusterMember){target}, 1, TRUE}, NULL,
+                                TRUE, &events, NULL));
+    while (model_node(console_model(console), 0)->connection != MODEL_CONNECTION_UP)
+        (void)g_main_context_iteration(NULL, TRUE);
+    settle(console);
+}
+
+static void tear_down(Fixture *fixture, gconstpointer data)
+{
+    Console *console = &fixture->console;
+    g_clear_handle_id(&console->frame, g_source_remove);
+    g_clear_pointer(&console->screen, screen_close);
+    g_source_remove(fixture->reading);
+    g_ptr_array_unref(console->clusters);
+    results_clear(console);
+    console_drop_draft(console);
+    g_ptr_array_unref(console->overlays);
+    g_hash_table_unref(console->prompts);
+    g_free(console->message);
+    test_terminal_free(fixture->terminal);
+    (void)close(fixture->socket);
+    (void)close(fixture->listener);
+    g_assert_cmpint(g_unlink(fixture->path) + g_rmdir(fixture->directory), ==, 0);
+    json_decref(fixture->calls);
+    g_string_free(fixture->input, TRUE);
+    g_free(fixture->path);
+    g_free(fixture->directory);
+}
+
+/* In lower case. */
+static char *look(Fixture *fixture)
+{
+    g_autoptr(GString) text = g_string_new(NULL);
+    console_draw(&fixture->console);
+    test_terminal_read(fixture->terminal);
+    for (int row = 0; row < ROWS; row++) {
+        g_autofree char *line = test_terminal_row(fixture->terminal, row);
+        g_string_append_printf(text, "%s\n", line);
+    }
+    return g_ascii_strdown(text->str, -1);
+}
+
+static void press(Fixture *fixture, Key key, int times)
+{
+    for (int i = 0; i < times; i++) {
+        console_key(&fixture->console, key);
+        settle(&fixture->console);
+        g_free(look(fixture));
+    }
+}
+
+static void type(Fixture *fixture, const char *text)
+{
+    for (; *text; text++)
+        console_key(&fixture->console, *text);
+    settle(&fixture->console);
+}
+
+/* ---- the walk ---- */
+
+/* All that the call needs, and whatever makes it lose something. */
+static json_t *make_given(const WireMethod *method, const Action *action)
+{
+    json_t *given = json_pack("{s:s*}", "guest", action->where & ON_GUEST ? "vm/100" : NULL);
+    for (const WireParameter *row = method->parameters; row && row->name; row++)
+        if ((row->required || row->loses) && !g_str_equal(row->name, "confirm"))
+            json_object_set_new(
+                given, row->name,
+                row->type == WIRE_TYPE_BOOLEAN
+                    ? json_true()
+                    : json_string(row->type == WIRE_TYPE_GUEST ? "vm/100" : "thing"));
+    return given;
+}
+
+static void begin(Fixture *fixture, const Action *action, json_t *given)
+{
+    Console *console = &fixture->console;
+    static const char *const states[] = {"stopped", "saved"};
+    for (size_t i = 0; i < G_N_ELEMENTS(states) && !console->overlays->len; i++) {
+        tell_guest(fixture, states[i]);
+        g_autoptr(GPtrArray) targets = g_ptr_array_new();
+        g_ptr_array_add(targets, model_find_guest(console_model(console), "vm/100"));
+        if (action->command == DO_NONE && action->where & ON_GUEST)
+            console_act(console, action, targets);
+        else
+            console_call(console, action,
+                         &(ActionCall){.name = "thing", .given = json_incref(given)});
+        settle(console);
+    }
+}
+
+static void check_guarded(Fixture *fixture, const Action *action, json_t *given,
+                          const char *loss)
+{
+    json_object_clear(fixture->calls);
+    begin(fixture, action, given);
+    press(fixture, K_ENTER, 20);
+    press(fixture, K_F1 + 9, 2);
+    type(fixture, "y\r\177");
+    g_autofree char *screen = look(fixture),
+                    *begins = g_ascii_strdown(loss, (gssize)MIN(strlen(loss), 20));
+    g_test_message("%s:\n%s", action->name, screen);
+    g_assert_null(json_object_get(fixture->calls, action->method));
+    g_assert_nonnull(strstr(screen, begins));
+    g_assert_nonnull(strstr(screen, "type thing to"));
+    type(fixture, "thing\r");
+    g_assert_nonnull(json_object_get(fixture->calls, action->method));
+    g_assert_cmpuint(fixture->console.overlays->len, ==, 0);
+}
+
+static void test_walk(Fixture *fixture, gconstpointer data)
+{
+    guint count = 0;
+    for (const Action *action = actions(); action->name; action++) {
+        const WireMethod *method = action->method ? wire_method_find(action->method) : NULL;
+        const char *loss = method ? method->loses : NULL;
+        for (const WireParameter *row = method ? method->parameters : NULL; row && row->name;
+             row++)
+            loss = row->loses ? row->loses : loss;
+        if (!loss)
+            continue;
+        g_autoptr(json_t) given = make_given(method, action);
+        check_guarded(fixture, action, given, loss);
+        count++;
+    }
+    g_assert_cmpuint(count, >=, 9);
+}
+
+static void test_rollback(Fixture *fixture, gconstpointer data)
+{
+    tell_guest(fixture, "running");
+    console_call(
+        &fixture->console, action_find("guest.rollback"),
+        &(ActionCall){.given = json_pack("{s:s,s:s}", "guest", "vm/100", "snapshot", "thing"),
+                      .only = ""});
+    /* What is typed before the question is there does not answer it. */
+    type(fixture, "thing\r");
+    g_autofree char *screen = look(fixture);
+    g_assert_null(json_object_get(fixture->calls, "guest.rollback"));
+    g_assert_nonnull(strstr(screen, " days old."));
+    g_assert_nonnull(strstr(screen, "thing is running: it will be stopped"));
+    g_assert_nonnull(strstr(screen, "2 newer snapshots will be deleted: mon, tue."));
+    type(fixture, "thing\r");
+    g_assert_true(wire_get_boolean(json_object_get(fixture->calls, "guest.rollback"),
+                                   "discard_newer", FALSE));
+}
+
+static void test_paste(Fixture *fixture, gconstpointer data)
+{
+    tell_guest(fixture, "stopped");
+    console_call(&fixture->console, action_find("guest.snapshot"),
+                 &(ActionCall){.given = json_pack("{s:s}", "guest", "vm/100")});
+    settle(&fixture->console);
+    static const char *const texts[] = {"mon\r", "one\r\rtwo\tthree"};
+    for (size_t i = 0; i < G_N_ELEMENTS(texts); i++) {
+        press(fixture, K_PASTE_BEGIN, 1);
+        type(fixture, texts[i]);
+        press(fixture, K_PASTE_END, 1);
+        press(fixture, i == 0 ? K_TAB : K_F1 + 9, 1);
+    }
+    const json_t *sent = json_object_get(fixture->calls, "guest.snapshot");
+    g_assert_cmpstr(wire_get_string(sent, "name", NULL), ==, "mon");
+    g_assert_cmpstr(wire_get_string(sent, "description", NULL), ==, "one two three");
+}
+
+/* In a terminal that is too small to show the question. */
+static void test_unseen(Fixture *fixture, gconstpointer data)
+{
+    Console *console = &fixture->console;
+    g_autoptr(json_t) given = json_pack("{s:s,s:s}", "guest", "vm/100", "snapshot", "thing");
+    g_clear_pointer(&console->screen, screen_close);
+    test_terminal_resize(fixture->terminal, SCREEN_ROWS_MIN - 1, COLUMNS);
+    console->screen = test_terminal_screen(fixture->terminal, NULL, NULL);
+    tell_guest(fixture, "stopped");
+    console_call(console, action_find("guest.rollback"),
+                 &(ActionCall){.given = json_incref(given), .only = ""});
+    settle(console);
+    g_assert_cmpuint(console->overlays->len, ==, 1);
+    type(fixture, "thing\r");
+    g_assert_cmpuint(console->overlays->len, ==, 1);
+    g_assert_null(json_object_get(fixture->calls, "guest.rollback"));
+    type(fixture, "\033");
+    g_assert_cmpuint(console->overlays->len, ==, 0);
+}
+
+/* The walk rests on the rows, so a new method must not forget to say it. */
+static void test_rows(void)
+{
+    for (const WireMethod *method = wire_methods(); method->name; method++) {
+        g_test_message("%s", method->name);
+        if (method->audited &&
+            (g_regex_match_simple("(delete|destroy|rollback|prune|discard|wipe)$", method->name,
+                                  0, 0) ||
+             g_regex_match_simple("^deletes|^erases|data.* is lost", method->help, 0, 0)))
+            g_assert_nonnull(method->loses);
+    }
+    for (const Action *action = actions(); action->name; action++) {
+        const WireMethod *method = action->method ? wire_method_find(action->method) : NULL;
+        const WireParameter *confirm = method ? wire_parameter_find(method, "confirm") : NULL;
+        g_test_message("%s", action->name);
+        if (confirm && !action_has_steps(action))
+            g_assert_true(action_wants_name(action, NULL) ||
+                          (confirm->required && action_has_form(action)));
+    }
+}
+
+int main(int argc, char **argv)
+{
+    g_setenv("LC_ALL", "C.UTF-8", TRUE);
+    (void)setlocale(LC_ALL, "C.UTF-8");
+    g_test_init(&argc, &argv, NULL);
+    g_test_add("/tui-loss/walk", Fixture, NULL, set_up, test_walk, tear_down);
+    g_test_add("/tui-loss/rollback", Fixture, NULL, set_up, test_rollback, tear_down);
+    g_test_add("/tui-loss/paste", Fixture, NULL, set_up, test_paste, tear_down);
+    g_test_add("/tui-loss/unseen", Fixture, NULL, set_up, test_unseen, tear_down);
+    g_test_add_func("/tui-loss/rows", test_rows);
+    return g_test_run();
+}

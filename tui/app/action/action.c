@@ -1,0 +1,787 @@
+#include "tui/app/action/action.h"
+
+#include "tui/app/action/answers.h"
+#include "tui/app/form/cluster_forms.h"
+#include "tui/app/form/network_form.h"
+
+#include "backend/base/error.h"
+#include "backend/wire/method.h"
+
+#include <string.h>
+
+#define DO(name, label, keys, where, command, help, ...)                                       \
+    {                                                                                          \
+        name, label, keys, NULL, where, DO_##command, -1, DANGER_NONE, NULL, NULL, NULL, NULL, \
+            help, __VA_ARGS__                                                                  \
+    }
+#define VIEW(view, keys, where, help, ...)                                                     \
+    {                                                                                          \
+        "view." view, view, keys, NULL, where, DO_VIEW, -1, DANGER_NONE, NULL, view, NULL,     \
+            NULL, help, __VA_ARGS__                                                            \
+    }
+/* A view by a key of the dashboard alone. */
+#define FROM_DASHBOARD(view)                                                                   \
+    {                                                                                          \
+        "dashboard." view, view, NULL, NULL, IN_DASHBOARD, DO_VIEW, -1, DANGER_NONE, NULL,     \
+            view, NULL, NULL, "the same as view." view ", on the dashboard only",              \
+            .retired = true                                                                    \
+    }
+#define ACT(name, label, menu, act, danger, params, help, ...)                                 \
+    {                                                                                          \
+        name, label, NULL, menu, ON_GUEST, DO_NONE, GUEST_ACT_##act, DANGER_##danger,          \
+            "guest." act_method_##act, params, NULL, NULL, help, __VA_ARGS__                   \
+    }
+#define ROW(id, words, key, place, does, call, text, ...)                                      \
+    {                                                                                          \
+        .name = id, .label = words, .menu = key, .where = place, .command = DO_##does,         \
+        .method = call, .help = text, __VA_ARGS__                                              \
+    }
+#define RUN(id, words, key, place, needed, call, steps, text, ...)                             \
+    ROW(id, words, key, place, RUN, call, text, .act = -1, .needs = needed, .params = steps,   \
+        __VA_ARGS__)
+/* A form about a guest that is in a state for that act. */
+#define FORM(id, words, key, its_act, call, text, ...)                                         \
+    ROW(id, words, key, ON_GUEST, FORM, call, text, .act = GUEST_ACT_##its_act, __VA_ARGS__)
+#define DISK(call, words, key, text, needed, ...)                                              \
+    FORM(call, words, key, DISK, call, text, .needs = needed, __VA_ARGS__)
+/* A form about a guest in any state. */
+#define OF_GUEST(id, words, key, call, text, needed, ...)                                      \
+    ROW(id, words, key, ON_GUEST, FORM, call, text, .act = -1, .needs = AT_GUEST | (needed),   \
+        __VA_ARGS__)
+/* Needs a row of a guest's tab (view/guest/guest_pages.c). */
+#define OF_TAB(id, words, does, call, text, ...)                                               \
+    ROW(id, words, NULL, 0, does, call, text, .act = -1, .retired = true, __VA_ARGS__)
+#define NODE_FORM(id, words, call, needed, text, ...)                                          \
+    ROW(id, words, NULL, ON_NODE, FORM, call, text, .act = -1, .needs = AT_NODE | (needed),    \
+        __VA_ARGS__)
+#define act_method_START     "start"
+#define act_method_SHUTDOWN  "shutdown"
+#define act_method_STOP      "stop"
+#define act_method_REBOOT    "reboot"
+#define act_method_RESET     "reset"
+#define act_method_PAUSE     "pause"
+#define act_method_RESUME    "resume"
+#define act_method_SAVE      "save"
+#define act_method_DISCARD   "discard"
+#define act_method_AUTOSTART "autostart"
+#define act_method_SENDKEY   "sendkey"
+#define act_method_NMI       "nmi"
+
+#define OBJECTS (ON_NODE | ON_GUEST | ON_STORAGE | ON_LINK | ON_TASK | ON_EVENT | ON_ALARM)
+
+#define AT_NODE  (RUN_ON_NODE | RUN_AT_NODE)
+#define AT_GUEST (AT_NODE | RUN_ON_GUEST)
+#define AT_LINK  (AT_NODE | RUN_ON_LINK)
+#define QUORATE  (RUN_BY_MEMBER | RUN_QUORATE)
+
+/* The fields that are not under "More". */
+#define USUAL_OF_NICS "bridge vlan address gateway"
+#define USUAL_OF_GUESTS                                                                        \
+    "start onboot number ostype image iso template storage disk discard cores cpu memory "     \
+    "swap "                                                                                    \
+    "bios secureboot tpm nesting user password sshkeys boot revert " USUAL_OF_NICS
+#define USUAL_OF_JOBS                                                                          \
+    "when guests except storage enabled keep_last keep_daily keep_weekly keep_monthly"
+#define RESTORE_FIELDS "name number over to disks unique old_network salvage trust bandwidth"
+
+static const Action table[] = {
+    DO("open", "open", "Enter", OBJECTS, OPEN, "open the selected row"),
+    DO("back", "back", "Esc Backspace", IN_ANY, BACK,
+       "clear the filter and marks, or go back to the previous view"),
+    DO("menu", "actions", "a", OBJECTS | IN_CLUSTER, MENU,
+       "list the actions for the marked rows, or for this one"),
+    FROM_DASHBOARD("guests"),
+    FROM_DASHBOARD("nodes"),
+    FROM_DASHBOARD("tasks"),
+    DO("palette", "search", ": Ctrl-P", IN_ANY, PALETTE,
+       "search for an object, an action or a view"),
+    DO("span", "hour/day", "z", IN_CHARTS, SPAN,
+       "switch the charts between hour, day and month"),
+    DO("filter", "filter", "/", IN_TABLE, FILTER,
+       "text and fields: web state:running cpu>50 tag:prod !node:node1 name:~^db"),
+    DO("mark", "mark", "Space", IN_TABLE, MARK, "mark the row, or unmark it"),
+    DO("range", "range", "v", IN_TABLE, RANGE, "start or end a range of marked rows"),
+    DO("mark.all", "mark all", "*", IN_TABLE, MARK_ALL, "mark all rows that are shown"),
+    DO("unmark", "unmark all", "U", IN_TABLE, UNMARK, "remove all marks"),
+    DO("sort", "sort", "s", IN_TABLE, SORT, "choose the column to sort by"),
+    DO("reverse", "reverse", "r", IN_TABLE, REVERSE, "reverse the sort order"),
+    DO("columns", "columns", "o", IN_TABLE, COLUMNS, "choose and order the columns"),
+
+    DO("console", "console", "c", ON_GUEST, CONSOLE, "open the guest's serial or text console"),
+    DO("shell", "shell", "S", ON_GUEST | ON_NODE, SHELL,
+       "open a root shell in the container or node"),
+    DO("definition", "definition", "x", ON_GUEST, DEFINITION,
+       "show the guest's libvirt XML or LXC configuration", .synonyms = "xml configuration"),
+    DO("syslog", "log", "L", ON_NODE, SYSLOG, "show the end of the node's system log",
+       .synonyms = "logs journal dmesg"),
+    DO("retry", "connect now", "Ctrl-R", IN_ANY, RETRY, "try lost nodes again at once"),
+    {"guest.create", "create a guest", "+", NULL, IN_ANY, DO_FORM, -1, DANGER_NONE,
+     "guest.create", NULL, NULL, NULL,
+     "create a VM or container on the selected node, or the best one", AT_NODE,
+     .synonyms = "new", .places = true, .usual = USUAL_OF_GUESTS},
+
+    {"storage.add", "add a storage", NULL, "A", ON_STORAGE | IN_ANY, DO_FORM, -1, DANGER_NONE,
+     "storage.add", NULL, NULL, NULL, "add a place for disks, images and backups", AT_NODE,
+     .rare = "mountpoint options config limit nodes unchecked replace"},
+
+    {"pool.add", "add a pool", NULL, NULL, IN_ANY, DO_FORM, -1, DANGER_NONE, "pool.add", NULL,
+     NULL, NULL, "create a named group of guests", RUN_ON_NODE | RUN_AT_NODE, NULL},
+
+    {"backup.job.add", "add a backup job", NULL, NULL, IN_ANY, DO_FORM, -1, DANGER_NONE,
+     "backup.job_add", NULL, NULL, NULL, "back up guests on a schedule", AT_NODE,
+     .usual = USUAL_OF_JOBS},
+    {"backup.restore", "restore a lost guest", NULL, NULL, IN_ANY, DO_FORM, -1, DANGER_NONE,
+     "backup.restore", NULL, NULL, NULL, "restore any backup that the node sees", AT_NODE,
+     .only = RESTORE_FIELDS, .usual = "name to", .confirms = "over"},
+    {"backup.verify", "verify backups", NULL, NULL, IN_ANY, DO_FORM, -1, DANGER_NONE,
+     "backup.verify", NULL, NULL, NULL, "read every backup and list the damaged ones",
+     RUN_ON_NODE | RUN_AT_NODE, NULL},
+    /* These three are for the list of jobs, which knows the job's name. */
+    {"backup.job.set", "change a backup job", NULL, NULL, 0, DO_FORM, -1, DANGER_NONE,
+     "backup.job_set", NULL, NULL, NULL, "change the job's schedule, guests and retention",
+     AT_NODE, .usual = USUAL_OF_JOBS},
+    {"backup.job.run", "run a backup job", NULL, NULL, 0, DO_NONE, -1, DANGER_NONE,
+     "schedule.run", NULL, NULL, NULL, "run the job now, on all its nodes",
+     RUN_ON_NODE | RUN_AT_NODE, NULL},
+    {"backup.job.remove", "remove a backup job", NULL, NULL, 0, DO_NONE, -1, DANGER_ASK,
+     "schedule.remove", NULL, NULL, NULL, "remove the job and keep its backups",
+     RUN_ON_NODE | RUN_AT_NODE | RUN_TAKES, NULL},
+
+#include "tui/app/action/page_actions.inc"
+
+    ACT("guest.start", "start", "s", START, NONE, NULL, "start the guest"),
+    ACT("guest.start.paused", "start paused", "P", START, NONE, "{\"paused\":true}",
+        "start the guest, and pause it at once"),
+    ACT("guest.shutdown", "shut down", "d", SHUTDOWN, ASK, NULL,
+        "ask the guest to shut down; give up after 180 s", .synonyms = "power off halt"),
+    ACT("guest.shutdown.stop", "shut down, then stop", "D", SHUTDOWN, ASK,
+        "{\"then\":\"stop\"}", "ask the guest to shut down; stop it after 180 s"),
+    ACT("guest.reboot", "reboot", "b", REBOOT, ASK, NULL, "ask the guest to reboot",
+        .synonyms = "restart"),
+    ACT("guest.pause", "pause", "p", PAUSE, ASK, NULL, "freeze the guest in memory"),
+    ACT("guest.resume", "resume", "u", RESUME, NONE, NULL, "let the paused guest run again"),
+    ACT("guest.save", "save", "w", SAVE, ASK, NULL,
+        "save the VM's memory to disk and stop the VM"),
+    ACT("guest.discard", "discard saved memory", NULL, DISCARD, ASK, NULL,
+        "drop the saved memory; the guest boots afresh next time"),
+    ACT("guest.stop", "stop", "t", STOP, ASK, NULL, "like a power cut: unwritten data is lost",
+        .synonyms = "kill destroy power off"),
+    ACT("guest.reset", "reset", NULL, RESET, ASK, NULL,
+        "like the reset button: unwritten data is lost"),
+    ACT("guest.autostart", "start with the node", "o", AUTOSTART, NONE, "{\"enable\":true}",
+        "start the guest when its node boots"),
+    ACT("guest.autostart.off", "do not start with the node", "O", AUTOSTART, NONE,
+        "{\"enable\":false}", "leave the guest off when its node boots"),
+    ACT("guest.cad", "send Ctrl-Alt-Del", NULL, SENDKEY, ASK,
+        "{\"keys\":[\"KEY_LEFTCTRL\",\"KEY_LEFTALT\",\"KEY_DELETE\"]}", "many systems reboot"),
+    ACT("guest.nmi", "send an NMI", NULL, NMI, ASK, NULL, "many systems write a crash dump"),
+    {"guest.migrate", "migrate", "m", "m", ON_GUEST, DO_MOVE, GUEST_ACT_MIGRATE, DANGER_NONE,
+     "guest.migrate", NULL, NULL, NULL, "migrate to another node; shows a plan first",
+     .synonyms = "move"},
+    RUN("guest.take", "take it over", NULL, ON_GUEST,
+        RUN_ON_NODE | RUN_ON_GUEST | RUN_MISSING | QUORATE, "guest.take", NULL,
+        "another node takes the guest; its node must be off: if that still runs the guest, its "
+        "disks are destroyed",
+        .confirms = "node", .button = "Take over"),
+    FORM("guest.turn", "set the start order", "r", AUTOSTART, "guest.autostart",
+         "set the guest's start order and delay at boot"),
+    {"guest.rename", "rename", NULL, "n", ON_GUEST, DO_NONE, GUEST_ACT_RENAME, DANGER_NONE,
+     "guest.rename", NULL, "name", "New name", "give the guest another name"},
+    {"guest.delete", "delete, keep its disks", NULL, NULL, ON_GUEST, DO_NONE, GUEST_ACT_DELETE,
+     DANGER_NAME, "guest.delete", NULL, NULL, NULL,
+     "its disks are kept, as volumes that no guest uses", .removal = "guest.removal",
+     .synonyms = "remove destroy"},
+    {"guest.delete.disks", "delete with its disks", NULL, NULL, ON_GUEST, DO_NONE,
+     GUEST_ACT_DELETE, DANGER_NAME, "guest.delete", "{\"all_disks\":true}", NULL, NULL,
+     "all data on its disks is lost", .removal = "guest.removal", .synonyms = "remove destroy"},
+    {"guest.configure", "change its settings", "e", "e", ON_GUEST, DO_FORM, GUEST_ACT_CONFIGURE,
+     DANGER_NONE, "guest.configure", .help = "edit CPU, memory, network and logins",
+     .usual = USUAL_OF_GUESTS},
+    FORM("guest.clone", "clone", "C", CLONE, "guest.clone",
+         "copy the guest, with a new name, addresses and keys",
+         .rare = "format number address address6"),
+    RUN("guest.edit", "edit its definition", "E", ON_GUEST, AT_GUEST, "guest.define",
+        "-H {at} guest edit {guest}", "edit the XML or LXC configuration in your editor"),
+    {"guest.template", "make it a template", NULL, NULL, ON_GUEST, DO_NONE, GUEST_ACT_TEMPLATE,
+     DANGER_ASK, "guest.template", NULL, NULL, NULL,
+     "a template can be cloned, but not started"},
+    {"guest.template.off", "make it a guest again", NULL, NULL, ON_GUEST, DO_NONE,
+     GUEST_ACT_TEMPLATE, DANGER_ASK, "guest.template", "{\"off\":true}", NULL, NULL,
+     "the template must have no linked clones"},
+    DISK("guest.disk_add", "add a disk", "A", "add a new disk, even while the guest runs", 0,
+         .usual = "storage path"),
+    DISK("guest.disk_attach", "attach a disk", NULL, "attach an unused volume", 0,
+         .usual = "path"),
+    DISK("guest.disk_detach", "detach a disk", NULL, "its data is kept, as an unused disk",
+         RUN_TAKES),
+    DISK("guest.disk_resize", "enlarge a disk", "z", "grow a disk, even while the guest runs",
+         0),
+    DISK("guest.disk_move", "move a disk", "M",
+         "move a disk to another storage, even while a VM runs", 0),
+    DISK("guest.disk_set", "change a disk", NULL,
+         "set a disk's cache, discard and SSD emulation", RUN_ON_VM,
+         .usual = "cache discard ssd"),
+    OF_TAB("guest.disk_backup", "include in backups, or not", FORM, "guest.disk_backup",
+           "whether the guest's backups have this disk", .button = "Save"),
+    DISK("guest.disk_import", "import a disk", NULL, "add a copy of an image as a new disk",
+         RUN_ON_VM, .usual = "storage"),
+    DISK("guest.nic_add", "add a network interface", NULL, "a running VM gets it at once", 0,
+         .usual = USUAL_OF_NICS, .synonyms = "nic card"),
+    DISK("guest.nic_set", "change a network interface", NULL,
+         "set its bridge, VLAN and address", 0, .usual = USUAL_OF_NICS, .synonyms = "nic card"),
+    DISK("guest.nic_remove", "remove a network interface", NULL, "the guest loses that network",
+         RUN_TAKES, .synonyms = "nic card"),
+    DISK("guest.drive_add", "add a CD drive", NULL, "add a drive, e.g. for Windows drivers",
+         RUN_ON_VM),
+    DISK("guest.insert", "insert a CD", "i", "put an ISO into the VM's drive", RUN_ON_VM),
+    DISK("guest.eject", "eject a CD", "I", "empty the VM's drive", RUN_ON_VM),
+    DISK("guest.device_add", "add a device of the node", NULL,
+         "a PCI or USB device, a disk or a directory", 0,
+         .synonyms = "pci usb passthrough gpu directory bind mount virtiofs"),
+    DISK("guest.device_set", "change a device", NULL, "set a device's source and target", 0),
+    DISK("guest.device_remove", "remove a device", NULL,
+         "the node keeps it, and no data is deleted", RUN_TAKES),
+    FORM("guest.revert", "undo pending changes", NULL, CONFIGURE, "guest.revert",
+         "discard what waits for the next start", .synonyms = "revert"),
+    RUN("guest.view", "screen in a pane", "W", ON_GUEST, AT_GUEST | RUN_ON_VM | RUN_IN_PANE,
+        "guest.display", "-H {at} guest view {guest}",
+        "use the VM's screen and keyboard in this terminal"),
+    RUN("guest.display", "show its screen", "V", ON_GUEST, AT_GUEST | RUN_ON_VM,
+        "guest.display", "-H {at} guest display {guest}",
+        "open the VM's screen in your VNC viewer",
+        .outcome = "The VNC viewer has closed the screen", .synonyms = "vnc"),
+    FORM("guest.snapshot", "take a snapshot", "v", SNAPSHOT, "guest.snapshot",
+         "keep the disks' state, and optionally the memory"),
+    FORM("guest.rollback", "roll back", "R", ROLLBACK, "guest.rollback",
+         "return to a snapshot; later writes are lost", .only = "start", .button = "Roll back",
+         .plan = "guest.rollback_plan"),
+    FORM("guest.snapshot.delete", "delete a snapshot", NULL, SNAPSHOT_DELETE,
+         "guest.snapshot_delete", "the guest and its other snapshots stay as they are",
+         .confirms = "snapshot"),
+    FORM("guest.snapshot.set", "describe a snapshot", NULL, SNAPSHOT_SET, "guest.snapshot_set",
+         "change the note about a snapshot"),
+    {"guest.pool", "put into a pool", NULL, NULL, ON_GUEST, DO_NONE, -1, DANGER_NONE,
+     "guest.set", NULL, "pool", "Pool", "assign the guest to an existing pool"},
+    {"guest.tags", "tag", "T", "T", ON_GUEST, DO_NONE, -1, DANGER_NONE, "guest.set", NULL,
+     "tags", "Tags, with - before one to remove it", "add tags, or remove them: web -test",
+     .synonyms = "tags labels"},
+    RUN("guest.notes", "edit the notes", "N", ON_GUEST, AT_GUEST, "guest.set",
+        "-H {at} guest notes {guest}", "edit the guest's notes in your editor",
+        .synonyms = "description comment"),
+    OF_GUEST("guest.backup", "back up", "B", "backup.run",
+             "back up the guest, even while it runs", RUN_SEVERAL, .keys = "B",
+             .usual = "storage notes protected", .button = "Back up"),
+    OF_GUEST("guest.restore", "restore from a backup", "F", "backup.restore",
+             "restore as a new guest, or over this one", 0, .only = RESTORE_FIELDS,
+             .usual = "name over to", .confirms = "over"),
+    OF_GUEST("guest.backup.set", "protect or note a backup", NULL, "backup.set",
+             "a protected backup is never deleted", 0, .only = "protected notes",
+             .button = "Save"),
+    OF_GUEST("guest.backup.delete", "delete a backup", NULL, "backup.delete",
+             "the next clean-up reclaims the backup's space", 0, .only = ""),
+    OF_TAB("guest.restore.new", "restore as a new guest", FORM, "backup.restore",
+           "this guest stays as it is", .only = "name number to disks unique salvage trust",
+           .usual = "name to"),
+    OF_TAB("guest.restore.over", "restore over this guest", FORM, "backup.restore",
+           "it must be stopped, and gets the backup's disks", .only = "to disks salvage trust",
+           .usual = "to", .confirms = "over"),
+    OF_TAB("guest.unused.delete", "delete the unused disk", NONE, "volume.delete",
+           "its data is lost"),
+    OF_TAB("guest.revert.row", "undo the pending change", NONE, "guest.revert",
+           "the guest keeps what it has now"),
+    OF_GUEST("ha.add", "make highly available", "H", "ha.add",
+             "enable failover; needs 3 nodes and shared disks", RUN_SEVERAL, .keys = "H",
+             .usual = "priority", .button = "Enable", .synonyms = "ha high availability"),
+    {"ha.remove", "end high availability", NULL, NULL, ON_GUEST, DO_NONE, -1, DANGER_ASK,
+     "ha.remove", NULL, NULL, NULL, "the guest keeps running, but no longer fails over",
+     .synonyms = "ha"},
+    {"node.drain", "drain", NULL, "d", ON_NODE, DO_MOVE, -1, DANGER_NONE, "node.drain", NULL,
+     NULL, NULL, "migrate all guests away; shows a plan first",
+     RUN_ON_NODE | RUN_AT_NODE | RUN_CLUSTERED, NULL, .synonyms = "evacuate maintenance"},
+    {"node.undrain", "undrain", NULL, "u", ON_NODE, DO_MOVE, -1, DANGER_NONE, "node.undrain",
+     NULL, NULL, NULL, "bring drained guests back; shows a plan first",
+     RUN_ON_NODE | RUN_AT_NODE | RUN_CLUSTERED, NULL},
+#include "tui/app/action/update_actions.inc"
+    RUN("guest.recover", "recover its guests", "g", ON_NODE | IN_CLUSTER,
+        RUN_ON_NODE | RUN_MISSING | QUORATE, "guest.recover", NULL,
+        "start a lost node's guests on other nodes; it must be off: a guest that runs twice "
+        "destroys its disks",
+        .synonyms = "take lost dead failover"),
+    RUN("cluster.create", "make a cluster", "c", ON_NODE | IN_CLUSTER, AT_NODE | RUN_ALONE,
+        "cluster.create", NULL, "make a cluster of this node, which others can join",
+        .form = cluster_form_create, .button = "Create"),
+    RUN("cluster.join", "join nodes", "n", IN_CLUSTER, QUORATE, "cluster.add",
+        "-H {member} cluster join {nodes} --link0={link0} --link1={link1}",
+        "let nodes into this cluster; shows a plan, then asks", .form = cluster_form_join,
+        .rare = "link0 link1"),
+    RUN("cluster.enter", "join another cluster", "o", ON_NODE | IN_CLUSTER, AT_NODE | RUN_ALONE,
+        "cluster.accept", "-H {host} cluster join {at}",
+        "let this node into another cluster; shows a plan, then asks",
+        .form = cluster_form_enter),
+    RUN("cluster.leave", "leave the cluster", NULL, ON_NODE | IN_CLUSTER,
+        RUN_TAKES | AT_NODE | RUN_CLUSTERED, "cluster.leave", NULL,
+        "the node keeps its guests, and they keep running"),
+    RUN("cluster.remove", "remove a dead node", NULL, ON_NODE | IN_CLUSTER,
+        RUN_TAKES | RUN_ON_NODE | RUN_MISSING | QUORATE, "cluster.remove",
+        "-H {member} cluster remove {node} --confirm={confirm}",
+        "remove a node that is off for good"),
+    RUN("cluster.expected", "expect fewer votes", "e", IN_CLUSTER, RUN_TAKES | RUN_BY_MEMBER,
+        "cluster.expected", NULL, "let the cluster go on while nodes are off",
+        .form = cluster_form_expected, .button = "Go on"),
+    RUN("cluster.address", "change an address", "a", ON_NODE | IN_CLUSTER,
+        RUN_ON_NODE | RUN_CLUSTERED | QUORATE, "cluster.address",
+        "-H {member} cluster address {node} {link} {address}",
+        "give a node another address on a link of the cluster", .form = cluster_form_address),
+    RUN("cluster.link.add", "add a link", "l", IN_CLUSTER, QUORATE, "cluster.link_add",
+        "-H {member} cluster link add {addresses}", "add another link between all nodes",
+        .form = cluster_form_link_add),
+    RUN("cluster.link.remove", "remove a link", "L", IN_CLUSTER, RUN_TAKES | QUORATE,
+        "cluster.link_remove", "-H {member} cluster link remove {link}",
+        "the cluster uses the links that are left", .form = cluster_form_link_remove),
+    RUN("cluster.device.add", "add a quorum device", "d", IN_CLUSTER, QUORATE,
+        "cluster.device_add",
+        "-H {member} cluster device add {host} --address={address} --algorithm={algorithm}",
+        "add an outside vote, for an even number of nodes", .form = cluster_form_device),
+    /* The command finds the cluster's device, whatever it is told, and names it in its plan. */
+    RUN("cluster.device.remove", "remove the quorum device", "D", IN_CLUSTER,
+        RUN_TAKES | QUORATE, "cluster.device_remove",
+        "-H {member} cluster device remove present",
+        "the nodes decide without the outside vote again"),
+    RUN("cluster.rename", "rename the cluster", "r", IN_CLUSTER, QUORATE, "cluster.rename",
+        "-H {member} cluster rename {name}", "corosync restarts on one node after the other",
+        .form = cluster_form_rename),
+    RUN("cluster.rekey", "make a new key", "k", IN_CLUSTER, QUORATE, "cluster.rekey",
+        "-H {member} cluster rekey",
+        "replace the cluster's key, which locks out removed nodes"),
+    RUN("network.set", "change the network", "e", ON_LINK, AT_LINK, "network.set",
+        "-H {at} network set", "the node reverts the change unless you confirm it",
+        .form = network_form_set, .rare = "mtu post-up"),
+    RUN("network.add", "add a network", "n", ON_LINK | IN_ANY, AT_NODE, "network.add",
+        "-H {at} network add", "add a bridge, VLAN, bond or VXLAN; you must confirm it",
+        .form = network_form_add, .rare = "mtu post-up"),
+    RUN("network.bridge", "make a bridge for guests", "b", ON_LINK, AT_LINK, "network.bridge",
+        "-H {at} network bridge {network}",
+        "a new bridge takes over this NIC's addresses; you must confirm it"),
+    RUN("network.remove", "remove the network", NULL, ON_LINK, RUN_TAKES | AT_LINK,
+        "network.remove", "-H {at} network remove {network}",
+        "remove an unused network; you must confirm it"),
+    NODE_FORM("node.rename", "change the host name", "node.rename", RUN_ALONE,
+              "rename the node"),
+    NODE_FORM("node.time", "set the time", "node.time", 0,
+              "set the time zone and time servers"),
+    NODE_FORM("node.key.add", "add an SSH key", "node.key_add", 0,
+              "let a public key log in as root"),
+    NODE_FORM("node.key.remove", "remove an SSH key", "node.key_remove", RUN_TAKES,
+              "revoke a key's root login"),
+    {"task.cancel", "cancel", NULL, "c", ON_TASK, DO_NONE, -1, DANGER_ASK, "task.cancel", NULL,
+     NULL, NULL, "stop the task, and undo or finish what it began"},
+
+    DO("up", "up", "k Up", IN_TABLE, UP, "go up a row"),
+    DO("down", "down", "j Down", IN_TABLE, DOWN, "go down a row"),
+    DO("left", "columns left", "h Left", IN_TABLE, LEFT, "scroll the columns"),
+    DO("right", "columns right", "l Right", IN_TABLE, RIGHT, "scroll the columns"),
+    DO("page.up", "page up", "PgUp Ctrl-B Ctrl-U", IN_TABLE, PAGE_UP, "go up a page"),
+    DO("page.down", "page down", "PgDn Ctrl-F Ctrl-D", IN_TABLE, PAGE_DOWN, "go down a page"),
+    VIEW("guests", "2", IN_ANY, "list all guests",
+         .synonyms = "vms cts virtual machines containers"),
+    VIEW("nodes", "3", IN_ANY, "list all nodes", .synonyms = "hosts servers hypervisors"),
+    VIEW("tasks", "6", IN_ANY, "list running and finished tasks", .synonyms = "jobs running"),
+    DO("first", "first row", "g Home", IN_TABLE, FIRST, "go to the first row"),
+    DO("last", "last row", "G End", IN_TABLE, LAST, "go to the last row"),
+    VIEW("dashboard", "1", IN_ANY, "open the dashboard",
+         .synonyms = "home overview summary status top busiest"),
+    VIEW("storage", "4", IN_ANY, "list all storages",
+         .synonyms = "disks volumes pools datastores"),
+    VIEW("links", "5", IN_ANY, "list the network interfaces",
+         .synonyms = "networks bridges interfaces"),
+    VIEW("events", "7", IN_ANY, "list the events", .synonyms = "logs history"),
+    VIEW("alarms", "8", IN_ANY, "list the alarms", .synonyms = "warnings errors problems"),
+    VIEW("consoles", "9", IN_ANY, "show the open consoles and shells",
+         .synonyms = "shells terminals tabs"),
+    VIEW("cluster", "C", IN_ANY, "show the cluster's votes, nodes, links and problems",
+         .synonyms = "quorum corosync votes"),
+    VIEW("backups", "b", IN_ANY, "list backup jobs, and guests that no job covers",
+         .synonyms = "jobs schedules vzdump"),
+    VIEW("ha", "V", IN_ANY, "list the guests under high availability",
+         .synonyms = "high availability"),
+    VIEW("rules", NULL, IN_ANY, "list the rules for where guests run",
+         .synonyms = "affinity failback placement"),
+    VIEW("preview", NULL, IN_ANY, "show whether each node's loss can be borne"),
+    VIEW("balance", NULL, IN_ANY, "show the migrations that would even out the load",
+         .synonyms = "rebalance drs crs"),
+    VIEW("audit", "A", IN_ANY, "show who did what, on all nodes", .synonyms = "who history"),
+    VIEW("messages", "M", IN_ANY, "show earlier status messages, and their logs"),
+    VIEW("setup", "I", IN_ANY, "set up a node: name, network, time, keys, storage"),
+    VIEW("settings", ",", IN_ANY, "open the console's settings",
+         .synonyms = "options preferences configuration"),
+    VIEW("clusters", "0", IN_ANY, "go to another cluster"),
+    DO("pane", "last console", "Ctrl-]", IN_ANY, PANE,
+       "go back to the last console, with its menu"),
+    DO("help", "keys", "? F1", IN_ANY, HELP, "explain the keys that work here",
+       .synonyms = "help manual"),
+    DO("repaint", "repaint", "Ctrl-L", IN_ANY, REPAINT, "paint the whole screen again"),
+    DO("mouse", "mouse", NULL, IN_ANY, MOUSE, "turn the mouse on or off"),
+    DO("charts", "chart style", NULL, IN_ANY, CHARTS,
+       "draw charts in braille, blocks or ASCII"),
+    DO("skin", "skin", NULL, IN_ANY, SKIN, "switch to the next set of colours",
+       .synonyms = "themes colours colors"),
+    DO("own", "keys and commands", NULL, IN_ANY, OWN_SETTINGS,
+       "edit your own keys and commands"),
+    DO("quit", "quit", "q Ctrl-C", IN_ANY, QUIT, "leave the console; guests keep running",
+       .synonyms = "exit"),
+    {.name = NULL},
+};
+
+const Action *actions(void)
+{
+    return table;
+}
+
+guint action_count(void)
+{
+    return G_N_ELEMENTS(table) - 1;
+}
+
+const Action *action_find(const char *name)
+{
+    for (const Action *action = table; action->name; action++)
+        if (strcmp(action->name, name) == 0)
+            return action;
+    return NULL;
+}
+
+bool action_is_act(const Action *action)
+{
+    return action->command == DO_NONE || action->command == DO_RUN ||
+           action->command == DO_MOVE || action->command == DO_FORM;
+}
+
+bool action_is_dangerous(const Action *action)
+{
+    return action->danger != DANGER_NONE || action->needs & RUN_TAKES ||
+           action_wants_name(action, NULL);
+}
+
+const char *action_loss(const Action *action, const json_t *params)
+{
+    const WireMethod *method = action->method ? wire_method_find(action->method) : NULL;
+    if (!method || json_is_true(json_object_get(params, "preview")))
+        return NULL;
+    for (const WireParameter *row = method->parameters; row && row->name; row++)
+        if (row->loses && json_object_get(params, row->name) &&
+            !json_is_false(json_object_get(params, row->name)))
+            return row->loses;
+    return method->loses;
+}
+
+/* Steps show a plan and ask by themselves. A list of names is a field of the form. */
+bool action_wants_name(const Action *action, const json_t *params)
+{
+    const WireMethod *method = action->method ? wire_method_find(action->method) : NULL;
+    const WireParameter *confirm = method ? wire_parameter_find(method, "confirm") : NULL;
+    if (action_has_steps(action))
+        return strstr(action->params, "{confirm}") != NULL;
+    return action->danger == DANGER_NAME || action_loss(action, params) ||
+           (confirm && confirm->type == WIRE_TYPE_STRING);
+}
+
+bool action_wants_yes(const Action *action, bool after_form)
+{
+    return !action_has_steps(action) &&
+           (action->danger == DANGER_ASK || (action->needs & RUN_TAKES && !after_form));
+}
+
+bool action_has_form(const Action *action)
+{
+    return action->command == DO_FORM || action->form;
+}
+
+bool action_has_steps(const Action *action)
+{
+    return action->command == DO_RUN && action->params;
+}
+
+char *action_title(const Action *action)
+{
+    return g_strdup_printf("%c%s", g_ascii_toupper(*action->label), action->label + 1);
+}
+
+char *action_button(const Action *action)
+{
+    char *word = action->button ? g_strdup(action->button) : action_title(action);
+    if (!action->button)
+        word[strcspn(word, " ,")] = '\0';
+    return word;
+}
+
+bool action_opens_object(const Action *action)
+{
+    return action->command == DO_OPEN || action->command == DO_CONSOLE ||
+           action->command == DO_SHELL || action->command == DO_DEFINITION ||
+           action->command == DO_SYSLOG;
+}
+
+struct ActionKeys {
+    Key keys[G_N_ELEMENTS(table)][ACTION_KEYS_MAX];
+};
+
+static bool parse_keys(const char *text, Key *keys, GError **error)
+{
+    g_auto(GStrv) words = g_strsplit(text ? text : "", " ", -1);
+    int count = 0;
+    memset(keys, 0, ACTION_KEYS_MAX * sizeof *keys);
+    for (char **word = words; *word; word++) {
+        if (!**word)
+            continue;
+        if (count == ACTION_KEYS_MAX || !key_parse(*word, &keys[count]))
+            return wire_fail(error, WIRE_ERROR_CONFIG,
+                             count == ACTION_KEYS_MAX
+                                 ? "%s is one key too many"
+                                 : "%s is not a key: g, G, F5, Ctrl-P, Alt-x, Enter, PgDn ...",
+                             *word);
+        count++;
+    }
+    return true;
+}
+
+ActionKeys *action_keys_new(const ActionBinding *bindings, guint count, GError **error)
+{
+    g_autoptr(ActionKeys) keys = g_new0(ActionKeys, 1);
+    for (guint i = 0; i < action_count(); i++)
+        if (!parse_keys(table[i].keys, keys->keys[i], error))
+            return NULL;
+    for (guint i = 0; i < count; i++) {
+        const Action *action = action_find(bindings[i].action);
+        if (!action)
+            return wire_fail_null(error, WIRE_ERROR_CONFIG,
+                                  "there is no action %s to give a key to", bindings[i].action);
+        if (action->danger == DANGER_NAME && bindings[i].keys && *bindings[i].keys)
+            return wire_fail_null(error, WIRE_ERROR_CONFIG,
+                                  "%s destroys and may not be on one key", action->name);
+        if (!parse_keys(bindings[i].keys, keys->keys[action - table], error))
+            return NULL;
+    }
+    return g_steal_pointer(&keys);
+}
+
+void action_keys_free(ActionKeys *keys)
+{
+    g_free(keys);
+}
+
+const Action *action_for_key(const ActionKeys *keys, Key key, unsigned where)
+{
+    for (guint i = 0; i < action_count(); i++) {
+        if (!(table[i].where & where))
+            continue;
+        for (int k = 0; k < ACTION_KEYS_MAX && keys->keys[i][k]; k++)
+            if (keys->keys[i][k] == key)
+                return &table[i];
+    }
+    return NULL;
+}
+
+const char *action_key_text(const ActionKeys *keys, const Action *action, char *buffer,
+                            size_t size)
+{
+    Key key = keys->keys[action - table][0];
+    if (key)
+        return key_describe(key, buffer, size);
+    *buffer = '\0';
+    return buffer;
+}
+
+static char *refusal_of_guest(const Action *action, const ModelGuest *guest)
+{
+    const char *why = guest_act_refusal((GuestKind)guest->kind, (GuestState)guest->state,
+                                        (GuestAct)action->act);
+    return why ? g_strdup_printf("it %s", why) : NULL;
+}
+
+/* ---- what runs commands ---- */
+
+static int worth_of(const ModelNode *node)
+{
+    if (node->connection != MODEL_CONNECTION_UP)
+        return 0;
+    return !node->cluster ? 1 : node->quorate == TRUE ? 3 : 2;
+}
+
+const ModelNode *action_member(const Model *model, const ModelNode *but)
+{
+    const GPtrArray *nodes = model_objects(model, OBJECT_NODE);
+    const ModelNode *best = but && worth_of(but) ? but : NULL;
+    for (guint i = 0; i < nodes->len; i++) {
+        const ModelNode *node = nodes->pdata[i];
+        if (worth_of(node) > (best && best != but ? worth_of(best) : 0) && node != but)
+            best = node;
+    }
+    return best;
+}
+
+/* Why the node that would be asked does not do. */
+static char *refusal_of_asked(const Action *action, const ModelNode *asked)
+{
+    const WireMethod *method = wire_method_find(action->method);
+    bool by_member = (action->needs & RUN_BY_MEMBER) != 0;
+    if (!asked)
+        return g_strdup("no node is reached");
+    if (asked->connection != MODEL_CONNECTION_UP)
+        return g_strdup_printf("%s is not reached", asked->name);
+    if (by_member && !asked->cluster)
+        return g_strdup("there is no cluster yet");
+    if (action->needs & RUN_QUORATE && asked->quorate != TRUE)
+        return g_strdup("the cluster is not quorate");
+    if (method && asked->role < (gint8)method->role)
+        return g_strdup_printf("needs the role %s, here you are %s",
+                               wire_role_name(method->role),
+                               wire_role_name((WireRole)asked->role));
+    return NULL;
+}
+
+static char *refusal_of_run(const Action *action, const Model *model, const ModelNode *node)
+{
+    if (action->needs & RUN_ALONE && node->cluster)
+        return g_strdup_printf("it is in the cluster %s already", node->cluster);
+    char *why = refusal_of_asked(
+        action, action->needs & RUN_AT_NODE ? node : action_member(model, node));
+    if (!why && action->needs & RUN_CLUSTERED && !node->cluster)
+        why = g_strdup("it is in no cluster");
+    if (!why && action->needs & RUN_MISSING && node->connection == MODEL_CONNECTION_UP &&
+        !node->lost)
+        why = g_strdup(action->needs & RUN_ON_GUEST
+                           ? "its node is there: migrate it"
+                           : "it is there: it can leave the cluster by itself");
+    return why;
+}
+
+/* Takes one more of several reasons, of which the first is kept. FALSE when it is none: then
+ * there is no reason for all of them. */
+static gboolean add_refusal(char **first, char *why)
+{
+    if (!why)
+        g_clear_pointer(first, g_free);
+    else if (*first)
+        g_free(why);
+    else
+        *first = why;
+    return why != NULL;
+}
+
+/* Of whatever node would be chosen: the reason when there is none. */
+static char *refusal_of_nodes(const Action *action, const Model *model)
+{
+    const GPtrArray *nodes = model_objects(model, OBJECT_NODE);
+    char *first = NULL;
+    if (!(action->needs & RUN_ON_NODE))
+        return refusal_of_asked(action, action_member(model, NULL));
+    for (guint i = 0; i < nodes->len; i++)
+        if (!add_refusal(&first, refusal_of_run(action, model, nodes->pdata[i])))
+            return NULL;
+    return first ? first : g_strdup("no node is reached");
+}
+
+/* The method whose role the person needs; NULL: none. */
+static const char *method_of(const Action *action, const ModelObject *object)
+{
+    switch (action->command) {
+    case DO_CONSOLE:
+        return "guest.console";
+    case DO_SHELL:
+        return object->kind == OBJECT_GUEST ? "guest.shell" : NULL;
+    case DO_DEFINITION:
+        return "guest.definition";
+    case DO_SYSLOG:
+        return "node.syslog";
+    default:
+        return action->method;
+    }
+}
+
+bool action_is_for(const Action *action, const ModelObject *object)
+{
+    if (!(action->where & (1u << object->kind)))
+        return false;
+    if (object->kind != OBJECT_GUEST)
+        return true;
+    GuestKind kind = (GuestKind)((const ModelGuest *)object)->kind;
+    if (action->command == DO_SHELL)
+        return kind == GUEST_KIND_CT;
+    if (action->needs & RUN_ON_VM && kind != GUEST_KIND_VM)
+        return false;
+    for (int state = 0; action->act >= 0 && state < GUEST_STATE_COUNT; state++)
+        if (!guest_act_refusal(kind, (GuestState)state, (GuestAct)action->act))
+            return true;
+    return action->act < 0;
+}
+
+char *action_refusal(const Action *action, const Model *model, const ModelObject *object,
+                     bool readonly)
+{
+    /* An act without a place belongs to a view, which chooses its node. */
+    if (object && action->where && !(action->where & (IN_ANY | 1u << object->kind)))
+        return g_strdup("not for this");
+    const ModelNode *node = object ? model_node(model, object->node) : NULL;
+    if (!action->method && (!action_opens_object(action) || action->command == DO_OPEN))
+        return NULL;
+    if (action->needs & ~RUN_TRAITS && !readonly)
+        return node && action->needs & RUN_ON_NODE ? refusal_of_run(action, model, node)
+                                                   : refusal_of_nodes(action, model);
+    if (readonly &&
+        (action->method || action->command == DO_CONSOLE || action->command == DO_SHELL))
+        return g_strdup("the console was started with --readonly");
+    if (!node)
+        return g_strdup("nothing is chosen");
+    /* A definition is known to the other nodes of the cluster, too. */
+    const ModelNode *asked = action->command == DO_DEFINITION
+                                 ? model_node(model, model_node_spokesman(model, object->node))
+                                 : node;
+    if (asked->connection != MODEL_CONNECTION_UP)
+        return g_strdup_printf("%s is not reached", node->name);
+    const char *method_name = method_of(action, object);
+    const WireMethod *method = method_name ? wire_method_find(method_name) : NULL;
+    if (method && asked->role < (gint8)method->role)
+        return g_strdup_printf("needs the role %s, here you are %s",
+                               wire_role_name(method->role),
+                               wire_role_name((WireRole)asked->role));
+    if (object->kind == OBJECT_GUEST) {
+        const ModelGuest *guest = (const ModelGuest *)object;
+        if (action->act >= 0)
+            return refusal_of_guest(action, guest);
+        if (action->command == DO_SHELL && guest->kind == GUEST_KIND_VM)
+            return g_strdup("a VM has no shell of its own; its console is on c");
+        if (action->command == DO_CONSOLE || action->command == DO_SHELL) {
+            const char *why = guest_act_refusal((GuestKind)guest->kind,
+                                                (GuestState)guest->state, GUEST_ACT_CONSOLE);
+            return why ? g_strdup_printf("it %s", why) : NULL;
+        }
+    }
+    if (object->kind == OBJECT_TASK && action->method) {
+        const char *state = ((const ModelTask *)object)->state;
+        if (g_strcmp0(state, "running") != 0 && g_strcmp0(state, "queued") != 0)
+            return g_strdup("it has ended");
+    }
+    return NULL;
+}
+
+char *action_refusal_of_all(const Action *action, const Model *model, const GPtrArray *objects,
+                            bool readonly)
+{
+    char *first = NULL;
+    for (guint i = 0; i < objects->len; i++)
+        if (!add_refusal(&first, action_refusal(action, model, objects->pdata[i], readonly)))
+            return NULL;
+    return first;
+}
+
+char *action_refusal_of_call(const Action *action, const Model *model, const ModelNode *node,
+                             const ModelGuest *guest, bool readonly)
+{
+    if (readonly)
+        return g_strdup("the console was started with --readonly");
+    if (guest && action->where & ON_GUEST)
+        return action_refusal(action, model, &guest->base, false);
+    if (node && action->needs & RUN_ON_NODE)
+        return refusal_of_run(action, model, node);
+    return refusal_of_asked(action, node);
+}

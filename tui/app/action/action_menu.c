@@ -1,0 +1,243 @@
+/* The actions on what is selected: the usual ones under headings, and all of them in a list
+ * that can be searched. */
+#include "tui/app/action/action_menu.h"
+
+#include "tui/model/match.h"
+#include "tui/widget/menu.h"
+
+#include <string.h>
+
+enum { ID_OWN = 1 << 16, ID_MORE = -1, SHORT_LIST = 10 };
+
+static const ActionGroup groups[] = {
+    {"Power",
+     {"guest.start", "guest.shutdown", "guest.reboot", "guest.pause", "guest.resume",
+      "guest.stop"}},
+    {"Connect", {"console", "shell", "guest.view", "guest.display"}},
+    {"Protect",
+     {"guest.snapshot", "guest.rollback", "guest.backup", "guest.restore", "ha.add"}},
+    {"Change",
+     {"guest.configure", "guest.migrate", "guest.clone", "guest.rename", "guest.tags",
+      "guest.delete.disks"}},
+    {"Guests", {"node.drain", "node.undrain", "guest.recover"}},
+    {"Node", {"syslog", "node.rename", "node.time", "node.key.add"}},
+    {"Updates", {"node.refresh", "node.upgrade", "node.upgrade.all"}},
+    {"Power", {"node.reboot", "node.shutdown"}},
+    {"Members",
+     {"cluster.create", "cluster.join", "cluster.enter", "cluster.leave", "cluster.remove"}},
+    {"Quorum", {"cluster.expected", "cluster.device.add", "cluster.link.add"}},
+    {NULL, {NULL}},
+};
+
+const ActionGroup *action_groups(void)
+{
+    return groups;
+}
+
+/* What the menu is about is settled as it opens: rows may come, go and move meanwhile. */
+typedef struct {
+    Console *console;
+    GArray *subjects;
+    char *title;
+} Menu;
+
+static void menu_clear(gpointer user)
+{
+    Menu *menu = user;
+    g_array_unref(menu->subjects);
+    g_free(menu->title);
+}
+
+static void menu_unref(gpointer user)
+{
+    g_rc_box_release_full(user, menu_clear);
+}
+
+static bool is_offered(const Action *action, const GPtrArray *targets)
+{
+    if (action->command == DO_MENU || action->command == DO_OPEN ||
+        (action_opens_object(action) && targets->len > 1))
+        return false;
+    for (guint i = 0; i < targets->len; i++)
+        if (action_is_for(action, targets->pdata[i]))
+            return true;
+    return targets->len == 0 && action->where & IN_CLUSTER;
+}
+
+static PickerItem *add_action(Console *console, GPtrArray *items, const Action *action,
+                              const GPtrArray *targets)
+{
+    char text[32];
+    PickerItem *item =
+        picker_add(items, (int)(action - actions()), action->label, action->help);
+    item->refusal = action->command == DO_RUN
+                        ? console_run_refusal(console, action, targets)
+                        : action_refusal_of_all(action, console_model(console), targets,
+                                                console->options->readonly);
+    action_key_text(console->keys, action, text, sizeof text);
+    if (!key_parse(action->menu ? action->menu : text, &item->key))
+        item->key = 0;
+    return item;
+}
+
+static void add_own(const Console *console, GPtrArray *items, const GPtrArray *targets)
+{
+    const ConsoleCommand *all = console->options->commands;
+    const ModelObject *object = targets->len ? targets->pdata[0] : NULL;
+    guint shown = 0;
+    for (int i = 0; object && all && all[i].name; i++) {
+        if (!console_user_command_fits(&all[i], 1u << object->kind))
+            continue;
+        g_autofree char *words = g_strjoinv(" ", all[i].command);
+        PickerItem *item = picker_add(items, ID_OWN + i, all[i].name, words);
+        item->refusal = console->options->readonly ? g_strdup(CONSOLE_READONLY) : NULL;
+        item->group = shown++ < ACTION_GROUP_MAX ? "Your own" : NULL;
+        if (!all[i].key || !key_parse(all[i].key, &item->key))
+            item->key = 0;
+    }
+}
+
+static bool has_action(const GPtrArray *items, guint index)
+{
+    for (guint i = 0; i < items->len; i++)
+        if (((const PickerItem *)items->pdata[i])->id == (int)index)
+            return true;
+    return false;
+}
+
+/* Those of the groups, the rare ones, which have no group, and the person's own. */
+static GPtrArray *all_items(const Menu *menu)
+{
+    Console *console = menu->console;
+    GPtrArray *items = picker_items_new();
+    g_autoptr(GPtrArray) targets = subjects_find(menu->subjects, console_model(console));
+    for (const ActionGroup *group = groups; group->title; group++)
+        for (guint i = 0; i < ACTION_GROUP_MAX && group->actions[i]; i++) {
+            const Action *action = action_find(group->actions[i]);
+            if (!action || !is_offered(action, targets))
+                continue;
+            PickerItem *item = add_action(console, items, action, targets);
+            item->group = group->title;
+            /* A member has no use for these: they go with the rare ones. */
+            if (action->needs & RUN_ALONE && item->refusal)
+                g_ptr_array_remove_index(items, items->len - 1);
+        }
+    for (guint i = 0; i < action_count(); i++)
+        if (is_offered(&actions()[i], targets) && !has_action(items, i))
+            (void)add_action(console, items, &actions()[i], targets);
+    add_own(console, items, targets);
+    return items;
+}
+
+static GPtrArray *listed_items(const char *typed, gpointer user)
+{
+    return all_items(user);
+}
+
+static GPtrArray *grouped_items(const char *typed, gpointer user)
+{
+    GPtrArray *items = all_items(user);
+    char label[32];
+    guint rare = 0;
+    for (guint i = 0; i < items->len; i++)
+        rare += !((const PickerItem *)items->pdata[i])->group;
+    g_snprintf(label, sizeof label, "%u more actions", rare);
+    PickerItem *more = picker_add(items, ID_MORE, label, "list and search all actions");
+    more->group = "More";
+    more->key = '/';
+    return items;
+}
+
+/* What was not on the first page comes first, but what destroys comes last. */
+static int rank_of(const PickerItem *item)
+{
+    bool dangerous = item->id < ID_OWN && action_is_dangerous(&actions()[item->id]);
+    return 2 * dangerous + (item->group != NULL);
+}
+
+static int compare_items(gconstpointer a, gconstpointer b)
+{
+    return rank_of(*(PickerItem *const *)a) - rank_of(*(PickerItem *const *)b);
+}
+
+static GPtrArray *searched_items(const char *typed, gpointer user)
+{
+    GPtrArray *items = all_items(user);
+    for (guint i = items->len; i-- > 0;) {
+        const PickerItem *item = items->pdata[i];
+        g_autofree char *text = g_strconcat(
+            item->label, " ", item->id < ID_OWN ? actions()[item->id].synonyms : NULL, NULL);
+        if (match_words(typed, text) < MATCH_BEGINS)
+            g_ptr_array_remove_index(items, i);
+    }
+    g_ptr_array_sort(items, compare_items);
+    return items;
+}
+
+static bool menu_picked(PickerWhat what, const PickerItem *item, gpointer user);
+
+static PickerSetup setup_of(Menu *menu, GPtrArray *(*items)(const char *, gpointer))
+{
+    return (PickerSetup){.title = menu->title,
+                         .search = items == searched_items,
+                         .items = items,
+                         .picked = menu_picked,
+                         .user = g_rc_box_acquire(menu),
+                         .free_user = menu_unref};
+}
+
+static bool menu_picked(PickerWhat what, const PickerItem *item, gpointer user)
+{
+    Menu *menu = user;
+    Console *console = menu->console;
+    if (what != PICKER_CHOSEN || !item)
+        return true;
+    if (item->id == ID_MORE) {
+        PickerSetup setup = setup_of(menu, searched_items);
+        console_push(console, picker_new(&setup));
+        return true;
+    }
+    g_autoptr(GPtrArray) targets = subjects_find(menu->subjects, console_model(console));
+    const Action *action = item->id < ID_OWN ? &actions()[item->id] : NULL;
+    if (targets->len < menu->subjects->len) {
+        console_say(console, ROLE_WARNING, "%u of %u are gone since they were chosen",
+                    menu->subjects->len - targets->len, menu->subjects->len);
+        return true;
+    }
+    if (item->refusal && action) {
+        console_refuse(console, action, NULL, item->refusal);
+        return false;
+    }
+    if (action)
+        console_do(console, action, targets);
+    else
+        console_user_command_run(console, &console->options->commands[item->id - ID_OWN],
+                                 targets);
+    return true;
+}
+
+static char *title_of(const Console *console, const GPtrArray *targets)
+{
+    if (targets->len != 1)
+        return targets->len ? g_strdup_printf("%u marked", targets->len) : g_strdup("Cluster");
+    const ModelObject *object = targets->pdata[0];
+    const char *name = model_object_name(console_model(console), object);
+    return object->kind == OBJECT_GUEST
+               ? g_strdup_printf("%s %s", model_object_id(object), name)
+               : g_strdup(name);
+}
+
+void console_menu(Console *console)
+{
+    g_autoptr(GPtrArray) targets = console_targets(console);
+    if (targets->len == 0 && !(console_where(console) & IN_CLUSTER))
+        return;
+    Menu *menu = g_rc_box_new(Menu);
+    *menu = (Menu){console, subjects_from(targets), title_of(console, targets)};
+    g_autoptr(GPtrArray) items = all_items(menu);
+    bool grouped = items->len > SHORT_LIST && ((const PickerItem *)items->pdata[0])->group &&
+                   screen_rows(console->screen) >= 22 && screen_columns(console->screen) >= 72;
+    PickerSetup setup = setup_of(menu, grouped ? grouped_items : listed_items);
+    console_push(console, grouped ? menu_new(&setup) : picker_new(&setup));
+    menu_unref(menu);
+}

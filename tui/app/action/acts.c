@@ -1,0 +1,428 @@
+/* From an action and what it is about to calls of agents: who can't and why,
+ * what will be hit, the question if it is dangerous, and what came of it. */
+#include "tui/app/action/results.h"
+
+#include "backend/wire/message.h"
+#include "backend/wire/phrase.h"
+#include "tui/app/action/turn.h"
+
+#include <string.h>
+
+enum { NAMED = 12, DEADLINE = 30000, REMOVAL_DEADLINE = 150000 };
+
+/* An act that was decided on, its objects by name: they may go before the
+ * person answers. */
+typedef struct {
+    Console *console;
+    const Action *action;
+    GArray *subjects; /* Subject */
+    char *value;      /* of the action's field */
+    json_t *params;   /* further ones, or NULL */
+    guint waiting;
+    Result *result; /* once it is carried out */
+    GString *errors;
+    /* What the person is asked with, while the agents say which paths would go. */
+    char *refusals, *word, *problem;
+    guint hidden;
+    GString *paths;
+} Order;
+
+typedef struct {
+    Order *order;
+    char *name;
+    guint node;
+} Call;
+
+static void ask_person(Order *order);
+
+/* What is typed fits all that is marked: tags, but no name. */
+static bool takes_several(const Action *action)
+{
+    return g_strcmp0(action->field, "tags") == 0;
+}
+
+static void order_free(gpointer data)
+{
+    Order *order = data;
+    g_array_unref(order->subjects);
+    g_free(order->value);
+    json_decref(order->params);
+    g_string_free(order->errors, TRUE);
+    g_string_free(order->paths, TRUE);
+    g_free(order->refusals);
+    g_free(order->word);
+    g_free(order->problem);
+    g_free(order);
+}
+
+static Order *order_new(Console *console, const Action *action, GArray *subjects)
+{
+    Order *order = g_new0(Order, 1);
+    order->console = console;
+    order->action = action;
+    order->subjects = subjects;
+    order->errors = g_string_new(NULL);
+    order->paths = g_string_new(NULL);
+    return order;
+}
+
+void console_show_error(Console *console, const char *title, const char *text)
+{
+    FormSetup form = {.title = title, .text = text};
+    console_push(console, form_new(&form));
+}
+
+void console_refuse(Console *console, const Action *action, const char *name, const char *why)
+{
+    g_autoptr(json_t) params = action->command == DO_NONE && action->params
+                                   ? json_loads(action->params, 0, NULL)
+                                   : NULL;
+    g_autofree char *title = name && action->method && action->where & ON_GUEST
+                                 ? phrase_title(&(PhraseFacts){action->method, name, params})
+                                 : NULL;
+    g_autofree char *wanted = title ? phrase_lower(title) : g_strdup(action->label);
+    if (action_opens_object(action))
+        console_say(console, ROLE_WARNING, "No %s%s%s: %s", action->label, name ? " of " : "",
+                    name ? name : "", why);
+    else
+        console_say(console, ROLE_WARNING, "Can't %s: %s", wanted, why);
+}
+
+/* What was typed was wrong: the same question again, with it and what is wrong. */
+static void ask_again(const Order *order, const char *problem)
+{
+    Order *again = order_new(order->console, order->action, g_array_ref(order->subjects));
+    again->value = g_strdup(order->value);
+    again->refusals = g_strdup("");
+    again->problem = g_strdup(problem);
+    ask_person(again);
+}
+
+static void on_reply(const json_t *result, const GError *error, gpointer user)
+{
+    Call *call = user;
+    Order *order = call->order;
+    Console *console = order->console;
+    console->pending -= console->pending > 0;
+    /* Nothing is left to tell when the console is going down. */
+    if (console->screen)
+        result_answer(order->result, call->node, call->name, result, error);
+    if (console->screen && error && order->action->field)
+        ask_again(order, error->message);
+    if (--order->waiting == 0)
+        order_free(order);
+    g_free(call->name);
+    g_free(call);
+}
+
+/* "web -test": one to add, one to remove. */
+static void add_tags(json_t *params, const char *typed)
+{
+    g_auto(GStrv) words = g_strsplit_set(typed, " ,", -1);
+    json_t *more = json_array(), *less = json_array();
+    for (char **word = words; *word; word++) {
+        const char *tag = *word + (**word == '-' || **word == '+');
+        if (*tag)
+            json_array_append_new(**word == '-' ? less : more, wire_string(tag));
+    }
+    json_object_set_new(params, "add_tags", more);
+    json_object_set_new(params, "remove_tags", less);
+}
+
+static json_t *make_params(const Order *order, const ModelObject *object)
+{
+    const Action *action = order->action;
+    json_t *params = action->params ? json_loads(action->params, 0, NULL) : NULL;
+    if (!params)
+        params = json_object();
+    /* An agent is asked about its own node, and needs no name for it. */
+    if (object && object->kind != OBJECT_NODE)
+        json_object_set_new(params, object->kind == OBJECT_TASK ? "task" : "guest",
+                            json_string(model_object_id(object)));
+    if (takes_several(action))
+        add_tags(params, order->value);
+    else if (action->field)
+        json_object_set_new(params, action->field, wire_string(order->value));
+    if (order->params)
+        (void)json_object_update(params, order->params);
+    if (object && wire_parameter_find(wire_method_find(action->method), "confirm"))
+        json_object_set_new(
+            params, "confirm",
+            wire_string(model_object_name(console_model(order->console), object)));
+    return params;
+}
+
+/* Consumes the order. */
+static void carry_out(Order *order)
+{
+    Console *console = order->console;
+    Cluster *cluster = console_cluster(console);
+    const ModelObject *only =
+        order->subjects->len == 1
+            ? subject_find(&g_array_index(order->subjects, Subject, 0), console_model(console))
+            : NULL;
+    order->waiting = 1; /* until all are sent */
+    g_autoptr(json_t) params = make_params(order, only);
+    order->result = result_begin(console, order->action->method, params, order->subjects->len,
+                                 only ? model_object_name(console_model(console), only) : NULL);
+    for (guint i = 0; i < order->subjects->len; i++) {
+        const Subject *subject = &g_array_index(order->subjects, Subject, i);
+        ModelObject *object = subject_find(subject, console_model(console));
+        if (!object) {
+            result_end(order->result, subject->id, "it is gone since it was chosen");
+            continue;
+        }
+        Call *call = g_new(Call, 1);
+        *call = (Call){order, g_strdup(model_object_name(console_model(console), object)),
+                       object->node};
+        order->waiting++;
+        console->pending++;
+        turn_ask(console, cluster, object->node, order->action->method,
+                 make_params(order, object), DEADLINE, on_reply, call);
+    }
+    if (--order->waiting == 0)
+        order_free(order);
+}
+
+static void on_consent(const char *const *answers, gpointer user)
+{
+    Order *order = g_steal_pointer((Order **)user);
+    if (!answers) {
+        console_say(order->console, ROLE_TEXT, "%s: nothing was done", order->action->label);
+        order_free(order);
+        return;
+    }
+    if (order->action->field) {
+        g_free(order->value);
+        order->value = g_strdup(answers[0]);
+    }
+    carry_out(order);
+}
+
+/* The question went away, maybe without an answer: the console ends. */
+static void free_held(gpointer user)
+{
+    g_clear_pointer((Order **)user, order_free);
+    g_free(user);
+}
+
+/* "vm/100 web1 on node1", one a line. */
+static void list_objects(const Order *order, GString *text)
+{
+    Model *model = console_model(order->console);
+    for (guint i = 0; i < order->subjects->len; i++) {
+        const Subject *subject = &g_array_index(order->subjects, Subject, i);
+        const ModelObject *object = subject_find(subject, model);
+        const ModelNode *node = model_node(model, object ? object->node : subject->node);
+        if (i == NAMED) {
+            g_string_append_printf(text, "\n  and %u more", order->subjects->len - i);
+            return;
+        }
+        g_string_append_printf(
+            text, "\n  %s %s on %s", subject->id,
+            object && object->kind == OBJECT_GUEST ? model_object_name(model, object) : "",
+            node ? node->name : "?");
+    }
+}
+
+static void ask_person(Order *order)
+{
+    const Action *action = order->action;
+    const char *word = order->word, *refusals = order->refusals;
+    guint hidden = order->hidden;
+    guint count = order->subjects->len;
+    const char *loss = action_loss(action, NULL);
+    g_autoptr(GString) text = g_string_new(order->problem ? order->problem : action->help);
+    g_autofree char *heading = action_title(action);
+    if (!order->problem) {
+        text->str[0] = g_ascii_toupper(text->str[0]);
+        g_string_append_c(text, '.');
+    }
+    if (loss)
+        g_string_append_printf(text, "\n%c%s.", g_ascii_toupper(*loss), loss + 1);
+    g_string_append_printf(text, "\n\nApplies to %u:", count);
+    list_objects(order, text);
+    if (hidden)
+        g_string_append_printf(text, "\n\n%u of them %s hidden by the filter.", hidden,
+                               hidden == 1 ? "is" : "are");
+    if (*refusals)
+        g_string_append_printf(text, "\n\nLeft out:%s", refusals);
+    if (order->paths->len)
+        g_string_append_printf(text, "\n%s", order->paths->str);
+    if (word)
+        g_string_append_printf(text, "\n\nType %s to confirm.", word);
+    g_autofree char *consent =
+        count == 1 ? g_strdup(action->label)
+                   : g_strdup_printf(
+                         "%s %u %ss", action->label, count,
+                         object_kind_name(g_array_index(order->subjects, Subject, 0).kind));
+    Order **held = g_memdup2(&order, sizeof order);
+    FormSetup form = {.title = heading,
+                      .text = text->str,
+                      .consent = consent,
+                      .word = word,
+                      .danger = action->danger != DANGER_NONE,
+                      .answer = on_consent,
+                      .user = held,
+                      .free_user = free_held};
+    if (word)
+        form.fields[form.count++] = (FormField){"Confirm", "", false};
+    else if (action->field)
+        form.fields[form.count++] = (FormField){action->prompt, order->value, false};
+    console_push(order->console, form_new(&form));
+}
+
+/* ---- which paths would go ---- */
+
+static void list_paths(GString *text, const char *what, const json_t *entries)
+{
+    size_t count = json_array_size(entries);
+    for (size_t i = 0; i < MIN(count, NAMED); i++) {
+        const json_t *entry = json_array_get(entries, i);
+        const char *why = wire_get_string(entry, "why", NULL);
+        g_string_append_printf(text, "\n%s %s%s%s", what, wire_get_string(entry, "path", "?"),
+                               why ? ": " : "", why ? why : "");
+    }
+    if (count > NAMED)
+        g_string_append_printf(text, "\n%s %u more", what, (guint)(count - NAMED));
+}
+
+static void on_removal(const json_t *result, const GError *error, gpointer user)
+{
+    Call *call = user;
+    Order *order = call->order;
+    Console *console = order->console;
+    console->pending -= console->pending > 0;
+    if (error)
+        g_string_append_printf(order->errors, "%s%s: %s", order->errors->len ? "\n" : "",
+                               call->name, error->message);
+    list_paths(order->paths, "Deleted:", json_object_get(result, "files"));
+    list_paths(order->paths, "Kept:", json_object_get(result, "kept"));
+    g_free(call->name);
+    g_free(call);
+    if (--order->waiting > 0)
+        return;
+    if (console->screen && order->errors->len)
+        console_show_error(console, order->action->label, order->errors->str);
+    if (console->screen && !order->errors->len)
+        ask_person(order);
+    else
+        order_free(order);
+}
+
+/* Asks the agents first, and the person then. */
+static void ask_removal(Order *order)
+{
+    Console *console = order->console;
+    Model *model = console_model(console);
+    order->waiting = order->subjects->len;
+    console_say(console, ROLE_TEXT, "%s: finding out what would go", order->action->label);
+    for (guint i = 0, count = order->subjects->len; i < count; i++) {
+        const Subject *subject = &g_array_index(order->subjects, Subject, i);
+        const ModelObject *object = subject_find(subject, model);
+        json_t *params =
+            order->action->params ? json_loads(order->action->params, 0, NULL) : NULL;
+        if (!params)
+            params = json_object();
+        json_object_set_new(params, "guest", json_string(model_object_id(object)));
+        Call *call = g_new(Call, 1);
+        *call = (Call){order, g_strdup(model_object_name(model, object)), object->node};
+        console->pending++;
+        (void)cluster_ask(console_cluster(console), object->node, order->action->removal,
+                          params, REMOVAL_DEADLINE, on_removal, call);
+    }
+}
+
+void console_act_on(Console *console, const Action *action, GArray *subjects, json_t *params)
+{
+    Order *order = order_new(console, action, subjects);
+    order->params = params;
+    carry_out(order);
+}
+
+static Order *make_order(Console *console, const Action *action, const GPtrArray *targets,
+                         GString *refusals)
+{
+    Order *order = order_new(console, action, g_array_new(FALSE, TRUE, sizeof(Subject)));
+    guint refused = 0;
+    for (guint i = 0; i < targets->len; i++) {
+        Model *model = console_model(console);
+        g_autofree char *why =
+            action_refusal(action, model, targets->pdata[i], console->options->readonly);
+        if (!why) {
+            Subject subject = {0};
+            subject_set(&subject, targets->pdata[i]);
+            g_array_append_val(order->subjects, subject);
+        } else if (refused++ < NAMED) {
+            g_string_append_printf(refusals, "\n  %s: %s", model_object_id(targets->pdata[i]),
+                                   why);
+        }
+    }
+    if (refused > NAMED)
+        g_string_append_printf(refusals, "\n  and %u more", refused - NAMED);
+    return order;
+}
+
+/* Of what will be hit, not of all that is marked. */
+static guint count_hidden(const Order *order)
+{
+    guint hidden = 0;
+    const View *view = console_view(order->console);
+    Table *table = view->class->table ? view->class->table(view->self) : NULL;
+    for (guint i = 0; table && i < order->subjects->len; i++) {
+        const Subject *subject = &g_array_index(order->subjects, Subject, i);
+        const ModelObject *object = subject_find(subject, console_model(order->console));
+        hidden += object && !table_shows(table, object);
+    }
+    return hidden;
+}
+
+void console_act(Console *console, const Action *action, GPtrArray *targets)
+{
+    g_autoptr(GString) refusals = g_string_new(NULL);
+    if (action->command == DO_MOVE)
+        console_move(console, action, targets);
+    else if (action->command == DO_FORM || action->command == DO_RUN)
+        console_fill_in(console, action, targets);
+    if (action->command != DO_NONE || targets->len == 0)
+        return;
+    Order *order = make_order(console, action, targets, refusals);
+    guint count = order->subjects->len;
+    if (count == 0) {
+        const ModelObject *only = targets->len == 1 ? targets->pdata[0] : NULL;
+        g_autofree char *why = only ? action_refusal(action, console_model(console), only,
+                                                     console->options->readonly)
+                                    : NULL;
+        if (why)
+            console_refuse(console, action, model_object_name(console_model(console), only),
+                           why);
+        else
+            console_show_error(console, action->label, g_strstrip(refusals->str));
+        order_free(order);
+        return;
+    }
+    if (action->field && !takes_several(action) && count > 1) {
+        console_say(console, ROLE_WARNING, "%s: one at a time", action->label);
+        order_free(order);
+        return;
+    }
+    /* One harmless thing is done at once; all else is asked. */
+    if (count == 1 && targets->len == 1 && !action_is_dangerous(action) && !action->field) {
+        carry_out(order);
+        return;
+    }
+    if (action_wants_name(action, NULL)) {
+        const Subject *first = &g_array_index(order->subjects, Subject, 0);
+        const ModelObject *object = subject_find(first, console_model(console));
+        order->word = count == 1 && object
+                          ? g_strdup(model_object_name(console_model(console), object))
+                          : g_strdup_printf("%.*s %u", (int)strcspn(action->label, " ,"),
+                                            action->label, count);
+    }
+    order->hidden = count_hidden(order);
+    order->refusals = g_strdup(refusals->str);
+    if (action->removal)
+        ask_removal(order);
+    else
+        ask_person(order);
+}

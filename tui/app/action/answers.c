@@ -1,0 +1,96 @@
+#include "tui/app/action/answers.h"
+
+#include "backend/wire/message.h"
+#include "tui/app/console_private.h"
+#include "tui/app/page/list_page.h"
+
+void answers_show_token(Console *console, const json_t *result)
+{
+    g_autoptr(Page) page = page_new(screen_glyphs(console->screen));
+    page_line(page, ROLE_WARNING, "Copy the token now: it is not shown again.");
+    page_section(page, NULL);
+    page_line(page, ROLE_TITLE, wire_get_string(result, "token", ""));
+    list_show_page(console, "New token", page);
+}
+
+void answers_show_key(Console *console, const json_t *result)
+{
+    g_autoptr(Page) page = page_new(screen_glyphs(console->screen));
+    g_auto(GStrv) lines = g_strsplit(wire_get_string(result, "file", ""), "\n", -1);
+    page_line(page, ROLE_WARNING,
+              "Keep this text outside the cluster: without it, the backups are lost with the "
+              "cluster.");
+    page_section(page, NULL);
+    for (char **line = lines; *line; line++)
+        page_line(page, ROLE_TEXT, *line);
+    list_show_page(console, "Key file", page);
+}
+
+void answers_show_pruned(Console *console, const json_t *result)
+{
+    static const char *const titles[] = {"Backup", "Name", "Stays", "Why", NULL};
+    g_autoptr(Page) page = page_new(screen_glyphs(console->screen));
+    PageTable *table = page_table_new(titles);
+    size_t index;
+    const json_t *backup;
+    json_array_foreach(json_object_get(result, "backups"), index, backup)
+    {
+        page_table_add(table, page_word(backup, "id"));
+        page_table_add(table, page_word(backup, "name"));
+        page_table_add(table, page_word(backup, "kept"));
+        page_table_add(table, page_word(backup, "why"));
+    }
+    page_table_put(page, table);
+    if (index > 0)
+        list_show_page(console, "What the rules keep", page);
+}
+
+guint answers_list_pruned(const json_t *preview, GString *text)
+{
+    const guint shown = 6; /* so that the dialog fits 24 lines */
+    g_autoptr(GString) lines = g_string_new(NULL);
+    guint count = 0;
+    size_t index;
+    const json_t *backup;
+    json_array_foreach(json_object_get(preview, "backups"), index, backup)
+    {
+        if (!wire_get_boolean(backup, "kept", TRUE) && count++ < shown)
+            g_string_append_printf(lines, "  %s  %s\n", wire_get_string(backup, "id", "?"),
+                                   wire_get_string(backup, "name", ""));
+    }
+    g_string_append_printf(text, "This deletes %u of %zu backups on storage %s:\n%s", count,
+                           index, wire_get_string(preview, "storage", "(default)"), lines->str);
+    if (count > shown)
+        g_string_append_printf(text, "  and %u more; the form's Preview lists all\n",
+                               count - shown);
+    return count;
+}
+
+void answers_show_report(Console *console, const json_t *result)
+{
+    g_autoptr(Page) page = page_new(screen_glyphs(console->screen));
+    const json_t *line, *lines = json_object_get(result, "report");
+    size_t index;
+    json_array_foreach(lines, index, line)
+        page_line(page, ROLE_TEXT, json_is_string(line) ? json_string_value(line) : "");
+    list_show_page(console, "Settings from the backup", page);
+}
+
+void answers_show_loss(Console *console, const json_t *result)
+{
+    static const char *const titles[] = {"Guest", "Name", "What", "On", "Why", NULL};
+    static const char *const members[] = {"id", "name", "outcome", "node", "reason"};
+    const json_t *node = json_array_get(json_object_get(result, "nodes"), 0);
+    g_autofree char *title =
+        g_strdup_printf("If %s is lost", wire_get_string(node, "node", "?"));
+    g_autoptr(Page) page = page_new(screen_glyphs(console->screen));
+    PageTable *table = page_table_new(titles);
+    page_fact(page, "Can be borne", wire_get_string(node, "borne", NULL));
+    page_line(page, ROLE_TEXT, wire_get_string(node, "reason", ""));
+    page_section(page, NULL);
+    JSON_EACH (guest, json_object_get(result, "guests"))
+        for (size_t i = 0; i < G_N_ELEMENTS(members); i++)
+            page_table_add(table, page_word(guest, members[i]));
+    page_table_put(page, table);
+    list_show_page(console, title, page);
+}

@@ -1,0 +1,458 @@
+#include "tui/app/action/background.h"
+
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "backend/base/text.h"
+#include "backend/wire/message.h"
+#include "tui/app/form/network_form.h"
+#include "tui/app/marks.h"
+#include "tui/model/parameter.h"
+#include "tui/prompt/ask.h"
+#include "tui/screen/edit.h"
+
+#include <errno.h>
+#include <glib-unix.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+enum { SAID_MAX = 1 << 16, LINE_MAX_BYTES = 8 << 20 /* a definition, as JSON */ };
+
+typedef struct {
+    Console *console;
+    char *title;
+    BackgroundEnd end;
+    gpointer user;
+    GPid pid; /* 0 once it has ended */
+    int socket;
+    guint reading, reaping, ticking; /* sources, or 0 */
+    GString *line;                   /* what has come of the next one */
+    GString *said;                   /* since the last question */
+    char *progress;  /* its last line that began with a carriage return, or NULL */
+    char *complaint; /* its error, or NULL */
+    Overlay *dialog; /* NULL: hidden */
+    char *question;  /* that the dialog puts; NULL: it only shows `said` */
+    gint64 deadline; /* monotonic: when no is the answer; 0: never */
+    bool marking;    /* the dialog is a list, which has no text */
+    bool declined;   /* the last answer was no */
+} Background;
+
+/* ---- words ---- */
+
+/* "--link0={link0}" is left out without a value; "{nodes}" may become several words. */
+static bool add_word(GPtrArray *argv, const char *word, const json_t *values, GError **error)
+{
+    const char *brace = strchr(word, '{');
+    if (!brace) {
+        g_ptr_array_add(argv, g_strdup(word));
+        return true;
+    }
+    g_autofree char *name = g_strndup(brace + 1, strcspn(brace + 1, "}"));
+    const json_t *value = json_object_get(values, name);
+    g_autofree char *text = wire_parameter_to_text(&(WireParameter){0}, value);
+    if (json_is_null(value))
+        return wire_fail(error, WIRE_ERROR_UNREACHABLE,
+                         "the node is reached only through another one: open the console on "
+                         "that node, or with -H and its name");
+    /* No shell comes between the form and the command. */
+    if (g_str_equal(name, "file") && text && g_str_has_prefix(text, "~/")) {
+        g_ptr_array_add(argv, g_build_filename(g_get_home_dir(), text + 2, NULL));
+        return true;
+    }
+    if (text && *text && brace > word)
+        g_ptr_array_add(argv, g_strdup_printf("%.*s%s", (int)(brace - word), word, text));
+    g_auto(GStrv) parts = !text || brace > word  ? NULL
+                          : json_is_array(value) ? g_strsplit_set(text, ", ", -1)
+                                                 : g_strsplit(text, "\n", 1);
+    for (char **part = parts; part && *part; part++) {
+        if (!wire_text_is_argument(*part, error))
+            return false;
+        if (**part)
+            g_ptr_array_add(argv, g_strdup(*part));
+    }
+    return true;
+}
+
+char **background_words(const Action *action, const json_t *params, const char *at,
+                        const char *member, const char *ssh_config, GError **error)
+{
+    g_autoptr(GPtrArray) argv = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(json_t) values = json_pack("{s:s?,s:s?}", "at", at, "member", member);
+    g_auto(GStrv) words = g_strsplit(action->params, " ", -1);
+    (void)json_object_update_missing(values, (json_t *)(gintptr)params);
+    g_ptr_array_add(argv, g_strdup("gantry"));
+    if (ssh_config) {
+        g_ptr_array_add(argv, g_strdup("-F"));
+        g_ptr_array_add(argv, g_strdup(ssh_config));
+    }
+    for (char **word = words; *word; word++)
+        if (!add_word(argv, *word, values, error))
+            return NULL;
+    g_autoptr(GPtrArray) more =
+        network_form_is(action->form) ? parameter_words(action->form, params, true) : NULL;
+    for (guint i = 0; more && i < more->len; i++) {
+        if (!wire_text_is_argument(more->pdata[i], error))
+            return NULL;
+        g_ptr_array_add(argv, g_strdup(more->pdata[i]));
+    }
+    g_ptr_array_add(argv, NULL);
+    return (char **)g_ptr_array_steal(argv, NULL);
+}
+
+/* ---- dialogs ---- */
+
+static void show_progress(Background *self);
+
+static char *text_of(const Background *self)
+{
+    g_autofree char *said = g_strchomp(g_strdup(self->said->str));
+    int left = (int)MAX((self->deadline - g_get_monotonic_time()) / G_USEC_PER_SEC, 0);
+    g_autofree char *until =
+        self->deadline ? g_strdup_printf(" Otherwise it is undone in %d s.", left) : NULL;
+    if (!self->question && *said && self->progress)
+        return g_strconcat(self->progress, "\n\n", said, NULL);
+    if (!self->question)
+        return g_strdup(*said ? said : self->progress ? self->progress : "Please wait.");
+    return g_strconcat(said, *said && *self->question ? "\n\n" : "", self->question, until,
+                       NULL);
+}
+
+static void refresh(const Background *self)
+{
+    g_autofree char *text = text_of(self);
+    if (self->dialog && !self->marking)
+        form_set_text(self->dialog, text);
+    console_changed(self->console);
+}
+
+/* Returns whether there was one. */
+static bool close_dialog(Background *self)
+{
+    const Overlay *dialog = g_steal_pointer(&self->dialog);
+    if (dialog)
+        console_remove(self->console, dialog);
+    return dialog != NULL;
+}
+
+/* Steals the answers: an array of strings, or null for none. */
+static void reply(Background *self, json_t *answers)
+{
+    char *line = json_dumps(answers, JSON_COMPACT | JSON_ENCODE_ANY);
+    /* It reads at once. If it has gone, its end will tell. */
+    if (line && io_write_text(self->socket, line))
+        (void)io_write_text(self->socket, "\n");
+    if (line)
+        explicit_bzero(line, strlen(line));
+    free(line);
+    json_decref(answers);
+    g_clear_handle_id(&self->ticking, g_source_remove);
+    g_clear_pointer(&self->question, g_free);
+    g_clear_pointer(&self->progress, g_free);
+    g_string_truncate(self->said, 0);
+    self->marking = false;
+    self->deadline = 0;
+    show_progress(self);
+}
+
+static void on_hidden(const char *const *answers, gpointer user)
+{
+    Background *self = user;
+    self->dialog = NULL;
+    console_say(self->console, ROLE_TEXT, "%s: this goes on in the background", self->title);
+}
+
+static void on_interrupted(gpointer user)
+{
+    Background *self = user;
+    self->dialog = NULL;
+    self->declined = true;
+    if (self->pid)
+        (void)kill(self->pid, SIGINT);
+}
+
+static void show_progress(Background *self)
+{
+    g_autofree char *text = text_of(self);
+    self->dialog = form_new(&(FormSetup){
+        .title = self->title,
+        .text = text,
+        .leave = "hide",
+        .other = {.key = K_CTRL('c'), .label = "give up", .chosen = on_interrupted},
+        .answer = on_hidden,
+        .user = self});
+    console_push(self->console, self->dialog);
+}
+
+static void on_answer(const char *const *answers, gpointer user)
+{
+    Background *self = user;
+    json_t *texts = json_array();
+    self->dialog = NULL;
+    self->declined = !answers;
+    for (const char *const *answer = answers; answer && *answer; answer++)
+        json_array_append_new(texts, wire_string(*answer));
+    if (!answers) {
+        json_decref(texts);
+        texts = json_null();
+    }
+    reply(self, texts);
+}
+
+static void on_change(gpointer user)
+{
+    Background *self = user;
+    self->dialog = NULL;
+    reply(self, json_pack("[s]", "change"));
+}
+
+static void on_marked(json_t *places, gpointer user)
+{
+    Background *self = user;
+    self->dialog = NULL;
+    self->declined = json_is_null(places);
+    reply(self, places);
+}
+
+static gboolean on_tick(gpointer user)
+{
+    Background *self = user;
+    refresh(self);
+    if (g_get_monotonic_time() < self->deadline)
+        return G_SOURCE_CONTINUE;
+    self->ticking = 0;
+    (void)close_dialog(self);
+    reply(self, json_null());
+    return G_SOURCE_REMOVE;
+}
+
+/* The editor has the terminal meanwhile; the other process keeps its connection up. */
+static void edit(Background *self, const json_t *question)
+{
+    g_autoptr(GError) error = NULL;
+    screen_lend(self->console->screen);
+    g_autofree char *text = edit_text(wire_get_string(question, "edit", ""),
+                                      wire_get_string(question, "name", "text"),
+                                      (gsize)wire_get_integer(question, "max", 0), &error);
+    screen_take_back(self->console->screen);
+    reply(self, text ? json_pack("[o]", wire_string(text))
+                     : json_pack("[n,o]", wire_string(error->message)));
+}
+
+static void put_question(Background *self, const json_t *question)
+{
+    const json_t *fields = json_object_get(question, "fields");
+    gint64 seconds = wire_get_integer(question, "seconds", 0);
+    bool watched = close_dialog(self);
+    if (json_object_get(question, "edit")) {
+        if (watched) /* else the editor would get keys that are meant for something else */
+            edit(self, question);
+        else
+            reply(self, json_pack("[n,s]", "nothing was changed"));
+        return;
+    }
+    self->marking = json_object_get(question, "marks") != NULL;
+    if (self->marking) {
+        self->dialog = marks_new(wire_get_string(question, "title", self->title),
+                                 json_object_get(question, "marks"), on_marked, self);
+        console_push(self->console, self->dialog);
+        return;
+    }
+    g_free(self->question);
+    self->question = g_strdup(wire_get_string(question, "text", ""));
+    self->deadline = seconds ? g_get_monotonic_time() + seconds * G_USEC_PER_SEC : 0;
+    if (seconds && !self->ticking)
+        self->ticking = g_timeout_add_seconds(1, on_tick, self);
+    g_autofree char *text = text_of(self);
+    FormSetup form = {.title = wire_get_string(question, "title", self->title),
+                      .text = text,
+                      .consent = fields ? "answer" : "yes",
+                      .difference = true,
+                      .uncalled = !watched,
+                      .count = (guint)MIN(json_array_size(fields), FORM_FIELDS_MAX),
+                      .answer = on_answer,
+                      .user = self};
+    if (wire_get_boolean(question, "change", FALSE)) {
+        form.other.key = 'c';
+        form.other.label = "change the plan";
+        form.other.chosen = on_change;
+    }
+    for (guint i = 0; i < form.count; i++)
+        form.fields[i] =
+            (FormField){wire_get_string(json_array_get(fields, i), "label", ""), NULL,
+                        !wire_get_boolean(json_array_get(fields, i), "echo", FALSE)};
+    self->dialog = form_new(&form);
+    console_push(self->console, self->dialog);
+}
+
+/* ---- the process ---- */
+
+static void take_line(Background *self, const char *line)
+{
+    g_autoptr(json_t) question =
+        *line == ASK_DIALOG_MARK ? json_loads(line + 1, 0, NULL) : NULL;
+    if (question && self->pid) {
+        put_question(self, question);
+        return;
+    }
+    if (*line == '\r') {
+        g_free(self->progress);
+        self->progress = g_strdup(line + 1);
+        refresh(self);
+        return;
+    }
+    if (g_str_has_prefix(line, "gantry: ")) {
+        line += strlen("gantry: ");
+        g_free(self->complaint);
+        self->complaint = g_strdup(line);
+    }
+    if (!question && (self->said->len || *line) && self->said->len < SAID_MAX)
+        g_string_append_printf(self->said, "%s\n", line);
+    refresh(self);
+}
+
+/* FALSE at the end of what it says. */
+static bool read_lines(Background *self)
+{
+    char piece[8192];
+    ssize_t size;
+    while ((size = recv(self->socket, piece, sizeof piece, MSG_DONTWAIT)) > 0) {
+        if (self->line->len < LINE_MAX_BYTES)
+            g_string_append_len(self->line, piece, size);
+        for (const char *end; (end = memchr(self->line->str, '\n', self->line->len));) {
+            g_autofree char *line = g_strndup(self->line->str, (gsize)(end - self->line->str));
+            g_string_erase(self->line, 0, end - self->line->str + 1);
+            take_line(self, line);
+        }
+    }
+    return size < 0 && (errno == EAGAIN || errno == EINTR);
+}
+
+static gboolean on_readable(int socket, GIOCondition condition, gpointer user)
+{
+    Background *self = user;
+    if (read_lines(self))
+        return G_SOURCE_CONTINUE;
+    self->reading = 0;
+    return G_SOURCE_REMOVE;
+}
+
+static void finish(Background *self, const GError *error)
+{
+    Console *console = self->console;
+    bool watched = close_dialog(self);
+    console->pending -= console->pending > 0;
+    console->background = g_slist_remove(console->background, self);
+    g_clear_handle_id(&self->reading, g_source_remove);
+    g_clear_handle_id(&self->reaping, g_source_remove);
+    g_clear_handle_id(&self->ticking, g_source_remove);
+    (void)close(self->socket);
+    self->end(g_strchomp(self->said->str), error, watched, self->user);
+    g_string_free(self->line, TRUE);
+    g_string_free(self->said, TRUE);
+    g_free(self->title);
+    g_free(self->progress);
+    g_free(self->complaint);
+    g_free(self->question);
+    g_free(self);
+}
+
+static void on_reaped(GPid pid, int status, gpointer user)
+{
+    Background *self = user;
+    g_autoptr(GError) error = NULL;
+    self->pid = 0;
+    self->reaping = 0;
+    (void)read_lines(self);
+    if (status != 0)
+        wire_error_set(&error, self->declined ? WIRE_ERROR_CANCELLED : WIRE_ERROR_FAILED, "%s",
+                       self->complaint ? self->complaint : "it has ended without saying why");
+    finish(self, error);
+}
+
+void background_end_all(Console *console)
+{
+    while (console->background) {
+        Background *self = console->background->data;
+        (void)kill(self->pid, SIGHUP);
+        self->dialog = NULL;
+        finish(self, NULL);
+    }
+}
+
+/* Without the terminal, nothing that it starts can write over the console. */
+static void leave_terminal(gpointer unused)
+{
+    (void)setsid();
+}
+
+static bool spawn(char **argv, int socket, GPid *pid, GError **error)
+{
+    /* The file may have been replaced since: what runs is what is meant. */
+    g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+    g_strv_builder_add(builder, "/proc/self/exe");
+    g_strv_builder_addv(builder, (const char **)(gintptr)argv);
+    g_auto(GStrv) words = g_strv_builder_end(builder);
+    g_auto(GStrv) environment =
+        g_environ_setenv(g_get_environ(), ASK_DIALOG_VARIABLE, "1", TRUE);
+    return g_spawn_async_with_fds(NULL, words, environment,
+                                  G_SPAWN_DO_NOT_REAP_CHILD | G_SPAWN_FILE_AND_ARGV_ZERO,
+                                  leave_terminal, NULL, pid, socket, socket, socket, error);
+}
+
+static char *target_of(const Console *console, guint node)
+{
+    return model_node(console_model(console), node)
+               ? cluster_target(console_cluster(console), node)
+               : NULL;
+}
+
+/* A VM's screen is drawn by a program too, but that one needs a terminal. */
+static void open_pane(Console *console, const BackgroundRun *run, char *const *argv)
+{
+    g_autofree char *title = g_strdup_printf("screen of %s", run->name);
+    console_open_command(console, title, argv);
+    run->end(NULL, NULL, false, run->user);
+}
+
+bool background_start(Console *console, const BackgroundRun *run, GError **error)
+{
+    int pair[2];
+    GPid pid = 0;
+    g_autofree char *at = target_of(console, run->at),
+                    *member = target_of(console, run->member);
+    g_autofree char *label = action_title(run->action);
+    g_auto(GStrv) argv = background_words(run->action, run->params, at, member,
+                                          console->options->ssh_config, error);
+    if (!argv)
+        return false;
+    if (run->action->needs & RUN_IN_PANE) {
+        open_pane(console, run, argv);
+        return true;
+    }
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
+        return wire_fail(error, WIRE_ERROR_FAILED, "%s", g_strerror(errno));
+    bool started = spawn(argv, pair[1], &pid, error);
+    (void)close(pair[1]);
+    if (!started) {
+        (void)close(pair[0]);
+        return false;
+    }
+    Background *self = g_new(Background, 1);
+    *self = (Background){.console = console,
+                         .title = g_strconcat(label, run->name ? ": " : NULL, run->name, NULL),
+                         .end = run->end,
+                         .user = run->user,
+                         .pid = pid,
+                         .socket = pair[0],
+                         .line = g_string_new(NULL),
+                         .said = g_string_new(NULL)};
+    self->reading =
+        g_unix_fd_add(self->socket, G_IO_IN | G_IO_HUP | G_IO_ERR, on_readable, self);
+    self->reaping = g_child_watch_add(pid, on_reaped, self);
+    console->background = g_slist_prepend(console->background, self);
+    console->pending++;
+    show_progress(self);
+    return true;
+}

@@ -1,0 +1,556 @@
+/* From an action to the call of an agent: see asking.h.
+ *
+ * A mistake never costs what was typed. When the agent refuses the call, or its task fails, the
+ * form comes back with the reason. If the person has gone on to something else by then, the
+ * console keeps the form as its draft, and the same action on the same object opens it again.
+ */
+#include "tui/app/action/call.h"
+
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+#include "backend/wire/phrase.h"
+#include "backend/wire/task.h"
+#include "tui/app/action/asking.h"
+#include "tui/app/action/background.h"
+#include "tui/app/action/results.h"
+#include "tui/app/action/turn.h"
+
+#include <string.h>
+
+enum { HELD_KEYS_MAX = 16384 };
+
+#define KEPT ". The form has kept what you typed"
+
+Asking *asking_new(Console *console, const Action *action, const ModelNode *node)
+{
+    Asking *asking = g_new(Asking, 1);
+    *asking = (Asking){.console = console,
+                       .action = action,
+                       .cluster = console_cluster(console),
+                       .node = g_strdup(node->name),
+                       .only = g_strdup(action->only),
+                       .given = json_object(),
+                       .preset = json_object(),
+                       .offers = json_object(),
+                       .known = json_object()};
+    if (action->command == DO_RUN && action->needs & RUN_ON_NODE)
+        json_object_set_new(asking->given, "node", wire_string(node->name));
+    else if (action->command != DO_RUN && action->params)
+        (void)json_object_update_new(asking->given, json_loads(action->params, 0, NULL));
+    return asking;
+}
+
+void asking_free(gpointer data)
+{
+    Asking *asking = data;
+    json_t *objects[] = {asking->given,   asking->preset,   asking->facts, asking->now,
+                         asking->running, asking->offers,   asking->known, asking->typed,
+                         asking->params,  asking->snapshots};
+    char *texts[] = {asking->node, asking->about, asking->name,  asking->notice,
+                     asking->loss, asking->only,  asking->lacks, asking->placed};
+    for (size_t i = 0; i < G_N_ELEMENTS(objects); i++)
+        json_decref(objects[i]);
+    for (size_t i = 0; i < G_N_ELEMENTS(texts); i++)
+        g_free(texts[i]);
+    g_clear_error(&asking->problem);
+    g_clear_pointer(&asking->held, g_array_unref);
+    g_clear_pointer(&asking->subjects, g_array_unref);
+    g_clear_pointer(&asking->previous, asking_free);
+    g_free(asking);
+}
+
+Asking **asking_box(Asking *asking)
+{
+    Asking **box = g_new(Asking *, 1);
+    *box = asking;
+    return box;
+}
+
+void asking_box_free(gpointer box)
+{
+    g_clear_pointer((Asking **)box, asking_free);
+    g_free(box);
+}
+
+void console_drop_draft(Console *console)
+{
+    g_clear_pointer(&console->draft, asking_free);
+}
+
+const ModelNode *asking_node(const Asking *asking)
+{
+    return model_node_by_name(cluster_model(asking->cluster), asking->node);
+}
+
+/* An index that no node has is answered with an error. */
+static guint callee_of(const Asking *asking)
+{
+    const ModelNode *node = asking_node(asking);
+    if (asking->action->needs & RUN_BY_MEMBER)
+        node = action_member(cluster_model(asking->cluster),
+                             asking->action->needs & RUN_ON_NODE ? node : NULL);
+    return node ? node->base.node : MODEL_NODES_MAX;
+}
+
+void asking_ask(Asking *asking, const char *method, json_t *params, RpcReply reply,
+                gpointer user)
+{
+    asking->console->pending++;
+    turn_ask(asking->console, asking->cluster, callee_of(asking), method, params,
+             ASKING_DEADLINE, reply, user);
+}
+
+void asking_answered(const Asking *asking)
+{
+    asking->console->pending -= asking->console->pending > 0;
+}
+
+/* ---- keys that come before their dialog ---- */
+
+void asking_hold_keys(Asking *asking)
+{
+    if (!asking->held)
+        asking->held = g_array_new(FALSE, FALSE, sizeof(Key));
+    asking->console->opening = asking;
+}
+
+GArray *asking_release_keys(Asking *asking)
+{
+    Console *console = asking->console;
+    if (console->opening != asking)
+        return NULL;
+    console->opening = NULL;
+    return console->screen ? g_steal_pointer(&asking->held) : NULL;
+}
+
+bool console_hold_key(Console *console, Key key)
+{
+    Asking *asking = console->opening;
+    if (!asking || console->overlays->len > 0 || key == K_CTRL('z'))
+        return false;
+    if (key == K_ESC || key == K_CTRL('c')) {
+        console->opening = NULL;
+        if (!form_fall_back(asking, "no answer has come"))
+            console_say(console, ROLE_TEXT, "%s: nothing was done", asking->action->label);
+        return true;
+    }
+    /* If no form opens, the rest of a paste must still not reach the table of keys. */
+    if (key == K_PASTE_BEGIN || key == K_PASTE_END)
+        console->pasting = key == K_PASTE_BEGIN;
+    if (key != K_MOUSE && (asking->held->len < HELD_KEYS_MAX || key == K_PASTE_END))
+        g_array_append_val(asking->held, key);
+    console_say(console, ROLE_TEXT, "The form waits for %s. Esc gives up.", asking->node);
+    return true;
+}
+
+/* ---- the call, and what came of it ---- */
+
+static void keep_as_draft(Asking *asking)
+{
+    console_drop_draft(asking->console);
+    asking->console->draft = asking;
+}
+
+/* A form that came back under somebody's fingers would take keys that are meant for something
+ * else. */
+static bool can_come_back(const Asking *asking)
+{
+    const Console *console = asking->console;
+    return asking->typed && console->last_key <= asking->submitted && !console->overlays->len &&
+           !console->opening && asking->cluster == console_cluster(console);
+}
+
+/* Takes both over. */
+static void come_back(Asking *asking, GError *problem)
+{
+    g_clear_error(&asking->problem);
+    asking->problem = problem;
+    if (!asking->typed)
+        asking_free(asking);
+    else if (!can_come_back(asking))
+        keep_as_draft(asking);
+    else if (json_object_get(asking->given, "digest")) /* the guest may have changed */
+        form_open(asking);
+    else
+        form_show(asking);
+}
+
+static void on_task_end(const json_t *task, const GError *error, gpointer user)
+{
+    Asking *asking = user;
+    GError *problem = NULL;
+    if (asking->console->screen && error) { /* it may still end well, so the form stays away */
+        wire_error_set(
+            &asking->problem, WIRE_ERROR_FAILED,
+            "the connection was lost while the task ran: see whether the task has failed");
+        keep_as_draft(asking);
+    } else if (asking->console->screen && task_state_of(task) == TASK_FAILED) {
+        wire_error_set_field(&problem, WIRE_ERROR_FAILED, wire_get_string(task, "field", NULL),
+                             "%s", wire_get_string(task, "error", "the task failed"));
+        come_back(asking, problem);
+    } else {
+        asking_free(asking);
+    }
+}
+
+static void on_reply(const json_t *answer, const GError *error, gpointer user)
+{
+    Asking *asking = user;
+    Console *console = asking->console;
+    const Action *action = asking->action;
+    const char *task = wire_get_string(answer, "task", NULL);
+    bool keeps = json_object_size(asking->typed) > 0;
+    asking_answered(asking);
+    g_clear_error(&asking->problem);
+    if (!console->screen) { /* the console is going down */
+        asking_free(asking);
+        return;
+    }
+    if (!error || !can_come_back(asking)) {
+        Result *result = result_begin(console, action->method, asking->params, 1, asking->name);
+        result_advise(result, keeps ? KEPT : NULL);
+        result_answer(result, callee_of(asking), asking->name, answer, error);
+    }
+    if (!error && action->shows)
+        action->shows(console, answer);
+    if (error)
+        come_back(asking, g_error_copy(error));
+    else if (task && keeps)
+        (void)cluster_ask(asking->cluster, callee_of(asking), "task.wait",
+                          json_pack("{s:s}", "task", task), 0, on_task_end, asking);
+    else
+        asking_free(asking);
+}
+
+static void on_steps_end(const char *outcome, const GError *error, bool watched, gpointer user)
+{
+    Asking *asking = user;
+    Console *console = asking->console;
+    g_autofree char *title = action_title(asking->action);
+    if (watched)
+        asking->submitted = g_get_monotonic_time();
+    if (!console->screen || (!outcome && !error)) {
+        asking_free(asking);
+    } else if (!error) {
+        g_autofree char *phrase = phrase_outcome(
+            &(PhraseFacts){asking->action->method, asking->name, asking->params});
+        /* A single word is for scripts: the id of what was made. */
+        console_say(console, ROLE_TEXT, "%s",
+                    asking->action->outcome ? asking->action->outcome
+                    : strchr(outcome, ' ')  ? outcome
+                                            : phrase);
+        asking_free(asking);
+    } else if (wire_error_code(error) == WIRE_ERROR_CANCELLED) {
+        console_say(console, ROLE_WARNING, "%s: %s", title, error->message);
+        asking->submitted = 0; /* the person has said no, and need not see the form again */
+        come_back(asking, NULL);
+    } else {
+        if (watched && !asking->typed)
+            console_show_error(console, title, error->message);
+        if (!can_come_back(asking))
+            console_say(console, ROLE_ERROR, "Can't %s: %s", asking->action->label,
+                        error->message);
+        come_back(asking, g_error_copy(error));
+    }
+}
+
+static void run_steps(Asking *asking)
+{
+    GError *error = NULL;
+    const ModelNode *at = asking_node(asking);
+    BackgroundRun run = {.action = asking->action,
+                         .params = asking->params,
+                         .at = at ? at->base.node : MODEL_NODES_MAX,
+                         .member = callee_of(asking),
+                         .name = asking->name,
+                         .end = on_steps_end,
+                         .user = asking};
+    if (background_start(asking->console, &run, &error))
+        return;
+    on_steps_end(NULL, error, true, asking);
+    g_error_free(error);
+}
+
+/* A page gives what its row has, whether the method takes it or not. */
+json_t *asking_method_params(const Asking *asking)
+{
+    json_t *params = json_object();
+    for (const WireParameter *row = wire_method_find(asking->action->method)->parameters;
+         row && row->name; row++)
+        (void)json_object_set(params, row->name, json_object_get(asking->params, row->name));
+    return params;
+}
+
+void asking_send(Asking *asking)
+{
+    asking->submitted = g_get_monotonic_time();
+    if (action_has_steps(asking->action)) {
+        run_steps(asking);
+    } else if (asking->subjects) {
+        json_t *params = asking_method_params(asking);
+        (void)json_object_del(params, "guest");
+        console_act_on(asking->console, asking->action, g_steal_pointer(&asking->subjects),
+                       params);
+        asking_free(asking);
+    } else {
+        asking_ask(asking, asking->action->method, asking_method_params(asking), on_reply,
+                   asking);
+    }
+}
+
+void asking_submit(Asking *asking, json_t *params)
+{
+    json_decref(asking->params);
+    asking->params = params;
+    if (!params) {
+        console_say(asking->console, ROLE_TEXT, "%s: nothing was done", asking->action->label);
+        asking_free(asking);
+        return;
+    }
+    (void)json_object_update(params, asking->given);
+    offers_complete(asking, params);
+    confirm_and_send(asking);
+}
+
+/* ---- the beginning ---- */
+
+/* What the rows' `when` may ask about a guest. */
+static json_t *facts_of(const ModelGuest *guest)
+{
+    const char *type = guest_kind_name(guest->kind);
+    bool runs = guest->state == GUEST_STATE_RUNNING || guest->state == GUEST_STATE_PAUSED;
+    return json_pack("{s:s,s:s,s:s}", "type", type, "state", guest_state_name(guest->state),
+                     "running", runs ? type : "");
+}
+
+static void take_object(Asking *asking, const ModelObject *object)
+{
+    const char *id = model_object_id(object);
+    bool guest = object->kind == OBJECT_GUEST;
+    asking->name = g_strdup(model_object_name(console_model(asking->console), object));
+    asking->about = guest ? g_strdup_printf("%s %s", id, asking->name)
+                          : g_strdup_printf("%s of %s", id, asking->node);
+    json_object_set_new(asking->given, guest ? "guest" : "network", wire_string(id));
+    if (guest)
+        asking->facts = facts_of((const ModelGuest *)object);
+}
+
+/* Two backups or disks of a guest have the same title, and differ only in what is given. */
+static bool is_given_to(const Asking *draft, json_t *given)
+{
+    const char *name;
+    json_t *value;
+    json_object_foreach(given, name, value)
+    {
+        if (!json_equal(value, json_object_get(draft->given, name)))
+            return false;
+    }
+    return true;
+}
+
+static bool continues_draft(const Asking *asking, const Asking *draft)
+{
+    return draft && draft->action == asking->action && draft->cluster == asking->cluster &&
+           is_given_to(draft, asking->given) && g_strcmp0(draft->about, asking->about) == 0 &&
+           g_strcmp0(draft->only, asking->only) == 0 && strcmp(draft->node, asking->node) == 0;
+}
+
+/* A form without a field is left out where a question follows it anyway. */
+static void begin(Asking *asking)
+{
+    const Action *action = asking->action;
+    Asking *draft = asking->console->draft;
+    if (continues_draft(asking, draft)) {
+        asking->typed = g_steal_pointer(&draft->typed);
+        asking->problem = g_steal_pointer(&draft->problem);
+        console_drop_draft(asking->console);
+    }
+    if (action_has_form(action) && (form_asks_anything(asking) || !action_is_dangerous(action)))
+        form_open(asking);
+    else
+        asking_submit(asking, json_object());
+}
+
+static bool refuse(Console *console, const Action *action, const char *why)
+{
+    if (why)
+        console_refuse(console, action, NULL, why);
+    return why != NULL;
+}
+
+static const ModelObject *first_of(const GPtrArray *targets, ObjectKind kind)
+{
+    const ModelObject *first = targets->len ? targets->pdata[0] : NULL;
+    return first && first->kind == kind ? first : NULL;
+}
+
+/* The guest or link that it is about; NULL where it is about none, or none is chosen. */
+static const ModelObject *object_of(const Action *action, const GPtrArray *targets)
+{
+    return action->where & ON_GUEST      ? first_of(targets, OBJECT_GUEST)
+           : action->needs & RUN_ON_LINK ? first_of(targets, OBJECT_LINK)
+                                         : NULL;
+}
+
+/* NULL: the person is to say which. */
+static const ModelNode *node_of(Console *console, const Action *action,
+                                const GPtrArray *targets)
+{
+    const Model *model = console_model(console);
+    const GPtrArray *nodes = model_objects(model, OBJECT_NODE);
+    const ModelObject *first = targets->len ? targets->pdata[0] : NULL;
+    if (!(action->needs & RUN_ON_NODE) && !(action->where & ON_GUEST))
+        return action_member(model, NULL);
+    if (first && (action->command != DO_RUN || first->kind == OBJECT_NODE ||
+                  action->where & 1u << first->kind))
+        return model_node(model, first->node);
+    if (action->command != DO_RUN)
+        return action_member(model, NULL);
+    return nodes->len == 1 ? nodes->pdata[0] : NULL;
+}
+
+char *console_run_refusal(Console *console, const Action *action, const GPtrArray *targets)
+{
+    const ModelObject *object = object_of(action, targets);
+    const ModelNode *node = node_of(console, action, targets);
+    if (!object && (action->where & ON_GUEST || action->needs & RUN_ON_LINK))
+        return g_strdup(action->needs & RUN_ON_LINK ? "no network interface is chosen"
+                                                    : "no guest is chosen");
+    if (object && action->needs & RUN_SEVERAL)
+        return action_refusal_of_all(action, console_model(console), targets,
+                                     console->options->readonly);
+    if (!object && node && action->needs & RUN_ON_NODE)
+        object = &node->base;
+    return action_refusal(action, console_model(console), object, console->options->readonly);
+}
+
+typedef struct {
+    Console *console;
+    const Action *action;
+} NodeChoice;
+
+static GPtrArray *node_items(const char *typed, gpointer user)
+{
+    const NodeChoice *choice = user;
+    const Model *model = console_model(choice->console);
+    const GPtrArray *nodes = model_objects(model, OBJECT_NODE);
+    GPtrArray *items = picker_items_new();
+    for (guint i = 0; i < nodes->len; i++) {
+        const ModelNode *node = nodes->pdata[i];
+        PickerItem *item = picker_add(items, (int)node->base.node, node->name,
+                                      node->cluster ? node->cluster : "in no cluster");
+        item->refusal = action_refusal(choice->action, model, &node->base,
+                                       choice->console->options->readonly);
+    }
+    return items;
+}
+
+static bool node_picked(PickerWhat what, const PickerItem *item, gpointer user)
+{
+    const NodeChoice *choice = user;
+    if (what != PICKER_CHOSEN || !item)
+        return true;
+    if (refuse(choice->console, choice->action, item->refusal))
+        return false;
+    console_call(choice->console, choice->action, &(ActionCall){.node = (guint)item->id});
+    return true;
+}
+
+static void choose_node(Console *console, const Action *action)
+{
+    g_autofree char *label = action_title(action);
+    g_autofree char *title = g_strdup_printf("%s: which node", label);
+    NodeChoice choice = {console, action};
+    console_push(console, picker_new(&(PickerSetup){.title = title,
+                                                    .items = node_items,
+                                                    .picked = node_picked,
+                                                    .user = g_memdup2(&choice, sizeof choice),
+                                                    .free_user = g_free}));
+}
+
+/* The cluster chooses the node, unless one is selected or a draft has one. */
+static bool begin_placed(Console *console, const Action *action, const GPtrArray *targets)
+{
+    const ModelNode *member = action_member(console_model(console), NULL);
+    const Asking *draft = console->draft;
+    if (!action->places || !member || !member->cluster || first_of(targets, OBJECT_NODE) ||
+        first_of(targets, OBJECT_STORAGE) || first_of(targets, OBJECT_LINK))
+        return false;
+    const ModelNode *drafted =
+        draft && draft->action == action && draft->cluster == console_cluster(console)
+            ? asking_node(draft)
+            : NULL;
+    g_autofree char *why =
+        action_refusal(action, console_model(console), &(drafted ? drafted : member)->base,
+                       console->options->readonly);
+    if (!refuse(console, action, why))
+        (drafted ? begin
+                 : form_open_placed)(asking_new(console, action, drafted ? drafted : member));
+    return true;
+}
+
+void console_fill_in(Console *console, const Action *action, const GPtrArray *targets)
+{
+    if (begin_placed(console, action, targets))
+        return;
+    const ModelObject *object = object_of(action, targets);
+    const ModelNode *node = node_of(console, action, targets);
+    bool several = targets->len > 1 &&
+                   (object || (action->command == DO_RUN && action->needs & RUN_ON_NODE &&
+                               first_of(targets, OBJECT_NODE)));
+    g_autofree char *why = several && !(action->needs & RUN_SEVERAL)
+                               ? g_strdup("one at a time")
+                               : console_run_refusal(console, action, targets);
+    if (refuse(console, action, why))
+        return;
+    if (!node) {
+        choose_node(console, action);
+        return;
+    }
+    Asking *asking = asking_new(console, action, node);
+    if (object)
+        take_object(asking, object);
+    if (several) {
+        asking->subjects = subjects_from(targets);
+        g_free(asking->about);
+        asking->about = g_strdup_printf("%u guests", targets->len);
+    }
+    begin(asking);
+}
+
+void console_call(Console *console, const Action *action, const ActionCall *call)
+{
+    const Model *model = console_model(console);
+    g_autoptr(json_t) given = call->given;
+    g_autoptr(json_t) now = call->now;
+    g_autoptr(json_t) preset = call->preset;
+    const char *id = wire_get_string(given, "guest", NULL);
+    const ModelGuest *guest = id ? model_find_guest(model, id) : NULL;
+    const ModelNode *node = guest                         ? model_node(model, guest->base.node)
+                            : call->node == CALL_ANY_NODE ? action_member(model, NULL)
+                                                          : model_node(model, call->node);
+    /* What is stored about a guest can be changed while its node is lost. */
+    if (guest && node && node->connection != MODEL_CONNECTION_UP &&
+        !(action->where & ON_GUEST) && wire_method_find(action->method)->stored)
+        node = action_member(model, NULL);
+    g_autofree char *why =
+        action_refusal_of_call(action, model, node, guest, console->options->readonly);
+    if (refuse(console, action, why) || !node)
+        return;
+    Asking *asking = asking_new(console, action, node);
+    (void)json_object_update(asking->given, given);
+    (void)json_object_update(asking->preset, preset);
+    asking->now = json_incref(now);
+    asking->loss = g_strdup(call->loss);
+    if (call->only) {
+        g_free(asking->only);
+        asking->only = g_strdup(call->only);
+    }
+    if (guest) {
+        take_object(asking, &guest->base);
+    } else {
+        asking->name = g_strdup(call->name);
+        asking->about = g_strdup(call->name);
+    }
+    begin(asking);
+}

@@ -1,0 +1,250 @@
+/* The question before an action that loses data or takes something away. What is lost comes
+ * from the method's row, from the page, and for a rollback from the node's plan. */
+#include "tui/app/action/asking.h"
+
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+#include "backend/wire/phrase.h"
+#include "tui/app/action/call.h"
+
+#include <string.h>
+
+static const ModelGuest *guest_of(const Asking *asking, const char *parameter)
+{
+    const char *id = wire_get_string(asking->params, parameter, NULL);
+    return id ? model_find_guest(cluster_model(asking->cluster), id) : NULL;
+}
+
+/* The name of what is lost; borrowed. */
+static const char *word_of(const Asking *asking)
+{
+    const char *parameter = asking->action->confirms;
+    const ModelGuest *guest = parameter ? guest_of(asking, parameter) : NULL;
+    const char *word = parameter ? wire_get_string(asking->params, parameter, NULL) : NULL;
+    return guest && guest->name ? guest->name
+           : word               ? word
+           : asking->name       ? asking->name
+                                : asking->node;
+}
+
+static void on_answer(const char *const *answers, gpointer user)
+{
+    Asking *asking = g_steal_pointer((Asking **)user);
+    if (!answers && json_object_size(asking->typed) > 0) {
+        form_show(asking);
+    } else if (!answers) {
+        asking_submit(asking, NULL);
+    } else {
+        if (answers[0] && !json_object_get(asking->params, "confirm"))
+            json_object_set_new(asking->params, "confirm", wire_string(answers[0]));
+        asking_send(asking);
+    }
+}
+
+static void on_clone(gpointer user)
+{
+    const Asking *asking = *(Asking **)user;
+    console_call(
+        asking->console, action_find("guest.clone"),
+        &(ActionCall){
+            .node = CALL_ANY_NODE,
+            .given = json_pack("{s:O}", "guest", json_object_get(asking->params, "guest")),
+            .preset =
+                json_pack("{s:O}", "snapshot", json_object_get(asking->params, "snapshot"))});
+}
+
+static void add_sentence(GString *text, const char *words)
+{
+    if (!words || !*words)
+        return;
+    gsize begins = text->len;
+    g_string_append_printf(text, "%s%s\n", words, g_str_has_suffix(words, ".") ? "" : ".");
+    text->str[begins] = g_ascii_toupper(text->str[begins]);
+}
+
+static void ask(Asking *asking, const char *before, const char *after)
+{
+    const Action *action = asking->action;
+    bool typed = action_wants_name(action, asking->params);
+    const char *loss = action_loss(action, asking->params);
+    g_autofree char *phrase =
+        phrase_title(&(PhraseFacts){action->method, asking->name, asking->params});
+    g_autofree char *title = g_strconcat(phrase, "?", NULL), *button = action_button(action);
+    g_autofree char *consent = g_ascii_strdown(button, -1);
+    g_autoptr(GString) text = g_string_new(before);
+    if (asking->loss)
+        g_string_append_printf(text, "%s\n", asking->loss);
+    add_sentence(text, loss ? loss : action->help);
+    g_string_append(text, after);
+    if (typed)
+        g_string_append_printf(text, "\nType %s to %s.", word_of(asking), consent);
+    FormSetup form = {.title = title,
+                      .text = text->str,
+                      .consent = consent,
+                      .word = typed ? word_of(asking) : NULL,
+                      .danger = true,
+                      .fields = {{"Name"}},
+                      .count = typed,
+                      .answer = on_answer,
+                      .user = asking_box(asking),
+                      .free_user = asking_box_free};
+    if (action->plan) {
+        form.other.key = K_CTRL('n');
+        form.other.text = "Or: Ctrl-N makes a new guest from the snapshot, and loses nothing.";
+        form.other.label = "new guest";
+        form.other.chosen = on_clone;
+    }
+    g_clear_pointer(&asking->console->message, g_free);
+    console_push(asking->console, form_new(&form));
+}
+
+/* ---- a rollback ---- */
+
+/* "6 days", to be g_freed. */
+static char *age_of(double created)
+{
+    static const struct {
+        const char *name;
+        gint64 seconds;
+    } units[] = {{"day", 86400}, {"hour", 3600}, {"minute", 60}};
+    gint64 age = g_get_real_time() / G_USEC_PER_SEC - (gint64)created;
+    for (size_t i = 0; i < G_N_ELEMENTS(units); i++) {
+        int count = (int)(age / units[i].seconds);
+        if (count > 0)
+            return g_strdup_printf("%d %s%s", count, units[i].name, count == 1 ? "" : "s");
+    }
+    return g_strdup("less than a minute");
+}
+
+static const json_t *find_snapshot(const Asking *asking)
+{
+    size_t index;
+    const json_t *one;
+    json_array_foreach(asking->snapshots, index, one)
+    {
+        if (json_equal(json_object_get(one, "name"),
+                       json_object_get(asking->params, "snapshot")))
+            return one;
+    }
+    return NULL;
+}
+
+static void tell_plan(const Asking *asking, const json_t *plan, GString *text)
+{
+    const ModelGuest *guest = guest_of(asking, "guest");
+    const json_t *discards = json_object_get(plan, "discards"), *one;
+    size_t index, count = json_array_size(discards);
+    if (guest && (guest->state == GUEST_STATE_RUNNING || guest->state == GUEST_STATE_PAUSED))
+        g_string_append_printf(text, "%s is running: it will be stopped and started again.\n",
+                               asking->name);
+    if (count)
+        g_string_append_printf(
+            text, "Its storage is ZFS, so %zu newer snapshot%s will be deleted:", count,
+            count == 1 ? "" : "s");
+    json_array_foreach(discards, index, one)
+    {
+        g_string_append_printf(text, " %s%s",
+                               json_is_string(one) ? json_string_value(one) : "?",
+                               index + 1 < count ? "," : ".\n");
+    }
+    json_array_foreach(json_object_get(plan, "warnings"), index, one)
+    {
+        if (json_is_string(one))
+            g_string_append_printf(text, "Warning: %s\n", json_string_value(one));
+    }
+}
+
+/* Keys that came meanwhile are dropped: nobody agrees to what they have not seen. An older
+ * agent has no plan, and refuses by itself what would delete snapshots. */
+static void on_plan(const json_t *plan, const GError *error, gpointer user)
+{
+    Asking *asking = user;
+    asking_answered(asking);
+    g_autoptr(GArray) held = asking_release_keys(asking);
+    bool refused = error && wire_error_code(error) != WIRE_ERROR_METHOD;
+    if (held && refused)
+        console_refuse(asking->console, asking->action, asking->name, error->message);
+    if (!held || refused) {
+        asking_free(asking);
+        return;
+    }
+    const json_t *created = json_object_get(find_snapshot(asking), "created");
+    g_autofree char *age = json_is_number(created) ? age_of(json_number_value(created)) : NULL;
+    g_autofree char *before = age ? g_strdup_printf("The snapshot is %s old.\n", age) : NULL;
+    g_autoptr(GString) after = g_string_new(NULL);
+    tell_plan(asking, plan, after);
+    if (json_array_size(json_object_get(plan, "discards")))
+        json_object_set_new(asking->params, "discard_newer", json_true());
+    ask(asking, before, after->str);
+}
+
+static void on_snapshots(const json_t *result, const GError *error, gpointer user)
+{
+    Asking *asking = user;
+    asking_answered(asking);
+    if (!asking->console->screen || asking->console->opening != asking) {
+        asking_free(asking);
+        return;
+    }
+    json_decref(asking->snapshots);
+    asking->snapshots = json_incref(json_object_get(result, "snapshots"));
+    asking_ask(asking, asking->action->plan,
+               json_pack("{s:O*,s:O*}", "guest", json_object_get(asking->params, "guest"),
+                         "snapshot", json_object_get(asking->params, "snapshot")),
+               on_plan, asking);
+}
+
+/* ---- a deletion by rules ---- */
+
+static void on_preview(const json_t *preview, const GError *error, gpointer user)
+{
+    Asking *asking = user;
+    asking_answered(asking);
+    g_autoptr(GArray) held = asking_release_keys(asking);
+    if (!held) {
+        asking_free(asking);
+        return;
+    }
+    if (error) {
+        g_clear_error(&asking->problem);
+        asking->problem = g_error_copy(error);
+        form_show(asking);
+        return;
+    }
+    g_autoptr(GString) victims = g_string_new(NULL);
+    const char *confirms = asking->action->confirms;
+    /* The agent may have chosen a default, which must not change between the two calls. */
+    if (confirms && json_object_get(preview, confirms))
+        json_object_set(asking->params, confirms, json_object_get(preview, confirms));
+    /* The rules are applied again, and may then choose what nobody has seen. */
+    if (json_object_get(preview, "only"))
+        json_object_set(asking->params, "only", json_object_get(preview, "only"));
+    if (asking->action->victims(preview, victims) == 0) {
+        console_say(asking->console, ROLE_TEXT, "%s: there is nothing to delete on %s",
+                    asking->action->label, word_of(asking));
+        asking_free(asking);
+        return;
+    }
+    ask(asking, victims->str, "");
+}
+
+void confirm_and_send(Asking *asking)
+{
+    const Action *action = asking->action;
+    if (action->plan) {
+        asking_hold_keys(asking);
+        asking_ask(asking, "guest.snapshots",
+                   json_pack("{s:O*}", "guest", json_object_get(asking->params, "guest")),
+                   on_snapshots, asking);
+    } else if (action->victims && action_loss(action, asking->params)) {
+        json_t *params = asking_method_params(asking);
+        json_object_set_new(params, "preview", json_true());
+        asking_hold_keys(asking);
+        asking_ask(asking, action->method, params, on_preview, asking);
+    } else if (action_wants_name(action, asking->params) ||
+               action_wants_yes(action, asking->typed != NULL)) {
+        ask(asking, NULL, "");
+    } else {
+        asking_send(asking);
+    }
+}

@@ -1,0 +1,270 @@
+#include "tui/app/action/results.h"
+
+#include "backend/wire/message.h"
+#include "backend/wire/phrase.h"
+#include "backend/wire/struct.h"
+#include "tui/model/verbs.h"
+
+#include <math.h>
+#include <string.h>
+
+enum { MESSAGES_MAX = 200, ERRORS_SHOWN = 3 };
+
+struct Result {
+    Console *console;
+    char *method, *name;
+    json_t *params;
+    char *title, *outcome; /* of the only object, once its answer or its task tells them */
+    guint count, done, failed;
+    GString *errors, *warnings;
+    const char *advice;
+    Subject task; /* the first that failed, else the last */
+};
+
+/* ---- messages ---- */
+
+void message_free(gpointer data)
+{
+    Message *message = data;
+    g_free(message->text);
+    g_free(message);
+}
+
+void message_add(Console *console, Role role, char *text, gconstpointer about,
+                 const Subject *task)
+{
+    GPtrArray *all = console->messages;
+    for (guint i = all->len; about && i-- > 0;)
+        if (((const Message *)all->pdata[i])->about == about)
+            g_ptr_array_remove_index(all, i);
+    if (all->len == MESSAGES_MAX)
+        g_ptr_array_remove_index(all, 0);
+    Message *message = g_new0(Message, 1);
+    message->when = g_get_real_time() / G_USEC_PER_SEC;
+    message->role = role;
+    message->text = text;
+    message->about = about;
+    if (task)
+        message->task = *task;
+    g_ptr_array_add(all, message);
+    console_show_message(console);
+}
+
+/* ---- results ---- */
+
+static void result_free(gpointer data)
+{
+    Result *result = data;
+    g_free(result->method);
+    g_free(result->name);
+    json_decref(result->params);
+    g_free(result->title);
+    g_free(result->outcome);
+    g_string_free(result->errors, TRUE);
+    g_string_free(result->warnings, TRUE);
+    g_free(result);
+}
+
+static char *title_of(const Result *result, const char *name)
+{
+    return result->title ? g_strdup(result->title)
+                         : phrase_title(&(PhraseFacts){result->method, name, result->params});
+}
+
+/* While it goes on: "Starting web1", "Starting 10 guests: 3 done". */
+static char *say_now(const Result *result)
+{
+    g_autofree char *several = g_strdup_printf("%u guests", result->count);
+    g_autofree char *title = title_of(result, result->count == 1 ? result->name : several);
+    g_autofree char *ongoing = phrase_ongoing(title);
+    return result->count == 1 ? g_steal_pointer(&ongoing)
+                              : g_strdup_printf("%s: %u done", ongoing, result->done);
+}
+
+/* "web1 started", "10 of 10 started", "9 of 10 started. db: the name is taken" */
+static char *say_end(const Result *result)
+{
+    g_autofree char *several = g_strdup_printf("%u of %u", result->done, result->count);
+    const char *name = result->count == 1 ? result->name : several;
+    if (result->count == 1 && result->failed) {
+        g_autofree char *title = title_of(result, name), *wanted = phrase_lower(title);
+        return g_strdup_printf("Can't %s: %s%s", wanted, result->errors->str,
+                               result->advice ? result->advice : "");
+    }
+    if (result->outcome)
+        return g_strdup(result->outcome);
+    g_autofree char *outcome =
+        phrase_outcome(&(PhraseFacts){result->method, name, result->params});
+    bool counted = result->count == 1 || strstr(outcome, several);
+    return g_strdup_printf("%s%s%s%s%s", outcome, counted ? "" : ": ", counted ? "" : several,
+                           result->failed ? ". " : "", result->errors->str);
+}
+
+/* Frees it after its last object. */
+static void tell(Result *result)
+{
+    Console *console = result->console;
+    bool ended = result->done + result->failed == result->count;
+    if (!console->screen) /* it is going down: nobody reads it */
+        return;
+    g_autofree char *text = ended ? say_end(result) : say_now(result);
+    Role role = result->failed ? ROLE_ERROR : result->warnings->len ? ROLE_WARNING : ROLE_TEXT;
+    message_add(console, role, g_strconcat(text, result->warnings->str, NULL), result,
+                &result->task);
+    if (!ended)
+        return;
+    /* Another result may get its address. */
+    Message *last = console->messages->pdata[console->messages->len - 1];
+    last->about = NULL;
+    g_ptr_array_remove(console->results, result);
+}
+
+Result *result_begin(Console *console, const char *method, const json_t *params, guint count,
+                     const char *name)
+{
+    Result *result = g_new0(Result, 1);
+    *result = (Result){.console = console,
+                       .method = g_strdup(method),
+                       .params = json_deep_copy(params),
+                       .name = g_strdup(name),
+                       .count = count,
+                       .errors = g_string_new(NULL),
+                       .warnings = g_string_new(NULL)};
+    g_ptr_array_add(console->results, result);
+    tell(result);
+    return result;
+}
+
+void result_advise(Result *result, const char *advice)
+{
+    result->advice = advice;
+}
+
+void result_end(Result *result, const char *name, const char *error)
+{
+    if (!error) {
+        result->done++;
+    } else if (result->failed++ < ERRORS_SHOWN) {
+        g_string_append_printf(result->errors, "%s%s%s%s", result->errors->len ? "; " : "",
+                               result->count > 1 ? name : "", result->count > 1 ? ": " : "",
+                               error);
+    }
+    tell(result);
+}
+
+static void add_warning(Result *result, const char *name, const char *warning)
+{
+    if (warning && name && result->count > 1)
+        g_string_append_printf(result->warnings, ". Warning for %s: %s", name, warning);
+    else if (warning)
+        g_string_append_printf(result->warnings, ". Warning: %s", warning);
+}
+
+static void end_with(Result *result, const ModelTask *task)
+{
+    bool failed = g_strcmp0(task->state, "done") != 0;
+    if ((failed || task->warning) && !result->failed)
+        subject_set(&result->task, &task->base);
+    add_warning(result, task->name, task->warning);
+    if (result->count == 1) {
+        result->title = g_strdup(task->title);
+        result->outcome = g_strdup(task->outcome);
+    }
+    if (g_strcmp0(task->state, "failed") != 0)
+        result->advice = NULL;
+    result_end(result,
+               task->name     ? task->name
+               : task->object ? task->object
+                              : "",
+               !failed       ? NULL
+               : task->error ? task->error
+                             : "it was cancelled");
+}
+
+static void follow(Result *result, guint node, const char *task)
+{
+    Console *console = result->console;
+    const ModelObject *object = model_find(console_model(console), node, OBJECT_TASK, task);
+    if (!result->failed) {
+        result->task = (Subject){.node = node, .kind = OBJECT_TASK};
+        g_strlcpy(result->task.id, task, sizeof result->task.id);
+    }
+    g_free(console->latest_task);
+    console->latest_task = g_strdup(task);
+    /* It may be over before its identifier came. */
+    if (object && !isnan(((const ModelTask *)object)->ended))
+        end_with(result, (const ModelTask *)object);
+    else
+        g_hash_table_insert(console->own_tasks, g_strdup(task), result);
+}
+
+void result_answer(Result *result, guint node, const char *name, const json_t *answer,
+                   const GError *error)
+{
+    const char *task = wire_get_string(answer, "task", NULL);
+    if (task) {
+        follow(result, node, task);
+        return;
+    }
+    /* A refusal of parameters begins with the method's name, for those who write programs. */
+    g_autofree char *prefix = g_strconcat(result->method, ": ", NULL);
+    const char *reason = error ? error->message : NULL;
+    if (reason && g_str_has_prefix(reason, prefix))
+        reason += strlen(prefix);
+    add_warning(result, name, wire_get_string(answer, "warning", NULL));
+    WireStrings warnings = wire_strings(json_object_get(answer, "warnings"));
+    for (gsize i = 0; i < warnings.count; i++)
+        add_warning(result, name, wire_strings_at(warnings, i));
+    if (result->count == 1 && !error)
+        result->outcome = phrase_outcome(
+            &(PhraseFacts){result->method, result->name, result->params, answer});
+    result_end(result, name ? name : "", reason);
+}
+
+/* A result of several guests has none of them among its parameters. */
+static bool is_same_call(const Result *result, const char *method, const json_t *params)
+{
+    const char *name;
+    json_t *value;
+    json_object_foreach((json_t *)params, name, value)
+    {
+        const json_t *earlier = json_object_get(result->params, name);
+        if (earlier && !json_equal(earlier, value))
+            return false;
+    }
+    return strcmp(result->method, method) == 0;
+}
+
+const char *results_task_in_way(const Console *console, const char *refusal, const char *method,
+                                const json_t *params)
+{
+    GHashTableIter each;
+    gpointer task, result;
+    g_hash_table_iter_init(&each, console->own_tasks);
+    while (g_hash_table_iter_next(&each, &task, &result))
+        if (strstr(refusal, task) && !is_same_call(result, method, params))
+            return task;
+    return NULL;
+}
+
+void results_task_changed(Console *console, const ModelTask *task)
+{
+    Result *result = g_hash_table_lookup(console->own_tasks, task->base.id);
+    if (!result || isnan(task->ended))
+        return;
+    g_hash_table_remove(console->own_tasks, task->base.id);
+    end_with(result, task);
+}
+
+void results_clear(Console *console)
+{
+    g_clear_pointer(&console->own_tasks, g_hash_table_unref);
+    g_clear_pointer(&console->results, g_ptr_array_unref);
+    g_clear_pointer(&console->messages, g_ptr_array_unref);
+    g_clear_pointer(&console->latest_task, g_free);
+}
+
+GPtrArray *results_new(void)
+{
+    return g_ptr_array_new_with_free_func(result_free);
+}

@@ -1,0 +1,72 @@
+#include "tui/app/action/turn.h"
+
+#include "backend/base/error.h"
+#include "backend/wire/task.h"
+#include "tui/app/action/results.h"
+
+typedef struct {
+    Console *console;
+    Cluster *cluster;
+    guint node, deadline;
+    char *method;
+    json_t *params;
+    GError *refusal; /* while it waits */
+    RpcReply reply;
+    gpointer user;
+} Turn;
+
+static void on_reply(const json_t *answer, const GError *error, gpointer user);
+
+static void send_call(Turn *turn)
+{
+    (void)cluster_ask(turn->cluster, turn->node, turn->method, json_deep_copy(turn->params),
+                      turn->deadline, on_reply, turn);
+}
+
+static void finish(Turn *turn, const json_t *answer, const GError *error)
+{
+    turn->reply(answer, error, turn->user);
+    g_clear_error(&turn->refusal);
+    json_decref(turn->params);
+    g_free(turn->method);
+    g_free(turn);
+}
+
+/* After a task that failed, the person may not want what was to follow it. */
+static void on_task_end(const json_t *task, const GError *error, gpointer user)
+{
+    Turn *turn = user;
+    if (error || !turn->console->screen || task_state_of(task) != TASK_DONE)
+        finish(turn, NULL, turn->refusal);
+    else
+        send_call(turn);
+}
+
+static void on_reply(const json_t *answer, const GError *error, gpointer user)
+{
+    Turn *turn = user;
+    const char *task =
+        error && wire_error_code(error) == WIRE_ERROR_BUSY && turn->console->screen
+            ? results_task_in_way(turn->console, error->message, turn->method, turn->params)
+            : NULL;
+    if (!task) {
+        finish(turn, answer, error);
+        return;
+    }
+    g_clear_error(&turn->refusal);
+    turn->refusal = g_error_copy(error);
+    console_say(turn->console, ROLE_TEXT, "Waiting for your last task to end, at most %d s",
+                TURN_PATIENCE);
+    (void)cluster_ask(turn->cluster, turn->node, "task.wait",
+                      json_pack("{s:s,s:i}", "task", task, "timeout", TURN_PATIENCE), 0,
+                      on_task_end, turn);
+}
+
+void turn_ask(Console *console, Cluster *cluster, guint node, const char *method,
+              json_t *params, guint deadline, RpcReply reply, gpointer user)
+{
+    Turn *turn = g_new(Turn, 1);
+    *turn =
+        (Turn){console, cluster, node, deadline, g_strdup(method), params, NULL, reply, user};
+    send_call(turn);
+}

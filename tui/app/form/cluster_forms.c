@@ -1,0 +1,108 @@
+#include "tui/app/form/cluster_forms.h"
+
+#include "backend/wire/message.h"
+#include "tui/app/action/action.h"
+
+#define END                                                                                    \
+    {                                                                                          \
+        .name = NULL                                                                           \
+    }
+#define ADDRESS(name, needed, text, words)                                                     \
+    {                                                                                          \
+        name, WIRE_TYPE_STRING, needed, 1, 253, .label = (text), .help = (words)               \
+    }
+#define NAME(words)                                                                            \
+    {                                                                                          \
+        "name", WIRE_TYPE_STRING, true, 1, 32, .label = "Name", .help = (words)                \
+    }
+#define LINK                                                                                   \
+    {                                                                                          \
+        "link", WIRE_TYPE_INTEGER, true, 0, 7,                                                 \
+            .label = "Link",                                                                   \
+            .help = "the number of the link, as the cluster's status shows it"                 \
+    }
+
+const WireParameter cluster_form_create[] = {
+    NAME("the cluster's name: letters, digits, dots and dashes"),
+    ADDRESS("link0", false, "Address on link 0",
+            "where the other nodes reach this one; default: chosen by its networks"),
+    ADDRESS("link1", false, "Address on link 1",
+            "a second way, for when the first fails; default: chosen by its networks"),
+    END};
+
+const WireParameter cluster_form_join[] = {
+    {"nodes", WIRE_TYPE_STRINGS, true, 1, 31, .label = "Nodes",
+     .help = "the machines that join, as you would name them to ssh: node2, root@192.0.2.13"},
+    ADDRESS("link0", false, "Address on link 0",
+            "of the one node that joins; default: chosen by its networks"),
+    ADDRESS("link1", false, "Address on link 1",
+            "of the one node that joins; default: chosen by its networks"),
+    END};
+
+const WireParameter cluster_form_enter[] = {
+    ADDRESS("host", true, "Member", "any node of that cluster, as you would name it to ssh"),
+    END};
+
+/* The command asks for the code itself, so that it is not among its arguments. */
+const WireParameter cluster_form_code[] = {
+    ADDRESS("host", true, "Member", "the address that is shown with the code"),
+    ADDRESS("link0", false, "Address on link 0",
+            "of this machine; default: chosen by its networks"),
+    ADDRESS("link1", false, "Address on link 1",
+            "of this machine; default: chosen by its networks"),
+    END};
+
+/* Unlike a program, a person must type it twice. */
+const WireParameter node_form_password[] = {
+    {"password", WIRE_TYPE_STRING, true, 1, 1024, .secret = true, .label = "New password",
+     .help = "at least 8 characters"},
+    {"again", WIRE_TYPE_STRING, true, 1, 1024, .secret = true, .label = "Once more",
+     .help = "the same once more"},
+    END};
+
+const WireParameter cluster_form_expected[] = {
+    {"votes", WIRE_TYPE_INTEGER, true, 1, 8192, .label = "Votes",
+     .help = "how many votes to expect: those of the nodes that are left"},
+    {"confirm", WIRE_TYPE_STRINGS, true, 1, 32, .label = "Nodes that are off",
+     .help = "the names of all missing nodes. If one of them still runs, its guests may run "
+             "twice and destroy their disks"},
+    END};
+
+const WireParameter cluster_form_address[] = {
+    LINK, ADDRESS("address", true, "New address", "the node must have this address already"),
+    END};
+
+const WireParameter cluster_form_link_add[] = {
+    {"addresses", WIRE_TYPE_STRINGS, true, 1, 32, .label = "Addresses",
+     .help = "each node's address on the new link: node1=192.0.2.1 node2=192.0.2.2"},
+    END};
+
+const WireParameter cluster_form_link_remove[] = {LINK, END};
+
+const WireParameter cluster_form_device[] = {
+    ADDRESS("host", true, "Machine",
+            "one outside the cluster that runs corosync-qnetd, as you would name it to ssh"),
+    ADDRESS("address", false, "Address",
+            "where the nodes reach it; default: chosen by its networks"),
+    {"algorithm", WIRE_TYPE_STRING, false, .choices = "ffsplit|lms", .label = "Algorithm",
+     .initial = "ffsplit",
+     .help = "who gets the vote: one half (ffsplit), or the last node left (lms)"},
+    END};
+
+const WireParameter cluster_form_rename[] = {NAME("the cluster's new name"), END};
+
+/* "node1= node2=": only the addresses are left to type. */
+void cluster_form_preset(const WireParameter *form, const Model *model, json_t *preset)
+{
+    const ModelNode *member = action_member(model, NULL);
+    const GPtrArray *nodes = model_objects(model, OBJECT_NODE);
+    g_autoptr(GString) text = g_string_new(NULL);
+    if (form != cluster_form_link_add || !member)
+        return;
+    for (guint i = 0; i < nodes->len; i++) {
+        const ModelNode *node = nodes->pdata[i];
+        if (node->lost || g_strcmp0(node->cluster, member->cluster) == 0)
+            g_string_append_printf(text, "%s%s=", text->len ? " " : "", node->name);
+    }
+    json_object_set_new(preset, "addresses", wire_string(text->str));
+}

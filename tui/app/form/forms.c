@@ -1,0 +1,293 @@
+/* The form of an action, made from its method's row. It opens when the node has said what there
+ * is to choose from; keys that come meanwhile are kept for it. */
+#include "tui/app/action/asking.h"
+
+#include "backend/base/error.h"
+#include "backend/placement/answer.h"
+#include "backend/wire/message.h"
+#include "tui/app/form/network_form.h"
+#include "tui/model/parameter.h"
+#include "tui/widget/method_form.h"
+
+#include <string.h>
+
+const WireParameter *asking_parameters(const Asking *asking)
+{
+    const Action *action = asking->action;
+    return action->form ? action->form : wire_method_find(action->method)->parameters;
+}
+
+bool form_asks_anything(const Asking *asking)
+{
+    return method_form_asks(&(MethodFormSetup){
+        .parameters = asking_parameters(asking), .given = asking->given, .only = asking->only});
+}
+
+static void on_answer(json_t *params, json_t *typed, gpointer user)
+{
+    Asking *asking = g_steal_pointer((Asking **)user);
+    json_decref(asking->typed);
+    asking->typed = typed;
+    g_clear_pointer(&asking->notice, g_free);
+    asking_submit(asking, params);
+}
+
+/* ---- choices that depend on other fields ---- */
+
+/* The form may be gone when the node answers. */
+typedef struct {
+    Console *console;
+    Overlay *form;
+} LookUp;
+
+static void on_offers(const json_t *result, const GError *error, gpointer user)
+{
+    g_autofree LookUp *asked = user;
+    Console *console = asked->console;
+    console->pending -= console->pending > 0;
+    if (!error && console->screen && g_ptr_array_find(console->overlays, asked->form, NULL)) {
+        method_form_offer(asked->form, json_object_get(result, "offers"));
+        console_changed(console);
+    }
+}
+
+static void look_up(Overlay *form, const char *method, json_t *params, gpointer user)
+{
+    Asking *asking = *(Asking **)user;
+    LookUp *asked = g_new(LookUp, 1);
+    *asked = (LookUp){asking->console, form};
+    asking_ask(asking, method, params, on_offers, asked);
+}
+
+/* ---- another node ---- */
+
+/* Whether it matters which node is called: these two are no tasks, but use the node's own
+ * devices or storages. */
+static bool is_of_its_node(const Action *action)
+{
+    return wire_method_find(action->method)->task ||
+           parameter_is_among(action->method, "mapping.add backup.prune");
+}
+
+/* The next node that could run a task which is about no object yet, such as making a guest; or
+ * NULL. */
+static const ModelNode *find_next_node(const Asking *asking)
+{
+    const Model *model = console_model(asking->console);
+    const GPtrArray *nodes = model_objects(model, OBJECT_NODE);
+    const Action *action = asking->action;
+    guint at = 0;
+    if (!is_of_its_node(action) ||
+        (action->needs & ~(unsigned)RUN_TAKES) != (RUN_ON_NODE | RUN_AT_NODE) ||
+        (!action->any_node && (asking->name || json_object_size(asking->given) > 0)))
+        return NULL;
+    while (at < nodes->len && nodes->pdata[at] != asking_node(asking))
+        at++;
+    for (guint step = 1; step < nodes->len; step++) {
+        const ModelNode *node = nodes->pdata[(at + step) % nodes->len];
+        g_autofree char *refusal = action_refusal(action, model, &node->base, false);
+        if (!refusal)
+            return node;
+    }
+    return NULL;
+}
+
+static void on_next_node(json_t *typed, gpointer user)
+{
+    Asking *previous = g_steal_pointer((Asking **)user);
+    const ModelNode *node = find_next_node(previous);
+    json_decref(previous->typed);
+    previous->typed = typed;
+    g_clear_pointer(&previous->notice, g_free);
+    if (!node) { /* the others were lost since the form opened */
+        form_show(previous);
+        return;
+    }
+    Asking *asking = asking_new(previous->console, previous->action, node);
+    asking->typed = json_incref(typed);
+    (void)json_object_update(asking->preset, previous->preset);
+    (void)json_object_update(asking->given, previous->given);
+    asking->name = g_strdup(previous->name);
+    asking->about = g_strdup(previous->about);
+    g_free(asking->only);
+    asking->only = g_strdup(previous->only);
+    asking->previous = previous;
+    console_say(asking->console, ROLE_TEXT, "The form waits for %s. Esc gives up.", node->name);
+    form_open(asking);
+}
+
+bool form_fall_back(Asking *asking, const char *why)
+{
+    Asking *previous = g_steal_pointer(&asking->previous);
+    if (!previous)
+        return false;
+    g_clear_error(&previous->problem);
+    wire_error_set(&previous->problem, WIRE_ERROR_FAILED, "The form stays here. %s: %s",
+                   asking->node, why);
+    form_show(previous);
+    return true;
+}
+
+/* ---- opening ---- */
+
+/* "Clone: vm/100 web", "Create a guest on node1". What is stored is the whole cluster's. */
+static char *title_of(const Asking *asking)
+{
+    const Action *action = asking->action;
+    g_autofree char *label = action_title(action);
+    if (asking->about && action->any_node)
+        return g_strdup_printf("%s on %s: %s", label, asking->node, asking->about);
+    if (asking->about)
+        return g_strdup_printf("%s: %s", label, asking->about);
+    if ((wire_method_find(action->method)->stored && !is_of_its_node(action)) ||
+        !(action->needs & RUN_ON_NODE))
+        return g_steal_pointer(&label);
+    return g_strdup_printf("%s%s %s", label, action->command == DO_RUN ? ":" : " on",
+                           asking->node);
+}
+
+/* The words before the parameters; NULL where no one command does the same. */
+static char *command_of(const Asking *asking)
+{
+    const WireMethod *method = wire_method_find(asking->action->method);
+    if (asking->subjects || (asking->action->form && !network_form_is(asking->action->form)))
+        return NULL;
+    g_autofree char *words = g_strdelimit(g_strdup(method->name), "_", '-');
+    g_strdelimit(words, ".", ' ');
+    return g_strdup_printf("gantry -H %s %s", asking->node,
+                           method->words ? method->words : words);
+}
+
+void form_show(Asking *asking)
+{
+    const Action *action = asking->action;
+    g_autofree char *title = title_of(asking), *command = command_of(asking);
+    g_autofree char *button = action_button(action);
+    Overlay *form = method_form_new(
+        &(MethodFormSetup){.parameters = asking_parameters(asking),
+                           .title = title,
+                           .command = command,
+                           .button = button,
+                           .notice = asking->notice,
+                           .only = asking->only,
+                           .usual = action->usual,
+                           .rare = action->rare,
+                           .given = asking->given,
+                           .preset = asking->preset,
+                           .facts = asking->facts,
+                           .known = asking->known,
+                           .typed = asking->typed,
+                           .now = asking->now,
+                           .running = asking->running,
+                           .offers = asking->offers,
+                           .problem = asking->problem,
+                           .assigns = network_form_is(action->form),
+                           .chooser = NETWORK_FORM_TYPE,
+                           .answer = on_answer,
+                           .look_up = look_up,
+                           .next_node = find_next_node(asking) ? on_next_node : NULL,
+                           .user = asking_box(asking),
+                           .free_user = asking_box_free});
+    g_clear_pointer(&asking->console->message, g_free);
+    console_push(asking->console, form);
+}
+
+/* Those on a storage are STORAGE:VOLUME; the others would be downloaded. */
+static bool has_stored_image(const Asking *asking)
+{
+    for (const WireParameter *row = asking_parameters(asking); row && row->name; row++) {
+        const json_t *offers = json_object_get(asking->offers, row->name);
+        for (size_t i = 0; row->names == WIRE_NAMES_MEDIUM && i < json_array_size(offers); i++)
+            if (strchr(wire_get_string(json_array_get(offers, i), "value", ""), ':'))
+                return true;
+    }
+    return false;
+}
+
+/* A node without an image is a poor choice while another has one. TRUE when the form has gone
+ * on to another node, or back to the cluster's choice. */
+static bool search_images(Asking *asking)
+{
+    if (!asking->placed || !asking->console->screen || asking->console->opening != asking)
+        return false;
+    bool elsewhere = strcmp(asking->node, asking->placed) != 0;
+    if (has_stored_image(asking)) {
+        if (elsewhere) {
+            g_free(asking->notice);
+            asking->notice = g_strdup_printf("%s has images to start from; %s has none.",
+                                             asking->node, asking->placed);
+        }
+        return false;
+    }
+    const ModelNode *next = asking->searches ? find_next_node(asking) : NULL;
+    if (!next && !elsewhere)
+        return false;
+    asking->searches -= next != NULL;
+    g_free(asking->node);
+    asking->node = next ? g_strdup(next->name) : g_steal_pointer(&asking->placed);
+    return true;
+}
+
+static void on_ready(Asking *asking)
+{
+    Console *console = asking->console;
+    if (search_images(asking)) {
+        offers_add_known(asking);
+        offers_ask(asking, on_ready);
+        return;
+    }
+    g_autoptr(GArray) held = asking_release_keys(asking);
+    if (held && !asking->lacks) {
+        g_clear_pointer(&asking->previous, asking_free);
+        form_show(asking);
+        console->pasting = false;
+        for (guint i = 0; i < held->len; i++)
+            console_key(console, g_array_index(held, Key, i));
+        return;
+    }
+    if (held && !form_fall_back(asking, asking->lacks))
+        console_refuse(console, asking->action, NULL, asking->lacks);
+    asking_free(asking);
+}
+
+void form_open(Asking *asking)
+{
+    asking_hold_keys(asking);
+    offers_add_known(asking);
+    offers_ask(asking, on_ready);
+}
+
+/* The form opens on the chosen node if this console can use it, else on the one that was asked.
+ */
+static void on_placed(const json_t *result, const GError *error, gpointer user)
+{
+    Asking *asking = user;
+    Console *console = asking->console;
+    const PlacementAnswer placed = placement_answer(result);
+    asking_answered(asking);
+    if (!console->screen || console->opening != asking) {
+        asking_free(asking);
+        return;
+    }
+    const Model *model = console_model(console);
+    const ModelNode *node = placed.node ? model_node_by_name(model, placed.node) : NULL;
+    g_autofree char *refusal =
+        node ? action_refusal(asking->action, model, &node->base, false) : NULL;
+    asking->notice =
+        error     ? g_strconcat("The cluster has chosen no node: ", error->message, NULL)
+        : refusal ? g_strdup_printf("The cluster would choose %s: %s", placed.node, refusal)
+                  : g_strdup(placed.reason);
+    if (node && !refusal) {
+        g_free(asking->node);
+        asking->node = g_strdup(node->name);
+        asking->placed = g_strdup(node->name);
+        asking->searches = model_objects(model, OBJECT_NODE)->len - 1;
+    }
+    form_open(asking);
+}
+
+void form_open_placed(Asking *asking)
+{
+    asking_hold_keys(asking);
+    asking_ask(asking, "guest.place_new", json_object(), on_placed, asking);
+}

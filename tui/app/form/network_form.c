@@ -1,0 +1,163 @@
+#include "tui/app/form/network_form.h"
+
+#include "backend/wire/message.h"
+#include "tui/model/parameter.h"
+
+#include <string.h>
+
+enum { TEXT_MAX = 1024 };
+
+#define TEXT(option, of, text, words)                                                          \
+    {                                                                                          \
+        option, WIRE_TYPE_STRING, false, 0, TEXT_MAX, .label = (text), .when = (of),           \
+                                                      .help = (words)                          \
+    }
+
+/* A value that is given here stands in the form from the start, and is written. */
+#define FIELDS                                                                                 \
+    {"bridge-ports",                                                                           \
+     WIRE_TYPE_STRING,                                                                         \
+     false,                                                                                    \
+     0,                                                                                        \
+     TEXT_MAX,                                                                                 \
+     .label = "Ports",                                                                         \
+     .when = "type=bridge",                                                                    \
+     .initial = "none",                                                                        \
+     .help = "the links that are plugged into it, with blanks between; none for guests only"}, \
+        {"bridge-vlan-aware",                                                                  \
+         WIRE_TYPE_BOOLEAN,                                                                    \
+         false,                                                                                \
+         .label = "VLAN aware",                                                                \
+         .when = "type=bridge",                                                                \
+         .help = "guests on it can have VLANs of their own"},                                  \
+        TEXT("vlan-raw-device", "type=vlan", "On link",                                        \
+             "the link that carries it; a name as vmbr0.20 says it, too"),                     \
+        TEXT("vlan-id", "type=vlan", "Tag", "1 to 4094; a name as vmbr0.20 says it, too"),     \
+        TEXT("bond-slaves", "type=bond", "Links",                                              \
+             "the links that it is made of, with blanks between"),                             \
+        {"bond-mode",                                                                          \
+         WIRE_TYPE_STRING,                                                                     \
+         false,                                                                                \
+         .choices = "active-backup|802.3ad|balance-alb|balance-tlb|balance-xor|balance-rr|"    \
+                    "broadcast",                                                               \
+         .label = "Mode",                                                                      \
+         .when = "type=bond",                                                                  \
+         .initial = "active-backup",                                                           \
+         .help = "active-backup needs nothing of the switch, 802.3ad needs LACP there"},       \
+        TEXT("vxlan-id", "type=vxlan", "Number", "1 to 16777215, the same on all its nodes"),  \
+        TEXT("vxlan-local-tunnelip", "type=vxlan", "From address",                             \
+             "this node's own address, from which the tunnel goes"),                           \
+        TEXT("vxlan-remoteip", "type=vxlan", "To addresses",                                   \
+             "the other nodes' addresses, with blanks between"),                               \
+        {"method",                                                                             \
+         WIRE_TYPE_STRING,                                                                     \
+         false,                                                                                \
+         .choices = "static|dhcp|manual",                                                      \
+         .label = "Configured",                                                                \
+         .page = "Addresses",                                                                  \
+         .initial = "static",                                                                  \
+         .help = "by an address below, by DHCP, or without any address"},                      \
+        {"address",                                                                            \
+         WIRE_TYPE_STRINGS,                                                                    \
+         false,                                                                                \
+         0,                                                                                    \
+         64,                                                                                   \
+         .label = "Addresses",                                                                 \
+         .help = "with prefix, as 192.0.2.10/24; several with commas between"},                \
+        TEXT("gateway", NULL, "Gateway", "the way to everywhere else; on one network only"),   \
+        TEXT("dns-nameservers", NULL, "Name servers", "their addresses, with blanks between"), \
+        TEXT("mtu", NULL, "MTU", "bytes of a packet; 1500 when absent"),                       \
+        TEXT("post-up", NULL, "Run when up",                                                   \
+             "a command, for routes: ip route add 10.0.0.0/8 via 192.0.2.1; only for root"),   \
+    {                                                                                          \
+        .name = NULL                                                                           \
+    }
+
+const WireParameter network_form_add[] = {
+    {"name", WIRE_TYPE_STRING, true, 1, 15, .label = "Name", .page = "Network",
+     .help = "vmbr1, vmbr0.20, bond0: up to 15 letters, digits, dots and dashes"},
+    {NETWORK_FORM_TYPE, WIRE_TYPE_STRING, false, .choices = "bridge|vlan|bond|vxlan|card",
+     .label = "Type", .initial = "bridge",
+     .help =
+         "a bridge takes guests; a bond joins links; VLAN and VXLAN share one; a card is one "
+         "of the machine's that is not set up yet"},
+    FIELDS};
+
+const WireParameter network_form_set[] = {{"network", WIRE_TYPE_STRING, true, 1, 15,
+                                           .page = "Network", .names = WIRE_NAMES_NETWORK,
+                                           .help = "its name"},
+                                          FIELDS};
+
+/* Where a link is of use. What is plugged in already is not free for others. */
+static void offer_link(json_t *offers, const ModelLink *link)
+{
+    static const struct {
+        const char *type, *parameters[3];
+    } uses[] = {{"physical", {"bridge-ports", "bond-slaves", "vlan-raw-device"}},
+                {"veth", {"bridge-ports", "bond-slaves", "vlan-raw-device"}},
+                {"bond", {"bridge-ports", "vlan-raw-device"}},
+                {"vlan", {"bridge-ports"}},
+                {"bridge", {"vlan-raw-device"}}};
+    for (size_t i = 0; i < G_N_ELEMENTS(uses) && !link->master; i++)
+        for (size_t p = 0; p < G_N_ELEMENTS(uses[i].parameters); p++)
+            if (g_strcmp0(link->type, uses[i].type) == 0 && uses[i].parameters[p])
+                parameter_offer(offers, uses[i].parameters[p], link->base.id);
+}
+
+void network_form_offer(json_t *offers, const Model *model, guint node)
+{
+    const GPtrArray *links = model_objects(model, OBJECT_LINK);
+    parameter_offer(offers, "bridge-ports", "none");
+    for (guint i = 0; i < links->len; i++)
+        if (((const ModelObject *)links->pdata[i])->node == node)
+            offer_link(offers, links->pdata[i]);
+}
+
+/* ---- what it is now ---- */
+
+static const char *type_of(const json_t *now, const char *network)
+{
+    static const char *const signs[][2] = {{"bridge-ports", "bridge"},
+                                           {"bond-slaves", "bond"},
+                                           {"vxlan-id", "vxlan"},
+                                           {"vlan-raw-device", "vlan"}};
+    for (size_t i = 0; i < G_N_ELEMENTS(signs); i++)
+        if (json_object_get(now, signs[i][0]))
+            return signs[i][1];
+    return strchr(network, '.') ? "vlan" : "card";
+}
+
+static void take_option(json_t *now, const char *option)
+{
+    const char *equals = strchr(option, '=');
+    g_autofree char *name = g_strndup(option, equals ? (gsize)(equals - option) : 0);
+    json_t *values = json_object_get(now, name);
+    if (strcmp(name, "address") == 0 && json_is_array(values))
+        json_array_append_new(values, wire_string(equals + 1));
+    else if (strcmp(name, "address") == 0)
+        json_object_set_new(now, name, json_pack("[o]", wire_string(equals + 1)));
+    else if (*name && !values)
+        json_object_set_new(now, name, wire_string(equals + 1));
+}
+
+json_t *network_form_read(const json_t *listed, const char *network)
+{
+    size_t place;
+    const json_t *option;
+    JSON_EACH (one, json_object_get(listed, "networks")) {
+        if (strcmp(wire_get_string(one, "name", ""), network) != 0)
+            continue;
+        json_t *now =
+            json_pack("{s:o}", "method", wire_string(wire_get_string(one, "method", "")));
+        json_array_foreach(json_object_get(one, "options"), place, option)
+            take_option(now, json_string_value(option));
+        json_object_set_new(now, NETWORK_FORM_TYPE, json_string(type_of(now, network)));
+        return now;
+    }
+    return NULL;
+}
+
+bool network_form_is(const WireParameter *form)
+{
+    return form == network_form_add || form == network_form_set;
+}

@@ -1,0 +1,410 @@
+/* What the fields of a form offer: from the model, and from the node that the form is for. */
+#include "tui/app/action/asking.h"
+
+#include "backend/wire/message.h"
+#include "backend/wire/storage_kinds.h"
+#include "backend/wire/values/image_name.h"
+#include "tui/app/form/cluster_forms.h"
+#include "tui/app/form/network_form.h"
+#include "tui/model/parameter.h"
+#include "tui/model/units.h"
+
+#include <string.h>
+
+#define NO_SETTINGS "it does not say what it is set to"
+
+/* Takes the note over; it and the label may be NULL. Returns the offer, borrowed. */
+static json_t *offer(const Asking *asking, const char *parameter, const char *word,
+                     const char *label, char *note)
+{
+    json_t *entry = json_pack("{s:o,s:s*,s:o}", "value", wire_string(word), "label", label,
+                              "note", wire_string(note));
+    if (!json_object_get(asking->offers, parameter))
+        json_object_set_new(asking->offers, parameter, json_array());
+    json_array_append_new(json_object_get(asking->offers, parameter), entry);
+    g_free(note);
+    return entry;
+}
+
+/* ---- words for fixed choices ---- */
+
+#define KIND(name, words, proxmox, content) {#name, words, content},
+static const struct {
+    const char *name, *words, *content;
+} storage_kinds[] = {WIRE_STORAGE_KINDS(KIND)};
+
+static const char *const choice_labels[][3] = {
+    {"type", "vm", "virtual machine"},
+    {"type", "ct", "container"},
+    {"ostype", "l26", "Linux"},
+    {"ostype", "win11", "Windows 11, Server 2022 or 2025"},
+    {"ostype", "win10", "Windows 10, Server 2016 or 2019"},
+    {"ostype", "other", "another system"},
+    {"bios", "seabios", "BIOS (SeaBIOS)"},
+    {"bios", "ovmf", "UEFI (OVMF)"},
+};
+
+static void describe_choices(const Asking *asking, const WireParameter *row)
+{
+    g_auto(GStrv) words = g_strsplit(row->choices, "|", -1);
+    const char *const *choices = (const char *const *)words;
+    for (size_t i = 0; i < G_N_ELEMENTS(choice_labels); i++)
+        if (strcmp(row->name, choice_labels[i][0]) == 0 &&
+            g_strv_contains(choices, choice_labels[i][1]))
+            (void)offer(asking, row->name, choice_labels[i][1], choice_labels[i][2], NULL);
+    for (size_t i = 0; strcmp(row->name, "kind") == 0 && i < G_N_ELEMENTS(storage_kinds); i++)
+        if (g_strv_contains(choices, storage_kinds[i].name))
+            (void)offer(asking, row->name, storage_kinds[i].name, NULL,
+                        g_strdup(storage_kinds[i].words));
+}
+
+/* ---- from the model ---- */
+
+/* The word is a valid name for the parameter; with offered it is also among its choices, once.
+ */
+static void know(Asking *asking, const WireParameter *row, const char *word, bool offered)
+{
+    json_t *known = json_object_get(asking->known, row->name);
+    if (!word || !*word || json_is_true(json_object_get(known, word)))
+        return;
+    json_object_set_new(known, word, json_boolean(offered));
+    if (offered)
+        parameter_offer(asking->offers, row->name, word);
+}
+
+static void know_guest(Asking *asking, const WireParameter *row, const ModelGuest *guest)
+{
+    const char *id = model_object_id(&guest->base), *number = strchr(id, '/');
+    g_auto(GStrv) tags = g_strsplit_set(guest->tags ? guest->tags : "", " ,", -1);
+    if (row->names == WIRE_NAMES_POOL) {
+        know(asking, row, guest->pool, true);
+    } else if (row->names == WIRE_NAMES_TAG) {
+        for (char **tag = tags; *tag; tag++)
+            know(asking, row, *tag, true);
+    } else {
+        know(asking, row, id, false);
+        know(asking, row, number ? number + 1 : NULL, false);
+        know(asking, row, guest->name, true);
+    }
+}
+
+static bool holds_backups(const ModelStorage *storage)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(storage_kinds); i++)
+        if (g_strcmp0(storage->type, storage_kinds[i].name) == 0)
+            return strstr(storage_kinds[i].content, "backup") != NULL;
+    return true;
+}
+
+/* Another node's storage is valid, since a backup job runs there too, but is not offered. */
+static void know_storage(Asking *asking, const WireParameter *row, const ModelStorage *storage,
+                         bool here)
+{
+    char room[16];
+    bool for_backups = g_str_has_prefix(asking->action->method, "backup.") &&
+                       strcmp(row->name, "storage") == 0;
+    know(asking, row, storage->base.id, false);
+    if (!here || g_strcmp0(storage->type, "pool") == 0 ||
+        (for_backups && !holds_backups(storage)))
+        return;
+    units_bytes(storage->total - storage->used, room, sizeof room);
+    (void)offer(asking, row->name, storage->base.id, NULL,
+                g_strcmp0(storage->state, "available") != 0 ? g_strdup("not available")
+                : storage->total > 0                        ? g_strdup_printf("%s free", room)
+                                                            : NULL);
+}
+
+static void know_bridge(Asking *asking, const WireParameter *row, const ModelLink *link)
+{
+    g_auto(GStrv) addresses = g_strsplit_set(link->addresses ? link->addresses : "", " ,", 2);
+    know(asking, row, link->base.id, false);
+    (void)offer(asking, row->name, link->base.id, NULL,
+                addresses[0] && !g_str_has_prefix(addresses[0], "fe80:")
+                    ? g_strdup(addresses[0])
+                    : NULL);
+}
+
+/* The objects of the model that a parameter may name. */
+static void know_objects(Asking *asking, const WireParameter *row, const Model *model,
+                         guint node)
+{
+    static const ObjectKind kinds[] = {
+        [WIRE_NAMES_GUEST] = OBJECT_GUEST,     [WIRE_NAMES_NODE] = OBJECT_NODE,
+        [WIRE_NAMES_STORAGE] = OBJECT_STORAGE, [WIRE_NAMES_BRIDGE] = OBJECT_LINK,
+        [WIRE_NAMES_POOL] = OBJECT_GUEST,      [WIRE_NAMES_TAG] = OBJECT_GUEST};
+    WireNames names = wire_parameter_names(row);
+    if (names == WIRE_NAMES_NOTHING || names == WIRE_NAMES_TASK || names >= G_N_ELEMENTS(kinds))
+        return;
+    json_object_set_new(asking->known, row->name, json_object());
+    const GPtrArray *objects = model_objects(model, kinds[names]);
+    for (guint i = 0; i < objects->len; i++) {
+        const ModelAny *object = objects->pdata[i];
+        bool here = object->base.node == node;
+        if (kinds[names] == OBJECT_GUEST)
+            know_guest(asking, row, objects->pdata[i]);
+        else if (names == WIRE_NAMES_NODE)
+            know(asking, row, ((const ModelNode *)objects->pdata[i])->name, true);
+        else if (names == WIRE_NAMES_STORAGE)
+            know_storage(asking, row, objects->pdata[i], here);
+        else if (here && g_strcmp0(object->link.type, "bridge") == 0)
+            know_bridge(asking, row, objects->pdata[i]);
+    }
+    if (names == WIRE_NAMES_NODE && wire_parameters_find(asking_parameters(asking), "when"))
+        know(asking, row, "all", true); /* of schedules */
+    if (names == WIRE_NAMES_BRIDGE)
+        know(asking, row, "none", true);
+    /* The model knows only the pools and tags that guests have now. */
+    if (names == WIRE_NAMES_POOL || names == WIRE_NAMES_TAG)
+        json_object_del(asking->known, row->name);
+}
+
+void offers_add_known(Asking *asking)
+{
+    const Model *model = cluster_model(asking->cluster);
+    const ModelNode *node = asking_node(asking);
+    guint index = node ? node->base.node : MODEL_NODES_MAX;
+    json_object_clear(asking->offers);
+    if (network_form_is(asking->action->form))
+        network_form_offer(asking->offers, model, index);
+    cluster_form_preset(asking->action->form, model, asking->preset);
+    for (const WireParameter *row = asking_parameters(asking); row && row->name; row++)
+        if (row->choices)
+            describe_choices(asking, row);
+        else
+            know_objects(asking, row, model, index);
+    /* Where there is no choice, the form says where it goes. */
+    const json_t *storages = json_object_get(asking->offers, "storage");
+    if (asking->action->needs & RUN_SEVERAL && json_array_size(storages) == 1)
+        json_object_set(asking->preset, "storage",
+                        json_object_get(json_array_get(storages, 0), "value"));
+}
+
+/* ---- from the node ---- */
+
+/* What a guest is set to, where that is to be changed. The agent refuses the change when
+ * somebody else was faster: it gets the digest back. */
+static void take_fields(Asking *asking, const WireParameter *row, const json_t *result)
+{
+    json_t *fields = json_object_get(result, "fields");
+    if (!fields)
+        return;
+    json_object_set(fields, "type", json_object_get(result, "type"));
+    json_decref(asking->now);
+    json_decref(asking->running);
+    json_object_del(asking->offers, "revert");
+    asking->now = json_incref(fields);
+    asking->running = json_incref(json_object_get(result, "pending"));
+    const char *name;
+    json_t *value;
+    json_object_foreach(asking->running, name, value)
+        parameter_offer(asking->offers, "revert", name);
+    json_object_set(asking->given, row->name, json_object_get(result, "digest"));
+}
+
+/* Each NIC and disk becomes an object of its fields; those of the first NIC have no prefix.
+ */
+static void take_devices(Asking *asking, const WireParameter *row, const json_t *result)
+{
+    json_t *fields = json_object_get(result, "fields"), *value;
+    const char *name;
+    json_decref(asking->now);
+    asking->now =
+        json_pack("{s:O?,s:O?}", "type", json_object_get(result, "type"), "net0", fields);
+    bool nics = row->names == WIRE_NAMES_NIC;
+    if (nics && strcmp(wire_get_string(fields, "bridge", ""), "none") != 0)
+        parameter_offer(asking->offers, row->name, "net0");
+    json_object_foreach(fields, name, value)
+    {
+        g_auto(GStrv) halves = g_strsplit(name, ".", 2);
+        if (g_strv_length(halves) != 2)
+            continue;
+        if (!json_object_get(asking->now, halves[0])) {
+            json_object_set_new(asking->now, halves[0], json_object());
+            if (g_str_has_prefix(name, "net") == nics)
+                parameter_offer(asking->offers, row->name, halves[0]);
+        }
+        json_object_set(json_object_get(asking->now, halves[0]), halves[1], value);
+    }
+}
+
+/* "22 Nov 14:02", to be g_freed. */
+static char *when_of(const json_t *object, const char *key)
+{
+    char text[32];
+    if (!json_is_number(json_object_get(object, key)))
+        return NULL;
+    units_when(wire_get_number(object, key, 0), (double)g_get_real_time() / G_USEC_PER_SEC,
+               text, sizeof text);
+    return g_strdup(text);
+}
+
+static void take_snapshots(Asking *asking, const WireParameter *row, const json_t *result)
+{
+    const json_t *snapshots = json_object_get(result, "snapshots");
+    for (size_t i = json_array_size(snapshots); i > 0; i--) { /* the newest first */
+        const json_t *one = json_array_get(snapshots, i - 1);
+        (void)offer(asking, row->name, wire_get_string(one, "name", ""), NULL,
+                    when_of(one, "created"));
+    }
+}
+
+static void take_network(Asking *asking, const WireParameter *row, const json_t *result)
+{
+    json_decref(asking->now);
+    asking->now = network_form_read(result, wire_get_string(asking->given, row->name, ""));
+}
+
+static void take_disks(Asking *asking, const WireParameter *row, const json_t *result)
+{
+    (void)json_object_update_missing(asking->offers, json_object_get(result, "offers"));
+}
+
+/* What is on a storage is STORAGE:VOLUME; the other names are of the list of images. */
+static void take_media(Asking *asking, const WireParameter *row, const json_t *result)
+{
+    const char *parameter;
+    json_t *names;
+    json_object_foreach((json_t *)(gintptr)result, parameter, names)
+    {
+        (void)json_object_del(asking->offers, parameter);
+        for (size_t i = 0; i < json_array_size(names); i++) {
+            const char *name = json_string_value(json_array_get(names, i));
+            if (name)
+                (void)offer(asking, parameter, name, NULL,
+                            strchr(name, ':') ? NULL : g_strdup("will be downloaded"));
+        }
+    }
+}
+
+/* The first is the form's default: the newest good one, on whichever storage. */
+static gint compare_backups(gconstpointer a, gconstpointer b)
+{
+    const json_t *one = *(json_t *const *)a, *other = *(json_t *const *)b;
+    const gint64 first = wire_get_integer(one, "time", 0),
+                 second = wire_get_integer(other, "time", 0);
+    const int better = g_str_equal(wire_get_string(other, "state", ""), "good") -
+                       g_str_equal(wire_get_string(one, "state", ""), "good");
+    return better ? better : (first < second) - (first > second);
+}
+
+static void take_backups(Asking *asking, const WireParameter *row, const json_t *result)
+{
+    g_autoptr(GPtrArray) backups = g_ptr_array_new();
+    JSON_EACH (one, json_object_get(result, "backups"))
+        g_ptr_array_add(backups, one);
+    g_ptr_array_sort(backups, compare_backups);
+    for (guint i = 0; i < backups->len; i++) {
+        const json_t *one = backups->pdata[i];
+        json_t *entry = offer(asking, row->name, wire_get_string(one, "id", ""), NULL,
+                              g_strdup_printf("%s on %s", wire_get_string(one, "name", "it is"),
+                                              wire_get_string(one, "storage", "?")));
+        json_object_set_new(entry, "with",
+                            json_pack("{s:O*}", "storage", json_object_get(one, "storage")));
+    }
+}
+
+/* What only an agent knows, by what a parameter names. */
+typedef struct {
+    WireNames names;
+    const char *method;
+    const char *guest; /* the method's parameter for the form's guest; NULL: it takes none */
+    void (*take)(Asking *asking, const WireParameter *row, const json_t *result);
+    const char *without; /* why there is no form without it; NULL: there is one */
+    bool present;        /* it tells the present values, so it is asked for a given one too */
+} Source;
+
+static const Source sources[] = {
+    {WIRE_NAMES_SNAPSHOT, "guest.snapshots", "guest", take_snapshots, "it has no snapshot"},
+    {WIRE_NAMES_DIGEST, "guest.fields", "guest", take_fields, NO_SETTINGS, true},
+    {WIRE_NAMES_NIC, "guest.fields", "guest", take_devices, NO_SETTINGS, true},
+    {WIRE_NAMES_VM_DISK, "guest.fields", "guest", take_devices, NO_SETTINGS, true},
+    {WIRE_NAMES_BACKUP, "backup.list", "of", take_backups, "the node sees no backup for this"},
+    {WIRE_NAMES_DISK, "guest.disks", "guest", take_disks, "it has no disk"},
+    {WIRE_NAMES_UNUSED, "guest.disks", "guest", take_disks},
+    {WIRE_NAMES_DRIVE, "guest.disks", "guest", take_disks},
+    {WIRE_NAMES_MEDIUM, "guest.media", NULL, take_media},
+    {WIRE_NAMES_NETWORK, "network.list", NULL, take_network,
+     "/etc/network/interfaces does not have it: add a network of that name", true},
+};
+
+typedef struct {
+    Asking *asking;
+    const Source *source;
+    const WireParameter *row;
+    void (*ready)(Asking *asking);
+} Request;
+
+static void on_source(const json_t *result, const GError *error, gpointer user)
+{
+    g_autofree Request *request = user;
+    Asking *asking = request->asking;
+    const Source *source = request->source;
+    asking_answered(asking);
+    if (result)
+        source->take(asking, request->row, result);
+    bool known = source->present
+                     ? asking->now != NULL
+                     : json_array_size(json_object_get(asking->offers, request->row->name)) > 0;
+    if (!known && source->without && (request->row->required || source->present) &&
+        !asking->lacks)
+        asking->lacks = g_strdup(error ? error->message : source->without);
+    if (--asking->waiting == 0)
+        request->ready(asking);
+}
+
+/* The first parameter that needs the source, or NULL. */
+static const WireParameter *find_user(const Asking *asking, const Source *source)
+{
+    for (const WireParameter *row = asking_parameters(asking); row && row->name; row++)
+        if (row->names == source->names &&
+            (source->present ||
+             (!json_object_get(asking->given, row->name) &&
+              (row->required || !asking->only || parameter_is_among(row->name, asking->only)))))
+            return row;
+    return NULL;
+}
+
+void offers_ask(Asking *asking, void (*ready)(Asking *asking))
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(sources); i++) {
+        Request request = {asking, &sources[i], find_user(asking, &sources[i]), ready};
+        if (!request.row)
+            continue;
+        json_t *params = json_object();
+        if (sources[i].guest)
+            json_object_set(params, sources[i].guest, json_object_get(asking->given, "guest"));
+        asking->waiting++;
+        asking_ask(asking, sources[i].method, params, on_source,
+                   g_memdup2(&request, sizeof request));
+    }
+    if (asking->waiting == 0)
+        ready(asking);
+}
+
+/* A download that is given no name has its file's. */
+static void name_download(const Asking *asking, json_t *params)
+{
+    const char *url = wire_get_string(params, "url", NULL);
+    if (!url || json_object_get(params, "image") ||
+        !wire_parameters_find(asking_parameters(asking), "image"))
+        return;
+    g_autofree char *path = image_name_of_url(url);
+    g_autofree char *file = g_path_get_basename(path);
+    json_object_set_new(params, "image", wire_string(file));
+}
+
+void offers_complete(const Asking *asking, json_t *params)
+{
+    name_download(asking, params);
+    const char *parameter;
+    json_t *offers, *one;
+    size_t index;
+    json_object_foreach(asking->offers, parameter, offers)
+    {
+        json_array_foreach(offers, index, one)
+        {
+            if (json_equal(json_object_get(one, "value"), json_object_get(params, parameter)))
+                (void)json_object_update_missing(params, json_object_get(one, "with"));
+        }
+    }
+}

@@ -1,0 +1,388 @@
+/* The actions of a list page: which fit the selected row, their keys and menu, and the call. */
+#include "tui/app/page/list_page_private.h"
+
+#include "backend/wire/message.h"
+#include "tui/app/page/sections.h"
+
+#include <string.h>
+
+enum { DEADLINE = 30000 /* ms */ };
+
+static bool is_action(const ListAction *entry)
+{
+    return entry && (entry->action || entry->run);
+}
+
+static bool holds(const char *condition, const json_t *row)
+{
+    g_auto(GStrv) halves = g_strsplit(condition + (*condition == '!'), "=", 2);
+    const json_t *value = json_object_get(row, halves[0]);
+    g_autofree char *word = page_word(row, halves[0]);
+    g_auto(GStrv) choices = g_strsplit(halves[1] ? halves[1] : "", "|", -1);
+    bool is_so = halves[1] ? word && g_strv_contains((const char *const *)choices, word)
+                           : (word && !json_is_false(value)) || json_array_size(value) > 0;
+    return is_so != (*condition == '!');
+}
+
+static bool fits(const ListAction *entry, const json_t *row)
+{
+    g_auto(GStrv) conditions = g_strsplit(entry->when ? entry->when : "", " ", -1);
+    for (char **condition = conditions; *condition; condition++)
+        if (!holds(*condition, row))
+            return false;
+    return row || !(entry->given || entry->when);
+}
+
+/* key 0: any. Returns the first that it has, or 0. */
+static Key find_key(const ListAction *entry, Key key)
+{
+    g_auto(GStrv) names = g_strsplit(entry->keys ? entry->keys : "", " ", -1);
+    Key parsed;
+    for (char **name = names; *name; name++)
+        if (key_parse(*name, &parsed) && (!key || parsed == key))
+            return parsed;
+    return 0;
+}
+
+/* ---- the call ---- */
+
+static json_t *given_by(const ListPage *page, const ListAction *entry, const Action *action,
+                        const json_t *row)
+{
+    json_t *given = json_object();
+    g_auto(GStrv) pairs = g_strsplit(entry->given, " ", -1);
+    const WireMethod *method = action->method ? wire_method_find(action->method) : NULL;
+    if (*page->subject.id && page->subject.kind == OBJECT_GUEST && method &&
+        wire_parameter_find(method, "guest"))
+        json_object_set_new(given, "guest", wire_string(page->subject.id));
+    for (char **pair = pairs; *pair; pair++) {
+        g_auto(GStrv) halves = g_strsplit(*pair, "=", 2);
+        json_t *value = json_object_get(row, halves[1] ? halves[1] : halves[0]);
+        if (value && !json_is_null(value))
+            json_object_set(given, halves[0], value);
+    }
+    return given;
+}
+
+/* Steals now. */
+static void call(ListPage *page, const ListAction *entry, const json_t *row, json_t *now)
+{
+    const Action *action = action_find(entry->action);
+    g_autofree char *name = list_row_name(page, row);
+    json_t *given = given_by(page, entry, action, row);
+    const char *parameter;
+    json_t *value;
+    json_object_foreach(entry->whole ? given : NULL, parameter, value)
+        json_object_del(now, parameter);
+    g_autofree char *loss = entry->loss ? entry->loss(page, row) : NULL;
+    console_call(page->console, action,
+                 &(ActionCall){.node = list_page_node(page, row),
+                               .name = name,
+                               .given = given,
+                               .now = entry->whole ? NULL : now,
+                               .preset = entry->whole ? now : NULL,
+                               .loss = loss,
+                               .only = entry->only});
+}
+
+typedef struct {
+    Overlay overlay;
+    ListPage *page;
+    const ListAction *entry;
+    json_t *row;
+    Ask *ask;
+    GArray *held; /* Key: typed for the form before it is open */
+} Lookup;
+
+static void lookup_draw(Overlay *overlay, Screen *screen)
+{
+}
+
+static bool lookup_key(Overlay *overlay, Key key)
+{
+    g_array_append_val(((Lookup *)overlay)->held, key);
+    return key != K_ESC && key != K_CTRL('c');
+}
+
+static void lookup_free(Overlay *overlay)
+{
+    Lookup *lookup = (Lookup *)overlay;
+    ask_drop(&lookup->ask);
+    json_decref(lookup->row);
+    g_array_unref(lookup->held);
+    g_free(lookup);
+}
+
+static void on_now(const json_t *result, const GError *error, gpointer user)
+{
+    Lookup *lookup = user;
+    ListPage *page = lookup->page;
+    Console *console = page->console;
+    const ListAction *entry = lookup->entry;
+    g_autoptr(json_t) row = json_incref(lookup->row);
+    g_autoptr(GArray) held = g_array_ref(lookup->held);
+    g_autofree char *name = list_row_name(page, row);
+    lookup->ask = NULL;
+    console_remove(console, &lookup->overlay);
+    if (error)
+        console_refuse(console, action_find(entry->action), name, error->message);
+    else
+        call(page, entry, row,
+             json_deep_copy(entry->now && *entry->now ? json_object_get(result, entry->now)
+                                                      : result));
+    for (guint i = 0; i < held->len && console->overlays->len; i++)
+        console_key(console, g_array_index(held, Key, i));
+}
+
+/* An empty dialog keeps the keys meanwhile: in the list they would be other actions. */
+static void look_up(ListPage *page, const ListAction *entry, const json_t *row)
+{
+    static const OverlayClass class = {
+        .draw = lookup_draw, .key = lookup_key, .free = lookup_free, .takes_text = true};
+    const ModelNode *member = action_member(console_model(page->console), NULL);
+    guint node = list_page_node(page, row);
+    Lookup *lookup = g_new(Lookup, 1);
+    *lookup = (Lookup){.overlay.class = &class,
+                       .page = page,
+                       .entry = entry,
+                       .row = json_deep_copy(row),
+                       .held = g_array_new(FALSE, FALSE, sizeof(Key))};
+    if (node == CALL_ANY_NODE)
+        node = member ? member->base.node : 0;
+    lookup->ask = cluster_ask(console_cluster(page->console), node, entry->now_method,
+                              given_by(page, entry, action_find(entry->action), row), DEADLINE,
+                              on_now, lookup);
+    console_push(page->console, &lookup->overlay);
+}
+
+static void run(ListPage *page, const ListAction *entry, const json_t *selected)
+{
+    g_autoptr(json_t) row = json_deep_copy(selected); /* the rows may be made anew meanwhile */
+    if (entry->run) {
+        entry->run(page, row);
+    } else if (!entry->given) {
+        g_autoptr(GPtrArray) targets = console_targets(page->console);
+        const char *name = page->setup->node ? wire_get_string(row, page->setup->node, "") : "";
+        ModelNode *node = *name ? model_node_by_name(console_model(page->console), name) : NULL;
+        const Action *action = action_find(entry->action);
+        if (*name && !node && action->needs & RUN_ON_NODE) {
+            g_autofree char *why = g_strdup_printf("this console is not connected to %s", name);
+            console_refuse(page->console, action, NULL, why);
+            return;
+        }
+        if (node)
+            g_ptr_array_add(targets, node);
+        if (page->table && row && action_opens_object(action)) { /* whatever is marked */
+            g_ptr_array_set_size(targets, 0);
+            g_ptr_array_add(targets, table_current(page->table));
+        }
+        console_do(page->console, action, targets);
+    } else if (entry->now_method) {
+        look_up(page, entry, row);
+    } else {
+        call(page, entry, row,
+             entry->now ? json_deep_copy(*entry->now ? json_object_get(row, entry->now) : row)
+                        : NULL);
+    }
+}
+
+bool list_page_act(gpointer data, const Action *action)
+{
+    ListPage *page = data;
+    const json_t *row = list_rows_current(page);
+    for (const ListAction *entry = page->setup->actions; is_action(entry); entry++)
+        if (entry->given && g_strcmp0(entry->action, action->name) == 0 && fits(entry, row)) {
+            run(page, entry, row);
+            return true;
+        }
+    return false;
+}
+
+static const ListAction *find_entry(const ViewClass *class, const Action *action)
+{
+    for (const ListAction *entry = class->list ? class->list->actions : NULL; is_action(entry);
+         entry++)
+        if (entry->given && g_strcmp0(entry->action, action->name) == 0)
+            return entry;
+    return NULL;
+}
+
+bool list_page_do(Console *console, const Action *action, const GPtrArray *targets)
+{
+    const View *view = console_view(console);
+    g_autoptr(GPtrArray) selected = console_targets(console);
+    const ModelObject *first = targets->len ? targets->pdata[0] : NULL;
+    Table *table = view->class->table ? view->class->table(view->self) : NULL;
+    /* A page acts on the row at its cursor, which need not be the one that is marked. */
+    const ModelObject *here = table           ? table_current(table)
+                              : selected->len ? selected->pdata[0]
+                                              : NULL;
+    if (view->class->act && targets->len <= 1 && first == here &&
+        view->class->act(view->self, action))
+        return true;
+    const SectionRow *row = section_rows();
+    while (row->view && !find_entry(row->view, action))
+        row++;
+    if (!row->view || action->where & ~(unsigned)ON_STORAGE)
+        return false;
+    if (targets->len > 1 && action->where) {
+        console_refuse(console, action, NULL, "one at a time");
+        return true;
+    }
+    if (!find_entry(view->class, action))
+        console_open(console, row->view, NULL);
+    view = console_view(console);
+    table = view->class->table(view->self);
+    if (table && first && table_select(table, first) && view->class->act(view->self, action))
+        return true;
+    char name[32];
+    Key key = find_key(find_entry(view->class, action), 0);
+    console_say(console, ROLE_TEXT, "To %s, select its row and press %s.", action->label,
+                key_describe(key ? key : 'a', name, sizeof name));
+    return true;
+}
+
+/* ---- the menu ---- */
+
+/* Its row is settled as it opens. */
+typedef struct {
+    ListPage *page;
+    json_t *row;
+    Key key; /* only the actions on it; 0: all */
+} Menu;
+
+static void menu_free(gpointer user)
+{
+    Menu *menu = user;
+    json_decref(menu->row);
+    g_free(menu);
+}
+
+static char *refusal_of(const ListPage *page, const Action *action)
+{
+    const ModelNode *node = action_member(console_model(page->console), NULL);
+    const WireMethod *method = action->method ? wire_method_find(action->method) : NULL;
+    if (method && page->console->options->readonly)
+        return g_strdup(CONSOLE_READONLY);
+    if (method && node && node->role < (gint8)method->role)
+        return g_strdup_printf("needs the role %s", wire_role_name(method->role));
+    return NULL;
+}
+
+static GPtrArray *menu_items(const char *typed, gpointer user)
+{
+    const Menu *menu = user;
+    const ListAction *all = menu->page->setup->actions;
+    GPtrArray *items = picker_items_new();
+    for (const ListAction *entry = all; is_action(entry); entry++) {
+        if (!fits(entry, menu->row) || (menu->key && !find_key(entry, menu->key)))
+            continue;
+        const Action *action = entry->action ? action_find(entry->action) : NULL;
+        PickerItem *item =
+            picker_add(items, (int)(entry - all), action ? action->label : entry->label,
+                       action ? action->help : NULL);
+        Key key = menu->key ? 0 : find_key(entry, 0);
+        item->refusal = action ? refusal_of(menu->page, action) : NULL;
+        item->key = key == K_ENTER ? 0 : key;
+        for (guint i = 0; i + 1 < items->len; i++)
+            if (((const PickerItem *)items->pdata[i])->key == key)
+                item->key = 0;
+    }
+    return items;
+}
+
+static bool menu_picked(PickerWhat what, const PickerItem *item, gpointer user)
+{
+    const Menu *menu = user;
+    if (what == PICKER_CHOSEN && item)
+        run(menu->page, &menu->page->setup->actions[item->id], menu->row);
+    return true;
+}
+
+/* first: of the actions on the key, which has the title. */
+static void open_menu(ListPage *page, const json_t *row, Key key, const ListAction *first)
+{
+    g_autofree char *title = key && first->label ? g_strdup(first->label)
+                             : row               ? list_row_name(page, row)
+                                                 : g_strdup("Actions");
+    Menu *menu = g_new(Menu, 1);
+    *menu = (Menu){page, json_deep_copy(row), key};
+    if (key)
+        *title = g_ascii_toupper(*title);
+    console_push(page->console, picker_new(&(PickerSetup){.title = title,
+                                                          .items = menu_items,
+                                                          .picked = menu_picked,
+                                                          .user = menu,
+                                                          .free_user = menu_free}));
+}
+
+/* ---- keys ---- */
+
+/* An object's menu has all that can be done to it, and comes back by list_page_act(). */
+static bool has_own_menu(ListPage *page)
+{
+    const json_t *row = list_rows_current(page);
+    if (console_where(page->console) & ~(unsigned)(IN_ANY | IN_TABLE))
+        return false;
+    for (const ListAction *entry = page->setup->actions; is_action(entry); entry++)
+        if (entry->action && fits(entry, row))
+            return true;
+    return false;
+}
+
+bool list_actions_key(ListPage *page, Key key)
+{
+    const json_t *row = list_rows_current(page);
+    const ListAction *first = NULL;
+    guint count = 0;
+    bool known = false;
+    for (const ListAction *entry = page->setup->actions; is_action(entry); entry++) {
+        if (!find_key(entry, key))
+            continue;
+        known = true;
+        if (fits(entry, row) && count++ == 0)
+            first = entry;
+    }
+    if (count == 1)
+        run(page, first, row);
+    else if (count > 1)
+        open_menu(page, row, key, first);
+    else if (action_for_key(page->console->keys, key, ON_GUEST) == action_find("menu") &&
+             has_own_menu(page))
+        open_menu(page, row, 0, NULL);
+    else
+        return known && key != K_ENTER; /* it must not mean something else on this row */
+    return true;
+}
+
+static void add_key(const ListPage *page, const char *key, const char *label)
+{
+    for (guint i = 0; i < page->keys->len; i += 2)
+        if (strcmp(page->keys->pdata[i], key) == 0)
+            return;
+    g_ptr_array_add(page->keys, g_strdup(key));
+    g_ptr_array_add(page->keys, g_strdup(label));
+}
+
+const char *const *list_page_keys(gpointer data)
+{
+    ListPage *page = data;
+    const json_t *row = list_rows_current(page);
+    bool enters = false;
+    char name[32];
+    g_ptr_array_set_size(page->keys, 0);
+    for (const ListAction *entry = page->setup->actions; is_action(entry); entry++)
+        enters |= find_key(entry, K_ENTER) && fits(entry, row);
+    if (row && !enters && !page->setup->plain)
+        add_key(page, "Enter", "details");
+    for (const ListAction *entry = page->setup->actions; is_action(entry); entry++)
+        if (entry->label && entry->keys && fits(entry, row))
+            add_key(page, key_describe(find_key(entry, 0), name, sizeof name), entry->label);
+    if (has_own_menu(page) &&
+        *action_key_text(page->console->keys, action_find("menu"), name, sizeof name))
+        add_key(page, name, "actions");
+    if (json_array_size(page->rows) > 1 && !page->setup->plain)
+        add_key(page, "/", "filter");
+    g_ptr_array_add(page->keys, NULL);
+    return (const char *const *)page->keys->pdata;
+}

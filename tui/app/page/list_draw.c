@@ -1,0 +1,334 @@
+/* The picture of a list page: lines about the whole, the list, and the selected row's detail,
+ * which stands beside the list, or else below it with only what the list has no room for. */
+#include "tui/app/page/list_page_private.h"
+
+#include "backend/wire/message.h"
+#include "tui/screen/text.h"
+#include "tui/widget/panel.h"
+
+#include <string.h>
+
+enum {
+    GUTTER = 2,
+    GAP = 2,
+    NAME_FIRST = 38, /* columns that the name gets before the others get any */
+    TEXT_FIRST = 16, /* and each other text */
+    TEXT_MIN = 8,
+    GLYPH_ROOM = 2,
+    BELOW_MIN = 5, /* rows of the detail below a long list */
+    DIALOG_COLUMNS = 76,
+};
+
+static bool is_right(const ListColumn *column)
+{
+    return column->format == LIST_NUMBER || column->format == LIST_BYTES;
+}
+
+static int wanted_by(const ListPage *page, int index)
+{
+    const ListColumn *column = &page->setup->columns[index];
+    int width = page->widths[index] + (column->format == LIST_STATE ? GLYPH_ROOM : 0);
+    return page->widths[index] ? MAX(width, (int)strlen(column->title)) : 0;
+}
+
+/* widths: 0 for a column that is left out. */
+static void lay_out(const ListPage *page, int room, int *widths)
+{
+    const ListColumn *columns = page->setup->columns;
+    room += GAP - GUTTER - 1;
+    for (int i = 0; i < LIST_COLUMNS_MAX && columns[i].member; i++) {
+        bool is_text = columns[i].format == LIST_TEXT || columns[i].format == LIST_PROBLEM;
+        int width =
+            is_text ? MIN(wanted_by(page, i), i ? TEXT_FIRST : NAME_FIRST) : wanted_by(page, i);
+        if (width + GAP > room && is_text && room - GAP >= TEXT_MIN)
+            width = room - GAP;
+        if (width + GAP > room)
+            break;
+        widths[i] = width;
+        room -= width ? width + GAP : 0;
+    }
+    for (int i = 0; i < LIST_COLUMNS_MAX; i++) {
+        int more = widths[i] ? MIN(wanted_by(page, i) - widths[i], room) : 0;
+        widths[i] += more;
+        room -= more;
+    }
+}
+
+static Glyph glyph_of_state(const char *word, Role *role)
+{
+    static const struct {
+        const char *words; /* each between bars */
+        Glyph glyph;
+        Role role;
+    } states[] = {
+        {"|running|up|member|protected|on|good|done|stored|in|ok|", GLYPH_RUNNING,
+         ROLE_RUNNING},
+        {"|failed|failing|error|damaged|lost|down|refused|", GLYPH_FAILED, ROLE_ERROR},
+        {"|warning|unprotected|unfinished|unused|silent|", GLYPH_ATTENTION, ROLE_WARNING},
+        {"|recovering|starting|", GLYPH_MOVING, ROLE_WARNING},
+        {"|unknown|", GLYPH_UNKNOWN, ROLE_DIM},
+    };
+    g_autofree char *first = g_strdup_printf("|%.*s|", (int)strcspn(word, " ,:"), word);
+    *role = ROLE_TEXT;
+    if (strchr(word, '%')) {
+        *role = ROLE_ACCENT;
+        return GLYPH_TASK;
+    }
+    for (size_t i = 0; i < G_N_ELEMENTS(states); i++)
+        if (strstr(states[i].words, first)) {
+            *role = states[i].role;
+            return states[i].glyph;
+        }
+    return GLYPH_STOPPED;
+}
+
+static Role role_of(const ListColumn *column, const json_t *row)
+{
+    Role role = ROLE_TEXT;
+    if (!skin_role_from_name(wire_get_string(row, LIST_ROLE, ""), &role) &&
+        column->format == LIST_PROBLEM)
+        role = ROLE_ERROR;
+    return role;
+}
+
+/* row NULL: the headings. */
+static void draw_row(const ListPage *page, Screen *screen, Box line, const int *widths,
+                     const json_t *row)
+{
+    int at = line.column + GUTTER;
+    for (int i = 0; i < LIST_COLUMNS_MAX; i++) {
+        if (!widths[i])
+            continue;
+        const ListColumn *column = &page->setup->columns[i];
+        g_autofree char *text = row ? list_cell_text(column, row) : g_strdup(column->title);
+        Role role = !row ? ROLE_HEADING : text ? role_of(column, row) : ROLE_DIM, state;
+        int indent = row && text && column->format == LIST_STATE ? GLYPH_ROOM : 0;
+        if (indent) {
+            Glyph glyph = glyph_of_state(text, &state);
+            draw_glyph(screen, line.row, at, state, glyph);
+            role = state == ROLE_ERROR || state == ROLE_WARNING ? state : role;
+        }
+        draw_field(screen, line.row, at + indent, widths[i] - indent, role,
+                   is_right(column) ? ALIGN_RIGHT : ALIGN_LEFT,
+                   text                                                ? text
+                   : column->format == LIST_PROBLEM || !*column->title ? ""
+                                                                       : "-");
+        at += widths[i] + GAP;
+    }
+}
+
+static bool has_headings(const ListPage *page)
+{
+    for (const ListColumn *column = page->setup->columns; column->member; column++)
+        if (*column->title && !column->detail)
+            return true;
+    return false;
+}
+
+static void draw_list(ListPage *page, Screen *screen, Box box, const int *widths)
+{
+    if (has_headings(page)) {
+        draw_row(page, screen, box, widths, NULL);
+        box.row++;
+        box.rows--;
+    }
+    page->drawn = box;
+    list_settle(&page->list, page->shown->len, box.rows);
+    page->list.top = MIN(page->list.top, (guint)MAX((int)page->shown->len - box.rows, 0));
+    for (guint i = page->list.top; i < page->shown->len && box.rows-- > 0; i++, box.row++) {
+        draw_row(page, screen, box, widths, page->shown->pdata[i]);
+        if (i == page->list.at)
+            panel_select(screen, box);
+    }
+}
+
+/* ---- the detail ---- */
+
+void list_put_fact(Page *out, Role role, const char *label, const char *value)
+{
+    g_autofree char *apart = g_strconcat(label, strlen(label) < PAGE_LABEL ? "" : "  ", NULL);
+    page_fact_in(out, role, apart, value);
+}
+
+static void put_object(const ListPage *page, Page *out)
+{
+    const Model *model = console_model(page->console);
+    const ModelObject *object = table_current(page->table);
+    for (const ModelField *field = model_fields((ObjectKind)object->kind); field->name;
+         field++) {
+        char value[2048];
+        g_autofree char *title = g_strdup(field->title);
+        *title = g_ascii_toupper(*title);
+        model_field_format(model, field, object, value, sizeof value);
+        if (strcmp(value, "-") != 0 && field->meaning != MEANS_PLACE &&
+            !(object->kind == OBJECT_EVENT && field->meaning == MEANS_ID))
+            page_fact(out, title, value);
+    }
+}
+
+/* widths: of the list above it, whose whole cells are not said again; or NULL. */
+static Page *make_detail(ListPage *page, const int *widths)
+{
+    const json_t *row = list_rows_current(page);
+    const ListColumn *columns = page->setup->columns;
+    Page *out = page_new(screen_glyphs(page->console->screen));
+    if (row && page->table && !widths) {
+        put_object(page, out);
+        columns = NULL;
+    }
+    for (int i = 0; row && columns && i < LIST_COLUMNS_MAX && columns[i].member; i++) {
+        g_autofree char *text = list_cell_text(&columns[i], row);
+        Role role = columns[i].format == LIST_PROBLEM ? role_of(&columns[i], row) : ROLE_TEXT;
+        if (!text || (widths && widths[i] >= text_columns(text, true)))
+            continue;
+        if (*columns[i].title)
+            list_put_fact(out, role, columns[i].title, text);
+        else
+            page_line(out, role, text);
+    }
+    if (row && page->setup->detail)
+        page->setup->detail(page, row, out);
+    return out;
+}
+
+/* About as many rows as the pager gives it. */
+static int rows_of(const Page *text, int columns)
+{
+    g_auto(GStrv) lines = g_strsplit(page_text(text), "\n", -1);
+    int rows = 0;
+    for (char **line = lines; *line && line[1]; line++) {
+        int over = text_columns(*line, true) - columns, rest = MAX(columns - 2 * PAGE_LABEL, 1);
+        rows += 1 + (over > 0 ? (over + rest - 1) / rest : 0);
+    }
+    return rows;
+}
+
+static void draw_text_page(const ListPage *page, const Page *text, Screen *screen, Box box)
+{
+    page_show(text, page->pager);
+    pager_draw(page->pager, screen, (Box){box.row, box.column + 1, box.rows, box.columns - 2});
+}
+
+void list_page_detail(gpointer data, Screen *screen, Box box)
+{
+    ListPage *page = data;
+    const json_t *row = list_rows_current(page);
+    g_autofree char *name = row ? list_row_name(page, row) : NULL;
+    g_autoptr(Page) text = make_detail(page, NULL);
+    draw_text_page(page, text, screen, panel_draw(screen, box, &(Panel){.title = name}));
+}
+
+/* Returns what it leaves of the box. */
+static Box draw_below(ListPage *page, Screen *screen, Box box, const int *widths, int listed)
+{
+    g_autoptr(Page) text = make_detail(page, widths);
+    int needed = rows_of(text, box.columns - 2);
+    int rows = MIN(needed, MAX(box.rows - listed - 1, MIN(BELOW_MIN, box.rows / 3)));
+    if (rows <= 0)
+        return box;
+    box.rows -= rows + 1;
+    for (int i = 1; i < box.columns - 1; i++)
+        draw_glyph(screen, box.row + box.rows, box.column + i, ROLE_BORDER, GLYPH_HORIZONTAL);
+    draw_text_page(page, text, screen,
+                   (Box){box.row + box.rows + 1, box.column, rows, box.columns});
+    return box;
+}
+
+static Box draw_head(const ListPage *page, Screen *screen, Box box)
+{
+    g_autoptr(Page) text = page_new(screen_glyphs(screen));
+    list_rows_put_troubles(page, text);
+    if (page->setup->head)
+        page->setup->head(page, page->setup->sources ? list_page_answer(page, 0) : NULL, text);
+    int rows = MIN(rows_of(text, box.columns - 2), box.rows * 3 / 5);
+    if (rows <= 0)
+        return box;
+    draw_text_page(page, text, screen, (Box){box.row, box.column, rows, box.columns});
+    return (Box){box.row + rows + 1, box.column, box.rows - rows - 1, box.columns};
+}
+
+void list_page_draw(gpointer data, Screen *screen, Box box)
+{
+    ListPage *page = data;
+    int widths[LIST_COLUMNS_MAX] = {0};
+    bool beside = box.column + box.columns + GUTTER < screen_columns(screen);
+    list_rows_settle(page);
+    box = draw_head(page, screen, box);
+    if (!page->table)
+        lay_out(page, box.columns, widths);
+    guint count = page->table ? table_shown(page->table) : page->shown->len;
+    if (!beside && !page->setup->plain)
+        box = draw_below(page, screen, box, widths, (int)count + 1);
+    page->drawn = (Box){0};
+    if (page->table)
+        table_draw(page->table, screen, box);
+    else if (count)
+        draw_list(page, screen, box, widths);
+    else if (json_array_size(page->rows))
+        panel_say_empty(screen, box, "Nothing matches. Esc clears the filter.");
+    else if (list_rows_loading(page))
+        panel_say_empty(screen, box, "Waiting for an answer.");
+    else if (page->setup->empty && !list_rows_failed(page))
+        panel_say_empty(screen, box, page->setup->empty);
+}
+
+/* ---- the detail in a dialog ---- */
+
+typedef struct {
+    Overlay overlay;
+    char *title;
+    Pager *pager;
+    int rows;
+} Reader;
+
+static void reader_draw(Overlay *overlay, Screen *screen)
+{
+    const Reader *reader = (Reader *)overlay;
+    Box box =
+        draw_centre(screen, MIN(reader->rows, screen_rows(screen) - 6) + 2, DIALOG_COLUMNS);
+    pager_draw(reader->pager, screen, draw_frame(screen, box, ROLE_BORDER, reader->title));
+}
+
+static bool reader_key(Overlay *overlay, Key key)
+{
+    const Reader *reader = (Reader *)overlay;
+    bool leaves = key == K_ESC || key == K_ENTER || key == 'q' || key == K_CTRL('c');
+    if (leaves && !pager_is_asking(reader->pager))
+        return false;
+    (void)pager_key(reader->pager, key);
+    return true;
+}
+
+static const char *const *reader_keys(Overlay *overlay)
+{
+    static const char *const keys[] = {"Esc", "close", NULL};
+    return keys;
+}
+
+static void reader_free(Overlay *overlay)
+{
+    Reader *reader = (Reader *)overlay;
+    pager_free(reader->pager);
+    g_free(reader->title);
+    g_free(reader);
+}
+
+void list_show_page(Console *console, const char *title, const Page *text)
+{
+    static const OverlayClass class = {
+        .draw = reader_draw, .key = reader_key, .keys = reader_keys, .free = reader_free};
+    Reader *reader = g_new(Reader, 1);
+    *reader = (Reader){.overlay.class = &class,
+                       .title = g_strdup(title),
+                       .pager = pager_new(false),
+                       .rows = rows_of(text, DIALOG_COLUMNS - 4)};
+    page_show(text, reader->pager);
+    console_push(console, &reader->overlay);
+}
+
+void list_draw_read(ListPage *page)
+{
+    g_autofree char *name = list_row_name(page, list_rows_current(page));
+    g_autoptr(Page) text = make_detail(page, NULL);
+    list_show_page(page->console, name, text);
+}

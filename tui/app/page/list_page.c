@@ -1,0 +1,218 @@
+#include "tui/app/page/list_page_private.h"
+
+#include "backend/wire/message.h"
+
+static bool is_of_node(const ModelObject *object, gpointer user)
+{
+    return object->node == ((const ListPage *)user)->subject.node;
+}
+
+ListPage *list_page_new(Console *console, const ListSetup *setup, const Subject *subject)
+{
+    ListPage *page = g_new0(ListPage, 1);
+    page->console = console;
+    page->setup = setup;
+    if (subject)
+        page->subject = *subject;
+    const ModelNode *node = model_node(console_model(console), page->subject.node);
+    if (setup->about_node && node)
+        subject_set(&page->subject, &node->base);
+    if (setup->table && subject) {
+        TableSetup of_node = *setup->table;
+        of_node.scope = is_of_node;
+        of_node.user = page;
+        page->table = table_new(console_model(console), &of_node);
+    } else if (setup->table) {
+        page->objects = table_view_open(console, setup->table);
+        page->table = table_view_table(page->objects);
+    }
+    page->filter = g_strdup("");
+    page->pager = pager_new(false);
+    page->keys = g_ptr_array_new_with_free_func(g_free);
+    list_rows_open(page);
+    return page;
+}
+
+void list_page_close(gpointer data)
+{
+    ListPage *page = data;
+    if (!page)
+        return;
+    list_rows_close(page);
+    if (page->objects)
+        table_view_close(page->objects);
+    else
+        table_free(page->table);
+    g_ptr_array_unref(page->keys);
+    pager_free(page->pager);
+    g_free(page->filter);
+    g_free(page);
+}
+
+/* ---- the filter ---- */
+
+void list_page_filter(ListPage *page, const char *text)
+{
+    g_free(page->filter);
+    page->filter = g_strdup(text);
+    list_rows_sift(page);
+}
+
+/* A dialog of one line, so that it gets pasted text and no question of SSH comes between. */
+typedef struct {
+    Overlay overlay;
+    ListPage *page;
+    Input input;
+    char *before;
+} FilterLine;
+
+static void filter_draw(Overlay *overlay, Screen *screen)
+{
+    const FilterLine *line = (FilterLine *)overlay;
+    int row = screen_rows(screen) - 1, columns = screen_columns(screen) - 25;
+    draw_fill(screen, (Box){row, 0, 1, screen_columns(screen)}, ROLE_TEXT);
+    draw_text(screen, row, 1, 1, ROLE_ACCENT, "/");
+    draw_text(screen, row, columns + 2, 23, ROLE_DIM, "Enter keep  Esc cancel");
+    input_draw(&line->input, screen, row, 2, columns - 1);
+}
+
+static bool filter_key(Overlay *overlay, Key key)
+{
+    FilterLine *line = (FilterLine *)overlay;
+    ListPage *page = line->page;
+    bool leaves = key == K_ESC || key == K_CTRL('c');
+    if (leaves)
+        list_page_filter(page, line->before);
+    else if (key == K_UP || key == K_DOWN)
+        (void)list_key(&page->list, page->shown->len, key);
+    else if (input_key(&line->input, key))
+        list_page_filter(page, line->input.text->str);
+    return !leaves && key != K_ENTER;
+}
+
+static void filter_free_line(Overlay *overlay)
+{
+    FilterLine *line = (FilterLine *)overlay;
+    input_clear(&line->input);
+    g_free(line->before);
+    g_free(line);
+}
+
+static void begin_filter(ListPage *page)
+{
+    static const OverlayClass class = {
+        .draw = filter_draw, .key = filter_key, .free = filter_free_line, .takes_text = true};
+    FilterLine *line = g_new0(FilterLine, 1);
+    line->overlay.class = &class;
+    line->page = page;
+    line->before = g_strdup(page->filter);
+    input_init(&line->input, page->filter);
+    console_push(page->console, &line->overlay);
+}
+
+/* ---- as a view ---- */
+
+bool list_page_key(gpointer data, Key key)
+{
+    ListPage *page = data;
+    list_rows_settle(page);
+    if (list_actions_key(page, key))
+        return true;
+    if (key == K_ENTER && list_rows_current(page))
+        list_draw_read(page);
+    else if (page->table)
+        return false;
+    else if (key == '/')
+        begin_filter(page);
+    else if (key == K_ESC && *page->filter)
+        list_page_filter(page, "");
+    else
+        return list_key(&page->list, page->shown->len, key);
+    return true;
+}
+
+bool list_page_click(gpointer data, int row, int column)
+{
+    ListPage *page = data;
+    Box box = page->drawn;
+    guint at = page->list.top + (guint)MAX(row - box.row, 0);
+    if (row < box.row || row >= box.row + box.rows || column < box.column ||
+        column >= box.column + box.columns || at >= page->shown->len)
+        return false;
+    page->list.at = at;
+    return true;
+}
+
+void list_page_heading(gpointer data, ViewHeading *out)
+{
+    const ListPage *page = data;
+    int hidden = (int)page->shown->len - page->drawn.rows;
+    const ModelNode *node = model_node(console_model(page->console), page->subject.node);
+    if (page->setup->about_node && node) {
+        g_strlcat(out->title, " ", sizeof out->title);
+        g_strlcat(out->title, node->name, sizeof out->title);
+    }
+    if (hidden > 0)
+        g_snprintf(out->foot, sizeof out->foot, "%d more", hidden);
+}
+
+void list_page_describe(gpointer data, GString *out)
+{
+    const ListPage *page = data;
+    if (*page->filter)
+        g_string_append_printf(out, "   filter: %s   %u of %zu", page->filter, page->shown->len,
+                               json_array_size(page->rows));
+    else if (page->shown->len && !page->setup->plain && !page->setup->about_node)
+        g_string_append_printf(out, "   %u", page->shown->len);
+}
+
+Table *list_page_table(gpointer data)
+{
+    const ListPage *page = data;
+    return page->table;
+}
+
+ModelObject *list_page_object(gpointer data)
+{
+    ListPage *page = data;
+    const Model *model = console_model(page->console);
+    if (!page->setup->guest)
+        return *page->subject.id ? subject_find(&page->subject, model) : NULL;
+    const char *id = wire_get_string(list_rows_current(page), page->setup->guest, NULL);
+    ModelGuest *guest = id ? model_find_guest(model, id) : NULL;
+    return guest ? &guest->base : NULL;
+}
+
+void list_show_object(Console *console, const ModelObject *object)
+{
+    const ViewClass *class = object->kind == OBJECT_STORAGE ? &view_storage
+                             : object->kind == OBJECT_LINK  ? &view_links
+                             : object->kind == OBJECT_EVENT ? &view_events
+                                                            : &view_alarms;
+    console_open(console, class, NULL);
+    Table *table = list_page_table(console_view(console)->self);
+    if (table && table_set_filter(table, "", NULL))
+        (void)table_select(table, object);
+}
+
+Console *list_page_console(const ListPage *page)
+{
+    return page->console;
+}
+
+const Subject *list_page_subject(const ListPage *page)
+{
+    return &page->subject;
+}
+
+guint list_page_node(const ListPage *page, const json_t *row)
+{
+    const ModelObject *subject =
+        *page->subject.id ? subject_find(&page->subject, console_model(page->console)) : NULL;
+    return subject ? subject->node : (guint)wire_get_integer(row, LIST_NODE, CALL_ANY_NODE);
+}
+
+const json_t *list_page_rows(const ListPage *page)
+{
+    return page->rows;
+}

@@ -1,0 +1,442 @@
+/* The rows of a list page: asking the nodes, and merging, sorting and filtering what they say.
+ */
+#include "tui/app/page/list_page_private.h"
+
+#include "backend/wire/message.h"
+#include "tui/model/order.h"
+#include "tui/screen/text.h"
+
+#include <math.h>
+#include <string.h>
+
+enum {
+    DEADLINE = 60000 /* ms */,
+    AGAIN = 3 /* s */,
+    PAUSE = 250000 /* us between questions */
+};
+
+/* What one node says to one source. */
+typedef struct {
+    ListPage *page;
+    const ListSource *source;
+    guint node;
+    json_t *value; /* NULL: nothing yet */
+    char *trouble; /* NULL: none */
+    Ask *ask;
+    gint64 asked; /* monotonic */
+    bool due;     /* something has happened since */
+} Answer;
+
+static void answer_free(gpointer data)
+{
+    Answer *answer = data;
+    ask_drop(&answer->ask);
+    json_decref(answer->value);
+    g_free(answer->trouble);
+    g_free(answer);
+}
+
+/* ---- asking ---- */
+
+static void on_answer(const json_t *result, const GError *error, gpointer user)
+{
+    Answer *answer = user;
+    answer->ask = NULL;
+    g_free(answer->trouble);
+    answer->trouble = error ? g_strdup(error->message) : NULL;
+    if (!error) {
+        json_decref(answer->value);
+        answer->value = json_copy((json_t *)(gintptr)result);
+        json_object_set_new(answer->value, LIST_NODE, json_integer(answer->node));
+    }
+    answer->page->outdated = true;
+    console_changed(answer->page->console);
+}
+
+static Answer *find_answer(ListPage *page, const ListSource *source, guint node)
+{
+    for (guint i = 0; i < page->answers->len; i++) {
+        Answer *answer = page->answers->pdata[i];
+        if (answer->source == source && (source->ask != LIST_ASK_ALL || answer->node == node))
+            return answer;
+    }
+    Answer *answer = g_new(Answer, 1);
+    *answer = (Answer){page, source, node, .due = true};
+    g_ptr_array_add(page->answers, answer);
+    return answer;
+}
+
+static void ask(ListPage *page, const ListSource *source, const ModelNode *node)
+{
+    Answer *answer = find_answer(page, source, node ? node->base.node : 0);
+    gint64 now = g_get_monotonic_time();
+    gint64 again = page->setup->again ? page->setup->again : AGAIN;
+    if (node && node->connection == MODEL_CONNECTION_CONNECTING && !answer->value)
+        return;
+    if (!node || node->connection != MODEL_CONNECTION_UP) {
+        page->outdated |= !answer->trouble;
+        g_free(answer->trouble);
+        answer->trouble = g_strdup_printf("%s is not reached", node ? node->name : "The node");
+        answer->due = true;
+        return;
+    }
+    if (answer->ask || now - answer->asked < (answer->due ? PAUSE : again * G_USEC_PER_SEC))
+        return;
+    json_t *params = source->params ? json_loads(source->params, 0, NULL) : json_object();
+    (void)json_object_update(params, page->params);
+    if (source->subject)
+        json_object_set_new(params, source->subject, wire_string(page->subject.id));
+    answer->asked = now;
+    answer->due = false;
+    answer->node = node->base.node;
+    answer->ask = cluster_ask(console_cluster(page->console), answer->node, source->method,
+                              params, DEADLINE, on_answer, answer);
+}
+
+static void ask_source(ListPage *page, const ListSource *source)
+{
+    const Model *model = console_model(page->console);
+    const GPtrArray *nodes = model_objects(model, OBJECT_NODE);
+    if (source->ask == LIST_ASK_ALL) {
+        for (guint i = 0; i < nodes->len; i++)
+            ask(page, source, nodes->pdata[i]);
+    } else if (source->ask == LIST_ASK_SUBJECT) {
+        const ModelObject *object = subject_find(&page->subject, model);
+        ask(page, source, model_node(model, object ? object->node : page->subject.node));
+    } else {
+        ask(page, source, action_member(model, NULL));
+    }
+}
+
+static void make_due(const ListPage *page)
+{
+    for (guint i = 0; i < page->answers->len; i++)
+        ((Answer *)page->answers->pdata[i])->due = true;
+}
+
+static void on_model(ModelChange change, ModelObject *object, guint64 fields, gpointer user)
+{
+    ListPage *page = user;
+    if (object->kind == OBJECT_TASK && !isnan(((const ModelTask *)object)->ended))
+        make_due(page);
+    if (object->kind != OBJECT_NODE || change != MODEL_GONE)
+        return;
+    for (guint i = page->answers->len; i-- > 0;)
+        if (((const Answer *)page->answers->pdata[i])->node == object->node)
+            g_ptr_array_remove_index(page->answers, i);
+    page->outdated = true;
+}
+
+/* ---- rows ---- */
+
+char *list_cell_text(const ListColumn *column, const json_t *row)
+{
+    if (column->format == LIST_BYTES)
+        return page_bytes(row, column->member);
+    if (column->format == LIST_WHEN)
+        return page_when(row, column->member);
+    char *text = json_is_array(json_object_get(row, column->member))
+                     ? page_words(row, column->member)
+                     : page_word(row, column->member);
+    return text ? g_strdelimit(text, "\n\t", ' ') : NULL;
+}
+
+char *list_row_name(const ListPage *page, const json_t *row)
+{
+    const ListSetup *setup = page->setup;
+    const char *first = setup->table ? "id" : setup->columns->member;
+    char *name = page_word(row, setup->name ? setup->name : first);
+    return name ? name : g_strdup("");
+}
+
+static char *identity_of(const ListPage *page, const json_t *row)
+{
+    const char *identity = page->setup->identity;
+    g_auto(GStrv) members =
+        g_strsplit(identity ? identity : page->setup->columns->member, " ", -1);
+    GString *text = g_string_new(NULL);
+    for (char **member = members; *member; member++) {
+        const json_t *value = json_object_get(row, *member);
+        if (json_is_string(value))
+            g_string_append_printf(text, "%s\n", json_string_value(value));
+        else
+            g_string_append_printf(text, "%f\n", json_number_value(value));
+    }
+    return g_string_free(text, FALSE);
+}
+
+/* TRUE when another node has told of the same: that row then names both. */
+static bool join_row(const ListPage *page, json_t *row, GHashTable *seen)
+{
+    char *identity = identity_of(page, row);
+    json_t *first = g_hash_table_lookup(seen, identity);
+    g_hash_table_insert(seen, identity, first ? first : row);
+    const char *nodes = wire_get_string(first, "node", NULL),
+               *node = wire_get_string(row, "node", NULL);
+    if (nodes && node && strcmp(nodes, node) != 0)
+        json_object_set_new(first, "node", json_sprintf("%s %s", nodes, node));
+    return first != NULL;
+}
+
+/* seen: the rows so far, by identity. answer is NULL for a source without a method. */
+static void take_rows(ListPage *page, const ListSource *source, const Answer *answer,
+                      GHashTable *seen)
+{
+    g_autoptr(json_t) rows = json_array();
+    const json_t *value = answer ? answer->value : NULL;
+    const json_t *listed = source->member ? json_object_get(value, source->member) : NULL;
+    size_t index;
+    json_t *row;
+    if (source->shape)
+        source->shape(page, value, rows);
+    json_array_foreach(listed, index, row) json_array_append_new(rows, json_copy(row));
+    json_array_foreach(rows, index, row)
+    {
+        if (!json_is_object(row) || (source->ask == LIST_ASK_ALL && join_row(page, row, seen)))
+            continue;
+        if (answer && source->ask != LIST_ASK_CLUSTER)
+            json_object_set_new(row, LIST_NODE, json_integer(answer->node));
+        json_array_append(page->rows, row);
+    }
+}
+
+static bool is_source(const ListSource *source)
+{
+    return source && (source->method || source->shape);
+}
+
+static void take_answers(ListPage *page, const ListSource *source, bool old, GHashTable *seen)
+{
+    for (guint i = 0; i < page->answers->len; i++) {
+        const Answer *answer = page->answers->pdata[i];
+        if (answer->source == source && answer->value && (answer->trouble != NULL) == old)
+            take_rows(page, source, answer, seen);
+    }
+}
+
+/* A row that several nodes have belongs to the first, and its actions go there. So the nodes
+ * that still answer come first. */
+static void make_rows(ListPage *page)
+{
+    page->rows = json_array();
+    for (const ListSource *source = page->setup->sources; is_source(source); source++) {
+        g_autoptr(GHashTable) seen =
+            g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+        if (!source->method)
+            take_rows(page, source, NULL, seen);
+        take_answers(page, source, false, seen);
+        take_answers(page, source, true, seen);
+    }
+}
+
+static void measure(ListPage *page)
+{
+    const ListColumn *columns = page->setup->columns;
+    for (int i = 0; i < LIST_COLUMNS_MAX && columns[i].member; i++) {
+        page->widths[i] = 0;
+        for (size_t row = 0; !columns[i].detail && row < json_array_size(page->rows); row++) {
+            g_autofree char *text =
+                list_cell_text(&columns[i], json_array_get(page->rows, row));
+            if (text)
+                page->widths[i] = MAX(page->widths[i], text_columns(text, true));
+        }
+    }
+}
+
+static int compare_rows(gconstpointer a, gconstpointer b, gpointer members)
+{
+    for (char **member = members; *member; member++) {
+        bool descending = **member == '-';
+        const json_t *x = json_object_get(*(json_t *const *)a, *member + descending);
+        const json_t *y = json_object_get(*(json_t *const *)b, *member + descending);
+        int order = json_is_string(x) && json_is_string(y)
+                        ? order_compare_text(json_string_value(x), json_string_value(y))
+                        : (json_number_value(x) > json_number_value(y)) -
+                              (json_number_value(x) < json_number_value(y));
+        if (order)
+            return descending ? -order : order;
+    }
+    return 0;
+}
+
+static bool passes(const ListPage *page, const json_t *row, char *const *words)
+{
+    g_autoptr(GString) all = g_string_new(NULL);
+    for (const ListColumn *column = page->setup->columns; column->member; column++) {
+        g_autofree char *text = list_cell_text(column, row);
+        g_string_append_printf(all, "%s\n", text ? text : "");
+    }
+    g_autofree char *folded = g_utf8_casefold(all->str, -1);
+    for (; *words; words++)
+        if (!strstr(folded, *words))
+            return false;
+    return true;
+}
+
+void list_rows_sift(ListPage *page)
+{
+    g_autofree char *was =
+        (page->whole || page->list.at > 0) && page->list.at < page->shown->len
+            ? identity_of(page, page->shown->pdata[page->list.at])
+            : NULL;
+    g_autofree char *typed = g_utf8_casefold(page->filter, -1);
+    g_auto(GStrv) words = g_strsplit(typed, " ", -1);
+    g_auto(GStrv) order = g_strsplit(page->setup->sort ? page->setup->sort : "", " ", -1);
+    g_ptr_array_set_size(page->shown, 0);
+    for (size_t i = 0; i < json_array_size(page->rows); i++)
+        if (!*words || passes(page, json_array_get(page->rows, i), words))
+            g_ptr_array_add(page->shown, json_array_get(page->rows, i));
+    g_ptr_array_sort_with_data(page->shown, compare_rows, order);
+    /* Rows may be alike, so the nearest that fits keeps the cursor. */
+    guint at = page->list.at, best = G_MAXUINT;
+    for (guint i = 0; was && i < page->shown->len; i++) {
+        g_autofree char *identity = identity_of(page, page->shown->pdata[i]);
+        guint distance = i > at ? i - at : at - i;
+        if (distance < best && strcmp(identity, was) == 0) {
+            best = distance;
+            page->list.at = i;
+        }
+    }
+    page->list.at = MIN(page->list.at, MAX(page->shown->len, 1) - 1);
+}
+
+void list_rows_settle(ListPage *page)
+{
+    /* Each answer to an action is a message. */
+    if (page->told != page->console->message_until)
+        make_due(page);
+    page->told = page->console->message_until;
+    for (const ListSource *source = page->setup->sources; is_source(source); source++)
+        if (source->method)
+            ask_source(page, source);
+        else
+            page->outdated = true;
+    if (!page->outdated || page->table)
+        return;
+    json_t *before = page->rows; /* has the cursor's row until that is found again */
+    page->outdated = false;
+    make_rows(page);
+    measure(page);
+    list_rows_sift(page);
+    page->whole |= !list_rows_loading(page);
+    json_decref(before);
+}
+
+static json_t *row_of_object(const Model *model, const ModelObject *object)
+{
+    json_t *row = json_pack("{s:i}", LIST_NODE, (int)object->node);
+    for (const ModelField *field = model_fields((ObjectKind)object->kind); field->name; field++)
+        if (model_field_is_text(field) && model_field_known(model, field, object))
+            json_object_set_new(row, field->name,
+                                wire_string(model_field_text(model, field, object)));
+    json_object_set_new(row, "id", wire_string(model_object_id(object)));
+    return row;
+}
+
+const json_t *list_rows_current(ListPage *page)
+{
+    if (!page->table)
+        return page->list.at < page->shown->len ? page->shown->pdata[page->list.at] : NULL;
+    const ModelObject *object = table_current(page->table);
+    json_t *row = object ? row_of_object(console_model(page->console), object) : NULL;
+    if (json_equal(row, page->table_row)) { /* whoever has it may keep it */
+        json_decref(row);
+    } else {
+        json_decref(page->table_row);
+        page->table_row = row;
+    }
+    return page->table_row;
+}
+
+bool list_rows_loading(const ListPage *page)
+{
+    for (guint i = 0; i < page->answers->len; i++) {
+        const Answer *answer = page->answers->pdata[i];
+        if (!answer->value && !answer->trouble)
+            return true;
+    }
+    return false;
+}
+
+bool list_rows_failed(const ListPage *page)
+{
+    for (guint i = 0; i < page->answers->len; i++) {
+        const Answer *answer = page->answers->pdata[i];
+        if (!answer->value && !answer->source->optional)
+            return true;
+    }
+    return false;
+}
+
+void list_rows_put_troubles(const ListPage *page, Page *out)
+{
+    g_autoptr(GHashTable) said = g_hash_table_new(g_str_hash, g_str_equal);
+    for (guint i = 0; i < page->answers->len; i++) {
+        const Answer *answer = page->answers->pdata[i];
+        const ModelNode *node = model_node(console_model(page->console), answer->node);
+        if (!answer->trouble || answer->source->optional ||
+            !g_hash_table_add(said, answer->trouble))
+            continue;
+        bool named = node && answer->source->ask == LIST_ASK_ALL &&
+                     !g_str_has_prefix(answer->trouble, node->name);
+        g_autofree char *text =
+            g_strconcat(named ? node->name : "", named ? ": " : "", answer->trouble,
+                        answer->value ? ". What is listed may be old." : "", NULL);
+        page_line(out, ROLE_WARNING, text);
+    }
+}
+
+const json_t *list_page_answer(const ListPage *page, guint source)
+{
+    for (guint i = 0; i < page->answers->len; i++) {
+        const Answer *answer = page->answers->pdata[i];
+        if (answer->source == &page->setup->sources[source] && answer->value)
+            return answer->value;
+    }
+    return NULL;
+}
+
+const json_t *list_page_answer_of(const ListPage *page, guint source, guint node)
+{
+    for (guint i = 0; i < page->answers->len; i++) {
+        const Answer *answer = page->answers->pdata[i];
+        if (answer->source == &page->setup->sources[source] && answer->node == node)
+            return answer->value;
+    }
+    return NULL;
+}
+
+void list_page_set_params(ListPage *page, json_t *params)
+{
+    json_decref(page->params);
+    page->params = params;
+    g_ptr_array_set_size(page->answers, 0);
+    g_ptr_array_set_size(page->shown, 0);
+    page->list = (List){0};
+    *page->filter = '\0';
+    page->whole = false;
+    page->outdated = true;
+    console_changed(page->console);
+}
+
+const json_t *list_page_params(const ListPage *page)
+{
+    return page->params;
+}
+
+void list_rows_open(ListPage *page)
+{
+    page->answers = g_ptr_array_new_with_free_func(answer_free);
+    page->shown = g_ptr_array_new();
+    model_listen(console_model(page->console), on_model, page);
+}
+
+void list_rows_close(ListPage *page)
+{
+    model_unlisten(console_model(page->console), on_model, page);
+    g_ptr_array_unref(page->answers);
+    g_ptr_array_unref(page->shown);
+    json_decref(page->rows);
+    json_decref(page->table_row);
+    json_decref(page->params);
+}

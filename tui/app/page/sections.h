@@ -1,0 +1,40 @@
+/* page/sections - every view of the console, and the section and tab that it is found under.
+ *
+ * A new view is a row in sections.c. The section bar, the tabs, Tab and Shift-Tab, the mouse
+ * and the search all follow from that row.
+ */
+#pragma once
+
+#include "tui/app/page/view.h"
+
+typedef enum {
+    SECTION_HOME,
+    SECTION_GUESTS,
+    SECTION_NODES,
+    SECTION_STORAGE,
+    SECTION_NETWORK,
+    SECTION_TASKS,
+    SECTION_BACKUP,
+    SECTION_CLUSTER,
+    SECTION_COUNT,
+    SECTION_NONE = SECTION_COUNT, /* reached by a key of its own, or by the search */
+} Section;
+
+#define SECTION_TABS_MAX 12
+
+typedef struct {
+    Section section;
+    const char *tab; /* NULL: it belongs to the section, but is opened from another view */
+    const ViewClass *view; /* a top view, if it has a tab */
+    const char *synonyms;  /* for the search; may be NULL */
+} SectionRow;
+
+/* In the order of the tabs; ended by a row without a view. */
+const SectionRow *section_rows(void);
+const char *section_title(Section section);
+/* The view of its first tab. The action "view.NAME" of that view has the section's key. */
+const ViewClass *section_first_view(Section section);
+/* NULL when the view has no row. */
+const SectionRow *section_row_of(const ViewClass *view);
+/* Fills out with the section's rows that are tabs; returns how many. */
+guint section_tabs(Section section, const SectionRow *out[SECTION_TABS_MAX]);

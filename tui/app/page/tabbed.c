@@ -1,0 +1,204 @@
+#include "tui/app/page/tabbed.h"
+
+#include "tui/app/console_private.h"
+#include "tui/model/units.h"
+#include "tui/widget/cell.h"
+#include "tui/widget/panel.h"
+
+#include <string.h>
+
+enum { TABS_MAX = 16 };
+
+typedef struct {
+    Console *console;
+    Subject subject;
+    const char *titles[TABS_MAX + 1];
+    View views[TABS_MAX]; /* self is NULL until it is shown */
+    guint count, at;
+} Tabbed;
+
+static const View *shown(const Tabbed *tabbed)
+{
+    return &tabbed->views[tabbed->at];
+}
+
+static ModelObject *subject_of(const Tabbed *tabbed)
+{
+    return subject_find(&tabbed->subject, console_model(tabbed->console));
+}
+
+void tabbed_open_tab(gpointer data, guint tab)
+{
+    Tabbed *tabbed = data;
+    View *view = &tabbed->views[tab];
+    const ModelObject *object = subject_of(tabbed);
+    /* A guest may have moved since the page was opened. */
+    if (object)
+        tabbed->subject.node = object->node;
+    tabbed->at = tab;
+    if (!view->self)
+        view->self = view->class->open(tabbed->console, &tabbed->subject);
+    else if (view->class->tick)
+        view->class->tick(view->self);
+}
+
+gpointer tabbed_open(Console *console, const Subject *subject, const TabbedTab *tabs)
+{
+    Tabbed *tabbed = g_new0(Tabbed, 1);
+    guint first = 0;
+    tabbed->console = console;
+    tabbed->subject = *subject;
+    for (guint i = 0; tabs[i].title; i++, tabbed->count++) {
+        g_assert(i < TABS_MAX);
+        tabbed->titles[i] = tabs[i].title;
+        tabbed->views[i].class = tabs[i].view;
+        if (strcmp(tabs[i].title, subject->what) == 0)
+            first = i;
+    }
+    g_assert(tabbed->count > 0);
+    tabbed_open_tab(tabbed, first);
+    return tabbed;
+}
+
+void tabbed_close(gpointer data)
+{
+    Tabbed *tabbed = data;
+    for (guint i = 0; i < tabbed->count; i++)
+        if (tabbed->views[i].self)
+            tabbed->views[i].class->close(tabbed->views[i].self);
+    g_free(tabbed);
+}
+
+/* Why what is shown may not be true any more; to be g_freed, or NULL. */
+static char *doubt_about(const Model *model, const ModelObject *object)
+{
+    char age[16];
+    gint64 since;
+    const ModelNode *node = model_node(model, object->node);
+    if (object->kind == OBJECT_NODE)
+        return node ? g_strdup(node->trouble) : NULL;
+    if (!model_is_stale(model, object, &since))
+        return NULL;
+    if (since == 0)
+        return g_strdup("the node is not reached: this is what the cluster knows");
+    units_duration((double)g_get_real_time() / G_USEC_PER_SEC - (double)since, age, sizeof age);
+    return g_strdup_printf("these figures are %s old: %s", age,
+                           node && node->connection != MODEL_CONNECTION_UP
+                               ? "the node is not reached"
+                               : "its driver does not answer");
+}
+
+void tabbed_draw(gpointer data, Screen *screen, Box box)
+{
+    const Tabbed *tabbed = data;
+    const ModelObject *object = subject_of(tabbed);
+    if (!object) {
+        g_autofree char *gone =
+            tabbed->subject.kind == OBJECT_NODE
+                ? g_strdup("This node is no longer a member of the cluster. Esc goes back.")
+                : g_strdup_printf("%s is gone. Esc goes back.", tabbed->subject.id);
+        panel_say_empty(screen, box, gone);
+        return;
+    }
+    g_autofree char *doubt = doubt_about(console_model(tabbed->console), object);
+    if (doubt)
+        draw_text(screen, box.row, box.column + 2, box.columns - 3,
+                  object->kind == OBJECT_NODE ? ROLE_ERROR : ROLE_WARNING, doubt);
+    shown(tabbed)->class->draw(shown(tabbed)->self, screen,
+                               (Box){box.row + 1, box.column, box.rows - 1, box.columns});
+}
+
+bool tabbed_key(gpointer data, Key key)
+{
+    Tabbed *tabbed = data;
+    const View *view = shown(tabbed);
+    if (view->class->key && view->class->key(view->self, key))
+        return true;
+    /* In a node's wide tables the arrows scroll the columns. */
+    if ((key != K_LEFT && key != K_RIGHT) ||
+        (tabbed->subject.kind == OBJECT_NODE && tabbed_table(tabbed)))
+        return false;
+    tabbed_open_tab(tabbed,
+                    (tabbed->at + (key == K_RIGHT ? 1 : tabbed->count - 1)) % tabbed->count);
+    return true;
+}
+
+const char *const *tabbed_keys(gpointer data)
+{
+    const View *view = shown(data);
+    return view->class->keys_now ? view->class->keys_now(view->self) : view->class->keys;
+}
+
+void object_heading(const Console *console, const ModelObject *object, ViewHeading *out)
+{
+    char state[64], up[16] = "";
+    const Model *model = console_model(console);
+    const ModelNode *node = model_node(model, object->node);
+    const char *name = model_object_name(model, object);
+    Glyph glyph;
+    if (object->kind == OBJECT_GUEST) {
+        const ModelGuest *guest = (const ModelGuest *)object;
+        g_snprintf(out->title, sizeof out->title, "%s %s on %s", model_object_id(object), name,
+                   node ? node->name : "?");
+        glyph = cell_guest_glyph(guest, &out->note_role);
+        if (guest->started > 0)
+            units_duration((double)g_get_real_time() / G_USEC_PER_SEC - (double)guest->started,
+                           up, sizeof up);
+        g_strlcpy(state, guest_state_name((GuestState)guest->state), sizeof state);
+    } else {
+        g_strlcpy(out->title, name, sizeof out->title);
+        glyph = cell_node_glyph((const ModelNode *)object, &out->note_role);
+        cell_node_state((const ModelNode *)object, state, sizeof state);
+    }
+    g_snprintf(out->note, sizeof out->note, "%s %s%s%s",
+               glyph_text(glyph, screen_glyphs(console->screen)), state, *up ? " " : "", up);
+}
+
+void tabbed_heading(gpointer data, ViewHeading *out)
+{
+    const Tabbed *tabbed = data;
+    const ModelObject *object = subject_of(tabbed);
+    if (shown(tabbed)->class->heading)
+        shown(tabbed)->class->heading(shown(tabbed)->self, out);
+    if (object)
+        object_heading(tabbed->console, object, out);
+    out->tabs = tabbed->titles;
+    out->tab = tabbed->at;
+}
+
+bool tabbed_click(gpointer data, int row, int column)
+{
+    const View *view = shown(data);
+    return view->class->click && view->class->click(view->self, row, column);
+}
+
+void tabbed_describe(gpointer data, GString *out)
+{
+    const View *view = shown(data);
+    if (view->class->describe)
+        view->class->describe(view->self, out);
+}
+
+Table *tabbed_table(gpointer data)
+{
+    const View *view = shown(data);
+    return view->class->table ? view->class->table(view->self) : NULL;
+}
+
+ModelObject *tabbed_object(gpointer data)
+{
+    return subject_of(data);
+}
+
+bool tabbed_act(gpointer data, const Action *action)
+{
+    const View *view = shown(data);
+    return view->class->act && view->class->act(view->self, action);
+}
+
+void tabbed_tick(gpointer data)
+{
+    const View *view = shown(data);
+    if (view->class->tick)
+        view->class->tick(view->self);
+}

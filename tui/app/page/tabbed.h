@@ -1,0 +1,38 @@
+/* page/tabbed - the page of one guest or node: its name and state, and a view for each tab.
+ *
+ * A tab's view is opened with the page's subject when it is first shown, and ticks only while
+ * it is shown. Of its heading only the foot counts. Subject.what may name the first tab.
+ */
+#pragma once
+
+#include "tui/app/page/view.h"
+
+typedef struct {
+    const char *title;
+    const ViewClass *view;
+} TabbedTab;
+
+/* tabs must be static, and end with one that has no title. */
+gpointer tabbed_open(Console *console, const Subject *subject, const TabbedTab *tabs);
+
+void tabbed_close(gpointer view);
+void tabbed_draw(gpointer view, Screen *screen, Box box);
+bool tabbed_key(gpointer view, Key key);
+const char *const *tabbed_keys(gpointer view);
+void tabbed_heading(gpointer view, ViewHeading *out);
+void tabbed_open_tab(gpointer view, guint tab);
+bool tabbed_click(gpointer view, int row, int column);
+void tabbed_describe(gpointer view, GString *out);
+Table *tabbed_table(gpointer view);
+ModelObject *tabbed_object(gpointer view);
+bool tabbed_act(gpointer view, const Action *action);
+void tabbed_tick(gpointer view);
+
+#define TABBED_VIEW                                                                            \
+    .close = tabbed_close, .draw = tabbed_draw, .key = tabbed_key, .keys_now = tabbed_keys,    \
+    .heading = tabbed_heading, .open_tab = tabbed_open_tab, .click = tabbed_click,             \
+    .describe = tabbed_describe, .table = tabbed_table, .object = tabbed_object,               \
+    .act = tabbed_act, .tick = tabbed_tick
+
+/* "vm/102 db on node2" as the title and "● running 41d" as the note, of a guest or a node. */
+void object_heading(const Console *console, const ModelObject *object, ViewHeading *out);

@@ -1,0 +1,49 @@
+#include "tui/app/page/tabs.h"
+
+#include "tui/screen/text.h"
+
+static int width_of(const char *name)
+{
+    return text_columns(name, true) + 2;
+}
+
+/* The first tab in sight. The last column is kept for the sign that more follow. */
+static guint first_shown(Box line, const char *const *names, guint chosen)
+{
+    guint first = 0;
+    int width = 0;
+    for (guint i = 0; names[i] && i <= chosen; i++) {
+        width += width_of(names[i]);
+        while (i == chosen && first < chosen && width > line.columns - (names[i + 1] != NULL))
+            width -= width_of(names[first++]);
+    }
+    return chosen < g_strv_length((char **)(gintptr)names) ? first : 0;
+}
+
+int tabs_draw_in(Screen *screen, Box line, const char *const *names, guint chosen)
+{
+    int column = line.column, end = line.column + line.columns;
+    guint first = first_shown(line, names, chosen), i = first;
+    for (; names[i] && column + width_of(names[i]) <= end; i++)
+        column += draw_printf(screen, line.row, column, end - column,
+                              i == chosen ? ROLE_SELECTED : ROLE_TEXT,
+                              i == chosen ? "[%s]" : " %s ", names[i]);
+    if (first > 0 && first != chosen)
+        draw_glyph(screen, line.row, line.column, ROLE_DIM, GLYPH_MORE);
+    if (names[i])
+        draw_glyph(screen, line.row, MIN(column, end - 1), ROLE_DIM, GLYPH_MORE);
+    return names[i] ? 0 : end - column;
+}
+
+int tabs_at(Box line, const char *const *names, guint chosen, int column)
+{
+    int end = line.column;
+    if (column < line.column || column >= line.column + line.columns)
+        return -1;
+    for (guint i = first_shown(line, names, chosen); names[i]; i++) {
+        end += width_of(names[i]);
+        if (column < end)
+            return (int)i;
+    }
+    return -1;
+}

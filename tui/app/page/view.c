@@ -1,0 +1,48 @@
+#include "tui/app/page/view.h"
+
+void subject_set(Subject *subject, const ModelObject *object)
+{
+    subject->node = object->node;
+    subject->kind = (ObjectKind)object->kind;
+    g_strlcpy(subject->id, model_object_id(object), sizeof subject->id);
+}
+
+ModelObject *subject_find(const Subject *subject, const Model *model)
+{
+    if (subject->kind == OBJECT_NODE) {
+        ModelNode *node = model_node(model, subject->node);
+        return node ? &node->base : NULL;
+    }
+    return model_find(model, subject->node, subject->kind, subject->id);
+}
+
+bool subject_has_task(const ModelObject *task, gpointer user)
+{
+    const Subject *subject = user;
+    if (task->node != subject->node)
+        return false;
+    return subject->kind == OBJECT_NODE ||
+           g_strcmp0(((const ModelTask *)task)->object, subject->id) == 0;
+}
+
+GArray *subjects_from(const GPtrArray *objects)
+{
+    GArray *subjects = g_array_new(FALSE, TRUE, sizeof(Subject));
+    for (guint i = 0; i < objects->len; i++) {
+        Subject subject = {0};
+        subject_set(&subject, objects->pdata[i]);
+        g_array_append_val(subjects, subject);
+    }
+    return subjects;
+}
+
+GPtrArray *subjects_find(const GArray *subjects, const Model *model)
+{
+    GPtrArray *objects = g_ptr_array_new();
+    for (guint i = 0; i < subjects->len; i++) {
+        ModelObject *object = subject_find(&g_array_index(subjects, Subject, i), model);
+        if (object)
+            g_ptr_array_add(objects, object);
+    }
+    return objects;
+}

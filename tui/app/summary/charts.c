@@ -1,0 +1,194 @@
+#include "tui/app/summary/charts.h"
+
+#include "tui/model/units.h"
+#include "tui/widget/panel.h"
+
+#include <math.h>
+#include <string.h>
+
+enum {
+    COLUMNS_MIN = 26,
+    ROWS_GOOD = 5,
+    SHAPE = 7, /* columns to a row that look best */
+    SCALE = 5, /* columns of "100%" and the axis */
+    AROUND_TITLE = 9,
+    MIDDLE_FROM = 5 /* rows */
+};
+
+/* "128G" */
+static void say_short_bytes(double bytes, char *buffer, size_t size)
+{
+    static const char *const units[] = {"B", "K", "M", "G", "T", "P"};
+    size_t i = 0;
+    for (; bytes >= 999.5 && i + 1 < G_N_ELEMENTS(units); i++)
+        bytes /= 1024;
+    bool tenth = i > 0 && bytes < 9.95 && fabs(bytes - round(bytes)) >= 0.05;
+    if (isnan(bytes))
+        g_strlcpy(buffer, "-", size);
+    else
+        g_snprintf(buffer, size, "%.*f%s", tenth, bytes, units[i]);
+}
+
+/* 1, 2 or 5 times a power of ten, of a binary unit where it is about bytes. */
+static float round_top(float greatest, ChartUnit unit)
+{
+    static const float steps[] = {1, 2, 5, 10, 20, 50, 100, 200, 500};
+    bool binary = unit == CHART_IN_BYTES || unit == CHART_IN_RATE;
+    float base = binary ? 1024 : 1;
+    for (int power = 0; power < 5; power++) {
+        for (size_t i = 0; i < G_N_ELEMENTS(steps); i++)
+            if (steps[i] * base >= greatest)
+                return steps[i] * base;
+        base *= binary ? 1024 : 1000;
+    }
+    return greatest;
+}
+
+static void draw_mark(Screen *screen, int row, int column, ChartUnit unit, float value)
+{
+    char text[16];
+    if (value <= 0)
+        g_strlcpy(text, "0", sizeof text);
+    else if (unit == CHART_IN_PERCENT)
+        g_snprintf(text, sizeof text, "%.0f%s", (double)value, value < 999.5F ? "%" : "");
+    else if (unit == CHART_IN_NUMBER)
+        g_snprintf(text, sizeof text, "%.3g", (double)value);
+    else
+        say_short_bytes(value, text, sizeof text);
+    draw_field(screen, row, column, SCALE - 1, ROLE_DIM, ALIGN_RIGHT, text);
+}
+
+static void draw_scale(Screen *screen, Box inside, ChartUnit unit, float top)
+{
+    for (int i = 0; i < inside.rows; i++)
+        draw_glyph(screen, inside.row + i, inside.column + SCALE - 1, ROLE_BORDER, GLYPH_AXIS);
+    draw_mark(screen, inside.row + inside.rows - 1, inside.column, unit, 0);
+    if (inside.rows >= MIDDLE_FROM)
+        draw_mark(screen, inside.row + (inside.rows - 1) / 2, inside.column, unit, top / 2);
+    draw_mark(screen, inside.row, inside.column, unit, top);
+}
+
+static void draw_frame_of(Screen *screen, Box box, const Chart *chart, gint64 seconds)
+{
+    char span[16], note[32] = "", title[96];
+    units_duration((double)seconds, span, sizeof span);
+    if (seconds)
+        g_snprintf(note, sizeof note, "%s%s", box.columns >= 2 * COLUMNS_MIN ? "last " : "",
+                   span);
+    size_t needed = strlen(chart->label) + 1 + strlen(chart->full) + strlen(note);
+    bool fits = *chart->full && (int)needed + AROUND_TITLE <= box.columns;
+    g_snprintf(title, sizeof title, "%s %s", chart->label, fits ? chart->full : chart->brief);
+    panel_draw(screen, box, &(Panel){.title = title, .note = note, .note_role = ROLE_DIM});
+}
+
+static void draw_chart(const Console *console, Box box, const Chart *chart,
+                       const ChartSource *sources, guint source_count)
+{
+    Screen *screen = console->screen;
+    Box inside = panel_inside(box);
+    Box plot = {inside.row, inside.column + SCALE, inside.rows, inside.columns - SCALE};
+    ChartCurve curve = {0};
+    for (guint i = 0; i < source_count; i++) {
+        chart_history_add(sources[i].history, chart->first,
+                          chart->first == CHART_CPU ? sources[i].cpu_weight : 1, &curve);
+        if (chart->second != chart->first)
+            chart_history_add(sources[i].history, chart->second, 1, &curve);
+    }
+    guint wanted = chart_width(chart_style_shown(screen, console->charts), plot.columns);
+    g_autofree float *values = g_new(float, wanted);
+    gint64 seconds = chart_curve_fit(&curve, wanted, values);
+    float greatest = 0;
+    for (guint i = 0; i < wanted; i++)
+        greatest = fmaxf(greatest, values[i]);
+    float top = chart->top > 0 ? chart->top : round_top(greatest, chart->unit);
+    draw_frame_of(screen, box, chart, seconds);
+    draw_scale(screen, inside, chart->unit, top);
+    chart_draw(screen, plot, ROLE_CHART, console->charts, values, wanted, top);
+    if (source_count && !seconds)
+        panel_say_empty(screen, plot, "no figures");
+}
+
+/* How many stand side by side, so that their shape is the best that fits. */
+static int choose_across(Box box, int count, int most_across, int most_down)
+{
+    int best = MIN(count, most_across);
+    double least = INFINITY;
+    for (int across = 1; across <= MIN(count, most_across); across++) {
+        int down = (count + across - 1) / across;
+        double shape = (double)box.columns / across / ((double)box.rows / down);
+        double off = fabs(log(shape / SHAPE)) + (count % across != 0);
+        if (down <= most_down && off < least) {
+            least = off;
+            best = across;
+        }
+    }
+    return best;
+}
+
+guint charts_draw(const Console *console, Box box, const Chart *charts, guint count,
+                  const ChartSource *sources, guint source_count)
+{
+    int most_across = box.columns / COLUMNS_MIN, most_down = MAX(box.rows / ROWS_GOOD, 1);
+    int shown = MIN((int)count, most_across * most_down);
+    if (box.rows < CHART_ROWS_MIN || shown <= 0)
+        return 0;
+    int across = MAX(choose_across(box, shown, most_across, most_down), 1);
+    int down = (shown + across - 1) / across;
+    for (int i = 0; i < shown; i++) {
+        int line = i / across, place = i % across, in_line = MIN(across, shown - line * across);
+        int row = box.rows * line / down, column = box.columns * place / in_line;
+        Box one = {box.row + row, box.column + column, box.rows * (line + 1) / down - row,
+                   box.columns * (place + 1) / in_line - column};
+        draw_chart(console, one, &charts[i], sources, source_count);
+    }
+    return (guint)shown;
+}
+
+Chart chart_of_percent(const char *label, ChartSeries series, double now, double top)
+{
+    char text[16];
+    Chart chart = {label, series, series, CHART_IN_PERCENT, (float)top, "", ""};
+    units_percent(now, text, sizeof text);
+    g_snprintf(chart.brief, sizeof chart.brief, "%s%s", text, isnan(now) ? "" : "%");
+    return chart;
+}
+
+Chart chart_of_bytes(const char *label, ChartSeries series, double used, double total)
+{
+    char now[16], all[16];
+    Chart chart = chart_of_percent(label, series, total > 0 ? 100 * used / total : NAN,
+                                   total > 0 ? total : 0);
+    chart.unit = CHART_IN_BYTES;
+    units_bytes(used, now, sizeof now);
+    units_bytes(total, all, sizeof all);
+    if (total > 0 && !isnan(used))
+        g_snprintf(chart.full, sizeof chart.full, "%s of %s", now, all);
+    else
+        g_strlcpy(chart.brief, now, sizeof chart.brief);
+    return chart;
+}
+
+static void say_rates(Chart *chart, const char *first, double a, const char *second, double b)
+{
+    char x[16], y[16];
+    say_short_bytes(a + b, x, sizeof x);
+    g_snprintf(chart->brief, sizeof chart->brief, "%s%s", x, isnan(a + b) ? "" : "/s");
+    say_short_bytes(a, x, sizeof x);
+    say_short_bytes(b, y, sizeof y);
+    if (!isnan(a + b))
+        g_snprintf(chart->full, sizeof chart->full, "%s %s/s, %s %s/s", first, x, second, y);
+}
+
+Chart chart_of_network(double in, double out)
+{
+    Chart chart = {"Network", CHART_NET_IN, CHART_NET_OUT, CHART_IN_RATE, 0, "", ""};
+    say_rates(&chart, "in", in, "out", out);
+    return chart;
+}
+
+Chart chart_of_disk(double read, double written)
+{
+    Chart chart = {"Disk I/O", CHART_DISK_READ, CHART_DISK_WRITE, CHART_IN_RATE, 0, "", ""};
+    say_rates(&chart, "read", read, "write", written);
+    return chart;
+}

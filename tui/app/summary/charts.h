@@ -1,0 +1,33 @@
+/* summary/charts - figures over time, each in a panel with its scale and its time span. */
+#pragma once
+
+#include "tui/app/summary/history.h"
+
+typedef enum { CHART_IN_PERCENT, CHART_IN_BYTES, CHART_IN_RATE, CHART_IN_NUMBER } ChartUnit;
+
+typedef struct {
+    const char *label;
+    ChartSeries first, second; /* the same twice: only that one, else their sum */
+    ChartUnit unit;
+    float top;      /* value of a full column; 0: a round one above the greatest */
+    char brief[24]; /* how it is now */
+    char full[64];  /* the same where there is room; may be empty */
+} Chart;
+
+/* The history of one guest or node, and what its figures count for in a sum. */
+typedef struct {
+    ChartHistory *history;
+    float cpu_weight;
+} ChartSource;
+
+#define CHART_ROWS_MIN 4
+
+/* Fills the box with as many of the charts as fit, from the first on, and returns how many.
+ * Each shows the sum of the sources, of which there may be none. */
+guint charts_draw(const Console *console, Box box, const Chart *charts, guint count,
+                  const ChartSource *sources, guint source_count);
+
+Chart chart_of_percent(const char *label, ChartSeries series, double now, double top);
+Chart chart_of_bytes(const char *label, ChartSeries series, double used, double total);
+Chart chart_of_network(double in, double out);
+Chart chart_of_disk(double read, double written);

@@ -1,0 +1,234 @@
+#include "tui/app/summary/history.h"
+
+#include <math.h>
+#include <string.h>
+
+enum { STEP = 5, DEADLINE = 15000, AGAIN = 60 };
+
+struct ChartHistory {
+    Console *console;
+    Subject subject;
+    Ask *ask;
+    guint timer;
+    guint span;
+    gint64 asked;  /* monotonic */
+    gint64 step;   /* seconds a point */
+    gint64 newest; /* the number of the last point */
+    float points[CHART_SERIES][CHART_POINTS];
+    guint count;
+};
+
+static const char *const names[CHART_SERIES] = {
+    "cpu",  "mem_used",  "disk_read", "disk_write", "net_in", "net_out",
+    "load", "swap_used", "psi_cpu",   "psi_mem",    "psi_io"};
+
+static const struct {
+    const char *name;
+    gint64 seconds;
+} spans[CONSOLE_SPANS] = {{"hour", 3600}, {"day", 86400}, {"month", (gint64)31 * 86400}};
+
+/* The mean of what is known of the points of one step of ours. */
+static float mean(const json_t *values, size_t from, size_t to)
+{
+    double sum = 0;
+    guint known = 0;
+    for (size_t i = from; i < to; i++) {
+        const json_t *value = json_array_get(values, i);
+        if (json_is_number(value)) {
+            sum += json_number_value(value);
+            known++;
+        }
+    }
+    return known ? (float)(sum / known) : NAN;
+}
+
+/* Seconds that one of our points stands for. */
+static gint64 step_of(const ChartHistory *history)
+{
+    return history->span == 0 ? STEP : (spans[history->span].seconds - 1) / CHART_POINTS + 1;
+}
+
+/* How many of the agent's points are one of ours. */
+static size_t points_each(const ChartHistory *history, gint64 step)
+{
+    return (size_t)MAX((step_of(history) + step - 1) / step, 1);
+}
+
+static void on_history(const json_t *result, const GError *error, gpointer user)
+{
+    ChartHistory *history = user;
+    history->ask = NULL;
+    const json_t *step_value = json_object_get(result, "step");
+    gint64 step = json_is_integer(step_value) ? json_integer_value(step_value) : 0;
+    if (error || step <= 0 || step > spans[history->span].seconds)
+        return; /* the charts begin with now */
+    size_t each = points_each(history, step);
+    const json_t *all = json_object_get(result, "series");
+    size_t points = json_array_size(json_object_get(all, names[CHART_CPU]));
+    if (history->span != 0 && points >= each) {
+        history->count = 0;
+        history->step = step * (gint64)each;
+        history->newest = g_get_real_time() / G_USEC_PER_SEC / history->step;
+    }
+    /* Where the agent's points are further apart than ours, each stands for several. */
+    size_t repeat = history->span == 0 ? (size_t)MAX(step / STEP, 1) : 1;
+    guint added = (guint)MIN(points / each * repeat, CHART_POINTS - history->count);
+    for (int series = 0; series < CHART_SERIES; series++) {
+        const json_t *values = json_object_get(all, names[series]);
+        float *ring = history->points[series];
+        memmove(ring + added, ring, history->count * sizeof *ring);
+        for (guint i = 0; i < added; i++) {
+            size_t from = points - (added - i + repeat - 1) / repeat * each;
+            ring[i] = mean(values, from, from + each);
+        }
+    }
+    history->count += added;
+    console_changed(history->console);
+}
+
+static void ask(ChartHistory *history)
+{
+    /* All the points of an hour are an answer that takes 10 ms to read. */
+    json_t *params = json_pack("{s:s,s:I}", "span", spans[history->span].name, "step",
+                               (json_int_t)step_of(history));
+    if (history->subject.kind == OBJECT_GUEST)
+        json_object_set_new(params, "guest", json_string(history->subject.id));
+    ask_drop(&history->ask);
+    history->asked = g_get_monotonic_time();
+    const ModelObject *object =
+        subject_find(&history->subject, console_model(history->console));
+    history->ask = cluster_ask(console_cluster(history->console),
+                               object ? object->node : history->subject.node, "node.history",
+                               params, DEADLINE, on_history, history);
+}
+
+static void figures_of(const ChartHistory *history, float *out)
+{
+    const ModelObject *object =
+        subject_find(&history->subject, console_model(history->console));
+    for (int series = 0; series < CHART_SERIES; series++)
+        out[series] = NAN;
+    if (!object || model_is_stale(console_model(history->console), object, NULL))
+        return;
+    const ModelField *fields = model_fields(history->subject.kind);
+    for (int series = 0; series < CHART_SERIES; series++) {
+        int field = model_field_find(history->subject.kind, names[series]);
+        if (field >= 0)
+            out[series] = (float)model_field_number(console_model(history->console),
+                                                    &fields[field], object);
+    }
+}
+
+static void add_point(ChartHistory *history)
+{
+    float figures[CHART_SERIES];
+    figures_of(history, figures);
+    bool full = history->count == CHART_POINTS;
+    history->count -= full;
+    for (int series = 0; series < CHART_SERIES; series++) {
+        float *ring = history->points[series];
+        if (full)
+            memmove(ring, ring + 1, history->count * sizeof *ring);
+        ring[history->count] = figures[series];
+    }
+    history->count++;
+    history->newest = g_get_real_time() / G_USEC_PER_SEC / STEP;
+}
+
+/* The present figures are the first point, so that a chart is never empty. */
+static void begin(ChartHistory *history)
+{
+    history->span = history->console->span;
+    history->count = 0;
+    history->step = STEP;
+    add_point(history);
+    ask(history);
+}
+
+static gboolean on_second(gpointer user)
+{
+    ChartHistory *history = user;
+    bool again = g_get_monotonic_time() - history->asked >= (gint64)AGAIN * G_USEC_PER_SEC;
+    if (history->span != history->console->span)
+        begin(history);
+    else if (history->span == 0 && history->newest != g_get_real_time() / G_USEC_PER_SEC / STEP)
+        add_point(history);
+    else if (history->span != 0 && again)
+        ask(history);
+    return G_SOURCE_CONTINUE;
+}
+
+ChartHistory *chart_history_new(Console *console, const Subject *subject)
+{
+    ChartHistory *history = g_new0(ChartHistory, 1);
+    history->console = console;
+    history->subject = *subject;
+    begin(history);
+    history->timer = g_timeout_add_seconds(1, on_second, history);
+    return history;
+}
+
+void chart_history_free(ChartHistory *history)
+{
+    if (!history)
+        return;
+    ask_drop(&history->ask);
+    (void)g_source_remove(history->timer);
+    g_free(history);
+}
+
+guint chart_history_means(const float *points, guint count, gint64 newest, guint slots,
+                          guint wanted, float *out)
+{
+    gint64 each = MAX((slots + wanted - 1) / wanted, 1);
+    gint64 first = newest - (gint64)count + 1;
+    guint groups = 0;
+    for (guint i = 0; i < count;) {
+        gint64 group = (first + i) / each;
+        double sum = 0;
+        guint known = 0;
+        for (; i < count && (first + i) / each == group; i++) {
+            if (!isnan(points[i])) {
+                sum += (double)points[i];
+                known++;
+            }
+        }
+        /* One more than wanted may have begun: the oldest goes. */
+        if (groups == wanted)
+            memmove(out, out + 1, --groups * sizeof *out);
+        out[groups++] = known ? (float)(sum / known) : NAN;
+    }
+    return groups;
+}
+
+void chart_history_add(ChartHistory *history, ChartSeries series, float weight,
+                       ChartCurve *curve)
+{
+    if (history->span != history->console->span)
+        begin(history);
+    for (; curve->count < history->count; curve->count++)
+        curve->points[CHART_POINTS - 1 - curve->count] = NAN;
+    float *sums = curve->points + CHART_POINTS - history->count;
+    for (guint i = 0; i < history->count; i++) {
+        float value = history->points[series][i] * weight;
+        if (!isnan(value))
+            sums[i] = isnan(sums[i]) ? value : sums[i] + value;
+    }
+    curve->newest = MAX(curve->newest, history->newest);
+    curve->step = MAX(curve->step, history->step);
+}
+
+gint64 chart_curve_fit(const ChartCurve *curve, guint wanted, float *out)
+{
+    float means[CHART_POINTS];
+    guint known = curve->count;
+    while (known > 0 && isnan(curve->points[CHART_POINTS - known]))
+        known--;
+    guint count = known && wanted ? chart_history_means(curve->points + CHART_POINTS - known,
+                                                        known, curve->newest, known,
+                                                        MIN(wanted, CHART_POINTS), means)
+                                  : 0;
+    for (guint i = 0; i < wanted; i++)
+        out[i] = count ? means[i * count / wanted] : NAN;
+    return known * curve->step;
+}

@@ -1,0 +1,309 @@
+#include "tui/app/summary/object_summary.h"
+
+#include "tui/app/page/tabbed.h"
+#include "tui/app/summary/charts.h"
+#include "tui/app/summary/describe_guest.h"
+#include "tui/app/summary/describe_node.h"
+#include "tui/model/units.h"
+#include "tui/widget/panel.h"
+
+#include <string.h>
+
+enum {
+    DEADLINE = 20000, /* ms */
+    REST = 150,       /* ms that the cursor stays on a row before its node is asked */
+    AGAIN = 5,        /* seconds between looks at what changes by itself */
+    CHARTS_MAX = 9,
+    USUAL_CHARTS = 4,
+    FACT_ROWS = 12,
+    ROOMY_ROWS = 30,
+    ROOMY_COLUMNS = 120,
+};
+
+struct ObjectSummary {
+    Console *console;
+    Subject subject;
+    guint resting;         /* source, or 0 */
+    ChartHistory *history; /* NULL while the cursor has not come to rest */
+    Pager *facts;
+    Table *tasks; /* of the tab; NULL until there is room for it */
+    /* Of a guest. */
+    Ask *show;
+    json_t *shown; /* the last answer, or NULL */
+    char *show_error;
+    guint8 shown_state; /* when it was asked for */
+    gint64 shown_at;    /* and when that was, monotonic */
+};
+
+static const ModelObject *find(const ObjectSummary *summary)
+{
+    return subject_find(&summary->subject, console_model(summary->console));
+}
+
+static void on_show(const json_t *result, const GError *error, gpointer user)
+{
+    ObjectSummary *summary = user;
+    summary->show = NULL;
+    g_free(summary->show_error);
+    summary->show_error = error ? g_strdup(error->message) : NULL;
+    if (!error) {
+        json_decref(summary->shown);
+        summary->shown = json_incref((json_t *)(gintptr)result);
+    }
+    console_changed(summary->console);
+}
+
+/* Asks about a guest again when it has moved, has another state, or after a while. */
+static void refresh(gpointer data)
+{
+    ObjectSummary *summary = data;
+    const ModelObject *object = find(summary);
+    gint64 now = g_get_monotonic_time();
+    if (!object || object->kind != OBJECT_GUEST || summary->show || summary->resting)
+        return;
+    const ModelGuest *guest = (const ModelGuest *)object;
+    const ModelNode *node = model_node(console_model(summary->console), object->node);
+    bool due = object->node != summary->subject.node || guest->state != summary->shown_state ||
+               !summary->shown_at || now - summary->shown_at > (gint64)AGAIN * G_USEC_PER_SEC;
+    if (!due || !node || node->connection != MODEL_CONNECTION_UP)
+        return;
+    summary->subject.node = object->node;
+    summary->shown_state = guest->state;
+    summary->shown_at = now;
+    summary->show = cluster_ask(console_cluster(summary->console), object->node, "guest.show",
+                                json_pack("{s:s}", "guest", summary->subject.id), DEADLINE,
+                                on_show, summary);
+}
+
+static gboolean on_rest(gpointer user)
+{
+    ObjectSummary *summary = user;
+    summary->resting = 0;
+    summary->history = chart_history_new(summary->console, &summary->subject);
+    refresh(summary);
+    return G_SOURCE_REMOVE;
+}
+
+static void forget(ObjectSummary *summary)
+{
+    g_clear_handle_id(&summary->resting, g_source_remove);
+    g_clear_pointer(&summary->history, chart_history_free);
+    ask_drop(&summary->show);
+    g_clear_pointer(&summary->shown, json_decref);
+    g_clear_pointer(&summary->show_error, g_free);
+    summary->shown_at = 0;
+}
+
+ObjectSummary *object_summary_new(Console *console)
+{
+    ObjectSummary *summary = g_new0(ObjectSummary, 1);
+    summary->console = console;
+    summary->facts = pager_new(false);
+    return summary;
+}
+
+void object_summary_free(ObjectSummary *summary)
+{
+    forget(summary);
+    pager_free(summary->facts);
+    table_free(summary->tasks);
+    g_free(summary);
+}
+
+/* ---- charts and facts ---- */
+
+static Chart chart_of_cpu(double now, double top, int count, const char *what)
+{
+    Chart chart = chart_of_percent("CPU", CHART_CPU, now, top);
+    if (count > 0 && now >= 0)
+        g_snprintf(chart.full, sizeof chart.full, "%s, %d %s%s", chart.brief, count, what,
+                   count == 1 ? "" : "s");
+    return chart;
+}
+
+static guint charts_of_guest(const ModelGuest *guest, Chart *out)
+{
+    out[0] = chart_of_cpu(guest->cpu, MAX(guest->vcpus, 1) * 100.0, guest->vcpus, "core");
+    out[1] = chart_of_bytes("Memory", CHART_MEMORY, guest->mem_used, guest->mem_max);
+    out[2] = chart_of_network(guest->net_in, guest->net_out);
+    out[3] = chart_of_disk(guest->disk_read, guest->disk_write);
+    return USUAL_CHARTS;
+}
+
+static guint charts_of_node(const ModelNode *node, Chart *out)
+{
+    out[0] = chart_of_cpu(node->cpu, 100, node->cpus, "thread");
+    out[1] = chart_of_bytes("Memory", CHART_MEMORY, node->mem_used, node->mem_total);
+    out[2] = chart_of_network(node->net_in, node->net_out);
+    out[3] = chart_of_disk(node->disk_read, node->disk_write);
+    out[4] = (Chart){"Load", CHART_LOAD, CHART_LOAD, CHART_IN_NUMBER, 0, "", ""};
+    units_number(node->load, out[4].brief, sizeof out[4].brief);
+    out[5] = chart_of_percent("CPU pressure", CHART_PRESSURE_CPU, node->psi_cpu, 100);
+    out[6] = chart_of_percent("I/O pressure", CHART_PRESSURE_DISK, node->psi_io, 100);
+    out[7] = chart_of_percent("Memory pressure", CHART_PRESSURE_MEMORY, node->psi_mem, 100);
+    out[8] = chart_of_bytes("Swap", CHART_SWAP, node->swap_used, node->swap_total);
+    return CHARTS_MAX - !(node->swap_total > 0);
+}
+
+static guint charts_of(const ModelObject *object, Chart *out)
+{
+    return object->kind == OBJECT_GUEST ? charts_of_guest((const ModelGuest *)object, out)
+                                        : charts_of_node((const ModelNode *)object, out);
+}
+
+/* Returns how many had room. */
+static guint draw_charts(const ObjectSummary *summary, const ModelObject *object, Box box,
+                         guint most)
+{
+    Chart charts[CHARTS_MAX];
+    guint count = charts_of(object, charts);
+    return charts_draw(summary->console, box, charts, MIN(count, most),
+                       &(ChartSource){summary->history, 1}, summary->history != NULL);
+}
+
+/* They also have the figures whose charts had no room. */
+static void fill_facts(ObjectSummary *summary, const ModelObject *object, guint charts_drawn)
+{
+    Chart charts[CHARTS_MAX];
+    guint count = charts_of(object, charts);
+    g_autoptr(Page) page = page_new(screen_glyphs(summary->console->screen));
+    if (summary->show_error)
+        page_line(page, ROLE_WARNING, summary->show_error);
+    if (object->kind == OBJECT_GUEST)
+        describe_guest_facts(page, (const ModelGuest *)object, summary->shown);
+    else
+        describe_node_facts(page, (const ModelNode *)object);
+    for (guint i = charts_drawn; i < MIN(count, USUAL_CHARTS + 1); i++)
+        page_fact(page, charts[i].first == CHART_NET_IN ? "Traffic" : charts[i].label,
+                  *charts[i].full ? charts[i].full : charts[i].brief);
+    page_show(page, summary->facts);
+}
+
+static void say_more(const ObjectSummary *summary, char *buffer, size_t size)
+{
+    guint below = pager_lines_below(summary->facts);
+    if (below)
+        g_snprintf(buffer, size, "%u more", below);
+}
+
+static void draw_facts_panel(ObjectSummary *summary, Box box, Panel panel)
+{
+    char more[32] = "";
+    Box inside = panel_inside(box);
+    inside.columns--;
+    pager_draw(summary->facts, summary->console->screen, inside);
+    say_more(summary, more, sizeof more);
+    panel.foot = more;
+    panel_draw(summary->console->screen, box, &panel);
+}
+
+static void follow(ObjectSummary *summary, const ModelObject *object)
+{
+    if (find(summary) != object || (!summary->resting && !summary->history)) {
+        forget(summary);
+        subject_set(&summary->subject, object);
+        summary->resting = g_timeout_add(REST, on_rest, summary);
+    }
+}
+
+void object_summary_draw_charts(ObjectSummary *summary, const ModelObject *object, Box box)
+{
+    follow(summary, object);
+    (void)draw_charts(summary, object, box, USUAL_CHARTS);
+}
+
+void object_summary_draw_detail(ObjectSummary *summary, const ModelObject *object, Box box,
+                                bool with_charts)
+{
+    ViewHeading heading = {0};
+    guint drawn = USUAL_CHARTS;
+    follow(summary, object);
+    refresh(summary);
+    if (with_charts) {
+        int rows = box.rows >= ROOMY_ROWS ? box.rows * 2 / 3 : box.rows >= 20 ? 10 : 5;
+        box.rows -= rows;
+        drawn = draw_charts(summary, object,
+                            (Box){box.row + box.rows, box.column, rows, box.columns}, drawn);
+    }
+    fill_facts(summary, object, drawn);
+    object_heading(summary->console, object, &heading);
+    draw_facts_panel(
+        summary, box,
+        (Panel){.title = heading.title, .note = heading.note, .note_role = heading.note_role});
+}
+
+/* ---- the tab ---- */
+
+static gpointer tab_open(Console *console, const Subject *subject)
+{
+    ObjectSummary *summary = object_summary_new(console);
+    summary->subject = *subject;
+    (void)on_rest(summary);
+    return summary;
+}
+
+static void tab_close(gpointer data)
+{
+    object_summary_free(data);
+}
+
+static void draw_tasks(ObjectSummary *summary, Box box)
+{
+    g_autoptr(GString) more = g_string_new(NULL);
+    Screen *screen = summary->console->screen;
+    if (!summary->tasks)
+        summary->tasks = table_new(console_model(summary->console),
+                                   &(TableSetup){.kind = OBJECT_TASK,
+                                                 .columns = "created what how",
+                                                 .sort = "-created",
+                                                 .scope = subject_has_task,
+                                                 .user = &summary->subject,
+                                                 .empty = "No task yet."});
+    table_draw_as(summary->tasks, screen, panel_inside(box), TABLE_NO_CURSOR | TABLE_BRIEF);
+    table_describe_hidden(summary->tasks, more);
+    panel_draw(screen, box, &(Panel){.title = "Latest tasks", .foot = more->str});
+}
+
+static void tab_draw(gpointer data, Screen *screen, Box box)
+{
+    ObjectSummary *summary = data;
+    const ModelObject *object = find(summary);
+    if (!object)
+        return;
+    int charts = box.rows >= ROOMY_ROWS ? box.rows * 2 / 3 : MAX(box.rows - FACT_ROWS, 5);
+    bool roomy = box.rows >= ROOMY_ROWS && box.columns >= ROOMY_COLUMNS;
+    Box rest = {box.row + charts, box.column, box.rows - charts, box.columns};
+    box.rows = charts;
+    fill_facts(summary, object,
+               draw_charts(summary, object, box, roomy ? CHARTS_MAX : USUAL_CHARTS));
+    if (!roomy) {
+        pager_draw(summary->facts, screen,
+                   (Box){rest.row, rest.column + 1, rest.rows, rest.columns - 2});
+        return;
+    }
+    rest.columns /= 2;
+    draw_facts_panel(summary, rest, (Panel){.title = "Facts"});
+    rest.column += rest.columns;
+    rest.columns = box.columns - rest.columns;
+    draw_tasks(summary, rest);
+}
+
+static bool tab_key(gpointer data, Key key)
+{
+    const ObjectSummary *summary = data;
+    return pager_key(summary->facts, key);
+}
+
+static void tab_heading(gpointer data, ViewHeading *out)
+{
+    say_more(data, out->foot, sizeof out->foot);
+}
+
+const ViewClass view_object_summary = {.name = "summary",
+                                       .title = "Summary",
+                                       .open = tab_open,
+                                       .close = tab_close,
+                                       .draw = tab_draw,
+                                       .key = tab_key,
+                                       .heading = tab_heading,
+                                       .tick = refresh};

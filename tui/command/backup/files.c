@@ -1,0 +1,186 @@
+/* backup files and backup get: single files of a backup. */
+#include "backend/base/io.h"
+#include "backend/base/text.h"
+#include "backend/wire/params/backup.h"
+#include "tui/command/act.h"
+#include "tui/command/own.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glib-unix.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { PIECE = 1 << 18, SHOWN_MAX = 1 << 20 };
+
+static void tell_warnings(const json_t *result)
+{
+    JSON_EACH (warning, json_object_get(result, "warnings"))
+        act_remark("warning: %s", json_is_string(warning) ? json_string_value(warning) : "?");
+}
+
+/* A long directory comes page by page. */
+gboolean act_backup_files(const Act *act, GError **error)
+{
+    BackupFilesParams params = backup_files_params(act->params);
+    Connection *connection = act_find_connection(act, error);
+    g_autoptr(json_t) rows = json_array();
+    for (gboolean told = FALSE;;) {
+        params.from = (gint64)json_array_size(rows);
+        g_autoptr(json_t) page = act_call(act, connection, act->method->name,
+                                          backup_files_params_json(&params), error);
+        if (!page)
+            return FALSE;
+        if (wire_get_boolean(page, "waiting", FALSE)) {
+            if (!told)
+                act_remark("waiting for libguestfs to open the VM's disks");
+            told = TRUE;
+            continue;
+        }
+        (void)json_array_extend(rows, json_object_get(page, "files"));
+        if ((gint64)json_array_size(rows) > params.from &&
+            (gint64)json_array_size(rows) < wire_get_integer(page, "total", 0))
+            continue;
+        tell_warnings(page);
+        return act_print(act, rows);
+    }
+}
+
+/* ---- get: the stream's form is in agent/backup/files.h ---- */
+
+typedef struct {
+    const Act *act;
+    int stream;
+    int output;     /* -1: a terminal, which gets `shown` in the end */
+    const char *to; /* for messages */
+    GString *shown;
+    gboolean unread; /* whoever read standard output has had enough */
+} Download;
+
+static gboolean on_readable(int descriptor, GIOCondition condition, gpointer watch)
+{
+    *(guint *)watch = 0;
+    return G_SOURCE_REMOVE;
+}
+
+/* Waits in the main loop, where a signal is heard. */
+static gboolean receive(const Download *download, void *data, size_t length, GError **error)
+{
+    for (size_t done = 0; done < length;) {
+        guint watch = g_unix_fd_add(download->stream, G_IO_IN, on_readable, &watch);
+        while (watch && client_iterate(download->act->client, error))
+            ;
+        if (watch) {
+            g_source_remove(watch);
+            return FALSE;
+        }
+        const ssize_t got = read(download->stream, (char *)data + done, length - done);
+        if (got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR))
+            return wire_fail(error, WIRE_ERROR_UNREACHABLE,
+                             "the transfer has broken off, so the file is not complete");
+        done += (size_t)MAX(got, 0);
+    }
+    return TRUE;
+}
+
+static gboolean deliver(Download *download, const char *data, size_t length, GError **error)
+{
+    if (download->output < 0) {
+        g_string_append_len(download->shown, data, (gssize)length);
+        return (download->shown->len <= SHOWN_MAX && !memchr(data, 0, length)) ||
+               wire_fail(error, WIRE_ERROR_PARAMS,
+                         "the file is no short text: redirect the output, or give --to FILE");
+    }
+    if (io_write_all(download->output, data, length))
+        return TRUE;
+    download->unread = errno == EPIPE;
+    return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", download->to,
+                     g_strerror(errno));
+}
+
+static gboolean receive_end(const Download *download, GError **error)
+{
+    g_autoptr(GString) line = g_string_new(NULL);
+    for (char byte = 0; byte != '\n' && line->len < WIRE_MESSAGE_MAX;
+         g_string_append_c(line, byte))
+        if (!receive(download, &byte, 1, error))
+            return FALSE;
+    g_autoptr(WireMessage) end = wire_message_parse(line->str, line->len - 1, error);
+    if (end && end->error)
+        return wire_pass(error, &end->error);
+    if (end)
+        tell_warnings(end->result);
+    return end != NULL;
+}
+
+static gboolean receive_all(Download *download, GError **error)
+{
+    g_autofree char *piece = g_malloc(PIECE);
+    for (guint32 head = 0; receive(download, &head, sizeof head, error);) {
+        if (head == 0)
+            return receive_end(download, error);
+        for (size_t left = GUINT32_FROM_BE(head), length; left > 0; left -= length) {
+            length = MIN(left, PIECE);
+            if (!receive(download, piece, length, error) ||
+                !deliver(download, piece, length, error))
+                return FALSE;
+        }
+    }
+    return FALSE;
+}
+
+static gboolean fetch(Download *download, GError **error)
+{
+    const Act *act = download->act;
+    BackupGetParams params = backup_get_params(act->params);
+    params.no_tar = download->output < 0;
+    Connection *connection = act_find_connection(act, error);
+    g_autoptr(json_t) answer =
+        act_call(act, connection, act->method->name, backup_get_params_json(&params), error);
+    if ((download->stream = act_open_stream(connection, answer, error)) < 0)
+        return FALSE;
+    gboolean good = receive_all(download, error);
+    (void)close(download->stream);
+    return good;
+}
+
+/* Whole or not at all, and never over another file. */
+static gboolean save(const Act *act, const char *to, GError **error)
+{
+    g_autofree char *part = g_strconcat(to, ".XXXXXX", NULL);
+    if (access(to, F_OK) == 0)
+        return wire_fail_field(error, WIRE_ERROR_STATE, "to", "%s %s", to,
+                               g_file_test(to, G_FILE_TEST_IS_DIR)
+                                   ? "is a directory: name a new file in it"
+                                   : "is there already: choose another name");
+    Download download = {act, .output = g_mkstemp_full(part, O_WRONLY | O_CLOEXEC, 0600),
+                         .to = to};
+    if (download.output < 0)
+        return wire_fail_field(error, WIRE_ERROR_STORAGE, "to", "%s can't be written: %s", to,
+                               g_strerror(errno));
+    gboolean good = fetch(&download, error);
+    if ((close(download.output) != 0 || (good && rename(part, to) != 0)) && good)
+        good = wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", to,
+                         g_strerror(errno));
+    if (!good)
+        (void)unlink(part);
+    return good && (act_remark("saved as %s", to), TRUE);
+}
+
+gboolean act_backup_get(const Act *act, GError **error)
+{
+    const char *to = download_arguments(act->params).to;
+    if (to)
+        return save(act, to, error);
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(GString) shown = g_string_new(NULL);
+    Download download = {act, .output = isatty(STDOUT_FILENO) ? -1 : STDOUT_FILENO,
+                         .to = "standard output", .shown = shown};
+    if (!fetch(&download, &failure))
+        return download.unread || wire_pass(error, &failure);
+    /* A terminal would obey what a guest has put into its files. */
+    (void)g_string_replace(shown, "\r\n", "\n", 0);
+    g_autofree char *text = wire_text_clean(shown->str, (gssize)shown->len, TRUE);
+    return act_write(act, text);
+}

@@ -1,0 +1,76 @@
+#include "tui/command/cluster/compat.h"
+
+#include "backend/wire/compat.h"
+
+enum { COLUMNS_MAX = 12 };
+
+/* clang-format off */
+static const struct {
+    const char *method;
+    CommandColumn columns[COLUMNS_MAX];
+} tables[] = {
+    {"node.list",
+     {{"id", "NODE"}, {"cpu", "CPU%", AS_PERCENT}, {"cpus", "CPUS"},
+      {"mem_used", "MEM", AS_BYTES}, {"mem_total", "OF", AS_BYTES}, {"boot", "UP", AS_SINCE},
+      {"kernel", "KERNEL"}, {"libvirt", "LIBVIRT"}, {"lxc", "LXC"}, {"agent", "AGENT"}}},
+    {"guest.list",
+     {{"id", "ID"}, {"name", "NAME"}, {"node", "NODE"}, {"state", "STATE"},
+      {"cpu", "CPU%", AS_PERCENT}, {"vcpus", "VCPU"}, {"mem_used", "MEM", AS_BYTES},
+      {"mem_max", "OF", AS_BYTES}, {"started", "UP", AS_SINCE}, {"addresses", "ADDRESS"},
+      {"tags", "TAGS"}}},
+    {"task.list",
+     {{"id", "TASK"}, {"method", "METHOD"}, {"object", "OBJECT"}, {"name", "NAME"},
+      {"owner", "OWNER"}, {"state", "STATE"}, {"progress", "%", AS_PERCENT},
+      {"created", "CREATED", AS_WHEN}, {"error", "ERROR"}}},
+    {"image.list", {{"name", "IMAGE"}, {"content", "FOR"}, {"about", "ABOUT"}, {"url", "URL"}}},
+    {"volume.list",
+     {{"volume", "VOLUME"}, {"size", "SIZE", AS_BYTES}, {"allocation", "TAKES", AS_BYTES},
+      {"owner", "OF"}, {"orphan", "ORPHAN", AS_YES}, {"users", "NEEDED BY"}, {"node", "NODE"}}},
+    {"storage.list",
+     {{"id", "STORAGE"}, {"node", "NODE"}, {"type", "TYPE"}, {"state", "STATE"},
+      {"used", "USED", AS_BYTES}, {"total", "OF", AS_BYTES}, {"path", "PATH"},
+      {"reason", "REASON"}}},
+    {"backup.list",
+     {{"id", "BACKUP"}, {"name", "NAME"}, {"size", "SIZE", AS_BYTES}, {"state", "STATE"},
+      {"checked", "CHECKED"}, {"protected", "PROTECTED", AS_YES}, {"storage", "STORAGE"},
+      {"node", "NODE"}, {"notes", "NOTES"}}},
+    {"notify.list", {{"name", "NAME"}, {"to", "TO"}, {"severity", "FROM"}}},
+    {"schedule.list",
+     {{"name", "SCHEDULE"}, {"when", "WHEN"}, {"method", "STARTS"}, {"node", "NODE"},
+      {"enabled", "ON", AS_YES}, {"next", "NEXT", AS_WHEN}, {"last", "LAST", AS_WHEN},
+      {"state", "RESULT"}, {"error", "ERROR"}}},
+    {"audit.list",
+     {{"time", "TIME", AS_WHEN}, {"node", "NODE"}, {"who", "WHO"}, {"method", "METHOD"},
+      {"object", "OBJECT"}, {"params", "PARAMETERS"}, {"result", "RESULT"}}},
+};
+/* clang-format on */
+
+/* The first node that answers decides. An agent of 0.1.0 does not know the setting. */
+static void follow_cluster(const Act *act)
+{
+    for (guint i = 0; i < client_count(act->client); i++) {
+        g_autoptr(GError) ignored = NULL;
+        g_autoptr(json_t) answer =
+            act_call_node(act, i, "cluster.settings", json_object(), &ignored);
+        if (!answer)
+            continue;
+        const RpcPeer *peer = connection_peer(client_node(act->client, i)->connection);
+        compat_follow(
+            g_strcmp0(peer->agent, "0.1.0") == 0
+                ? COMPAT_0_1
+                : wire_get_string(json_object_get(answer, "settings"), "compat", NULL));
+        return;
+    }
+}
+
+const CommandColumn *command_compat_columns(const Act *act)
+{
+    const Command *command = act->command;
+    for (size_t i = 0; g_strcmp0(command->verb, "ls") == 0 && i < G_N_ELEMENTS(tables); i++) {
+        if (g_strcmp0(command->method, tables[i].method) != 0)
+            continue;
+        follow_cluster(act);
+        return compat_keeps(COMPAT_TABLES) ? tables[i].columns : command->columns;
+    }
+    return command->columns;
+}

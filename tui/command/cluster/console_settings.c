@@ -1,0 +1,120 @@
+/* cluster console-settings: what the cluster says for the consoles of all its people. */
+#include "backend/wire/params/cluster.h"
+#include "tui/app/names.h"
+#include "tui/command/act.h"
+#include "tui/command/output.h"
+#include "tui/command/own.h"
+#include "tui/prompt/ask.h"
+#include "tui/screen/edit.h"
+
+#include <string.h>
+
+#define CALLED "console-settings.yaml"
+
+static const char template[] =
+    "# How the consoles of all people of this cluster look at first, and their keys. What a\n"
+    "# person's own ~/.config/gantry/config.yaml says, or what was chosen in the console, "
+    "goes\n"
+    "# before it. Commands are each person's own and never taken from here. See gantry(1).\n"
+    "#\n"
+    "#skin: terminal\n"
+    "#charts: blocks\n"
+    "#keys:\n"
+    "#  palette: [\":\", Ctrl-P]\n"
+    "#columns:\n"
+    "#  guests: [id, name, node, state, cpu, mem, tags]\n";
+
+static json_t *ask(const Act *act, Connection *connection, GError **error)
+{
+    return act_call(act, connection, "cluster.console", json_object(), error);
+}
+
+/* revision below 0: whatever is there. */
+static gboolean put(const Act *act, Connection *connection, const char *text, gint64 revision,
+                    GError **error)
+{
+    ClusterConsoleSetParams params = {
+        .text = text, .revision = MAX(revision, 0), .given.revision = revision >= 0};
+    g_autoptr(json_t) done = act_call(act, connection, act->method->name,
+                                      cluster_console_set_params_json(&params), error);
+    return done != NULL;
+}
+
+/* By all that this console knows, which is more than the agent does. */
+static gboolean check(const char *name, const char *text, GError **error)
+{
+    g_autoptr(ConsoleConfig) parsed =
+        conf_shared_parse(name, text, strlen(text), console_names(), NULL, error);
+    return parsed != NULL;
+}
+
+static gboolean show(const Act *act, Connection *connection, GError **error)
+{
+    g_autoptr(json_t) answer = ask(act, connection, error);
+    if (!answer)
+        return FALSE;
+    if (!act_is_table(act))
+        return act_print(act, answer);
+    return act_write(act, wire_get_string(answer, "text", ""));
+}
+
+static gboolean set_file(const Act *act, Connection *connection, const char *path,
+                         GError **error)
+{
+    g_autofree char *text = edit_read_file(path, CONF_SHARED_MAX, error);
+    return text && check(path, text, error) && put(act, connection, text, -1, error);
+}
+
+/* Until it is well formed, or the person gives up. */
+static char *edit_well(const char *before, GError **error)
+{
+    g_autofree char *text = g_strdup(before);
+    for (;;) {
+        g_autoptr(GError) wrong = NULL;
+        g_autofree char *edited = edit_text(text, CALLED, CONF_SHARED_MAX, error);
+        if (!edited || check(CALLED, edited, &wrong))
+            return g_steal_pointer(&edited);
+        (void)act_complain(wrong);
+        g_autofree char *answer = ask_line("Edit it again? [Y/n] ");
+        if (!answer || g_ascii_strncasecmp(answer, "n", 1) == 0)
+            return wire_fail_null(error, WIRE_ERROR_CANCELLED, "nothing was changed");
+        g_free(text);
+        text = g_steal_pointer(&edited);
+    }
+}
+
+static gboolean edit(const Act *act, Connection *connection, GError **error)
+{
+    g_autoptr(json_t) answer = ask(act, connection, error);
+    if (!answer)
+        return FALSE;
+    const char *before = wire_get_string(answer, "text", template);
+    g_autofree char *text = edit_well(before, error);
+    if (!text || act_is_unchanged(before, text))
+        return text != NULL;
+    return put(act, connection, text, wire_get_integer(answer, "revision", 0), error);
+}
+
+gboolean act_console_settings(const Act *act, GError **error)
+{
+    WireStrings words = console_settings_arguments(act->params).act;
+    const char *verb = wire_strings_at(words, 0), *file = wire_strings_at(words, 1);
+    gboolean sets = strcmp(verb, "set") == 0;
+    if (sets != (file != NULL))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "act",
+                               sets ? "set needs a file, or - for standard input"
+                                    : "only set takes a file");
+    Connection *connection = act_find_connection(act, error);
+    if (!connection)
+        return FALSE;
+    if (sets)
+        return set_file(act, connection, file, error);
+    if (strcmp(verb, "show") == 0)
+        return show(act, connection, error);
+    if (strcmp(verb, "edit") == 0)
+        return edit(act, connection, error);
+    if (strcmp(verb, "remove") == 0)
+        return put(act, connection, "", -1, error);
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "act",
+                           "say show, edit, set FILE or remove, not %s", verb);
+}

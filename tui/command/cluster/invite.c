@@ -1,0 +1,241 @@
+#include "tui/command/cluster/invite.h"
+
+#include "backend/wire/params/cluster.h"
+#include "backend/wire/params/task.h"
+#include "backend/wire/task.h"
+#include "tui/command/cluster/join.h"
+#include "tui/command/network/firewall.h"
+#include "tui/command/steps.h"
+#include "tui/prompt/ask.h"
+
+#include <string.h>
+#include <unistd.h>
+
+enum {
+    LOOK_EVERY = 100 /* ms */,
+    TASKS_MAX = 10000,
+    QUORATE_WITHIN = 10,
+    RULES_WITHIN = 60 /* s */
+};
+
+/* ---- on the member ---- */
+
+static gboolean end_invitation(const Act *act, Connection *member, const char *task,
+                               GError **error)
+{
+    g_autoptr(json_t) cancelled =
+        steps_ask(act, member, "task.cancel", act_task_params(task), error);
+    g_autoptr(json_t) ended = cancelled ? act_wait_task(act, member, task, error) : NULL;
+    if (!ended || task_state_of(ended) != TASK_DONE)
+        return ended != NULL;
+    return wire_fail(error, WIRE_ERROR_STATE, "it is too late to withdraw it: %s has joined",
+                     wire_get_string(json_object_get(ended, "result"), "joined", "a machine"));
+}
+
+static gboolean withdraw(const Act *act, Connection *member, GError **error)
+{
+    g_autoptr(json_t) list =
+        steps_ask(act, member, "task.list",
+                  task_list_params_json(&(TaskListParams){.limit = TASKS_MAX}), error);
+    if (!list)
+        return FALSE;
+    JSON_EACH (task, json_object_get(list, "tasks")) {
+        const char *id = wire_get_string(task, "id", "");
+        if (g_str_equal(wire_get_string(task, "method", ""), act->method->name) &&
+            !json_is_number(json_object_get(task, "ended")))
+            return end_invitation(act, member, id, error) &&
+                   steps_end(
+                       act, json_pack("{s:s,s:s}", "node", connection_name(member), "task", id),
+                       "The invitation is withdrawn: its code opens nothing any more\n");
+    }
+    return wire_fail(
+        error, WIRE_ERROR_NOT_FOUND,
+        "%s has no open invitation; for one of another member, name it with --node",
+        connection_name(member));
+}
+
+/* A code is shown only once somebody listens for it. */
+static gboolean await_listening(const Act *act, Connection *member, const char *task,
+                                GError **error)
+{
+    do {
+        g_autoptr(json_t) seen =
+            steps_ask(act, member, "task.show", act_task_params(task), error);
+        if (!seen)
+            return FALSE;
+        if (json_is_number(json_object_get(seen, "ended")))
+            return steps_finish(act, member, task, error);
+        if (json_is_number(json_object_get(seen, "progress")))
+            return TRUE;
+    } while (client_pause(act->client, LOOK_EVERY, error));
+    return FALSE;
+}
+
+static void show_code(const Act *act, const json_t *invitation)
+{
+    const char *address = wire_get_string(invitation, "address", "");
+    const int seconds = (int)wire_get_integer(invitation, "seconds", 0);
+    steps_say(act,
+              "One machine can join the cluster %s within %d %s:\n\n"
+              "  Member  %s\n  Code    %s\n\n"
+              "On its own screen choose Cluster, and \"join by a code\". Or run there:\n\n"
+              "  gantry cluster enter %s\n\n"
+              "Whoever has the code gets the cluster's key.\n",
+              wire_get_string(invitation, "cluster", ""), seconds % 60 ? seconds : seconds / 60,
+              seconds % 60 ? "s" : "min", address, wire_get_string(invitation, "code", ""),
+              address);
+}
+
+static gboolean await_joiner(const Act *act, Connection *member, const char *task,
+                             GError **error)
+{
+    g_autoptr(json_t) ended = steps_result(act, member, task, connection_name(member), error);
+    const json_t *result = json_object_get(ended, "result");
+    return ended && steps_end(act, json_object(), "%s at %s has joined the cluster\n",
+                              wire_get_string(result, "joined", ""),
+                              wire_get_string(result, "address", ""));
+}
+
+/* A cluster that was just made or changed takes a moment to be seen as quorate. */
+static gboolean await_quorum(const Act *act, Connection *member, GError **error)
+{
+    const gint64 end = g_get_monotonic_time() + (gint64)QUORATE_WITHIN * G_USEC_PER_SEC;
+    do {
+        g_autoptr(json_t) status = steps_ask(act, member, "cluster.status", NULL, error);
+        if (!status || wire_get_boolean(status, "quorate", FALSE) ||
+            g_str_equal(wire_get_string(status, "state", ""), "none") ||
+            g_get_monotonic_time() > end)
+            return status && steps_check_member(member, status, error);
+    } while (client_pause(act->client, LOOK_EVERY, error));
+    return FALSE;
+}
+
+gboolean act_cluster_invite(const Act *act, GError **error)
+{
+    Connection *member = act_find_connection(act, error);
+    g_autoptr(GError) failure = NULL;
+    if (invite_arguments(act->params).withdraw)
+        return member && withdraw(act, member, error);
+    g_autoptr(json_t) invitation =
+        await_quorum(act, member, error) ? act_call_method(act, NULL, error) : NULL;
+    if (!invitation)
+        return FALSE;
+    const char *task = wire_get_string(invitation, "task", "");
+    if (await_listening(act, member, task, &failure)) {
+        if (!act_is_table(act))
+            return act_print(act, invitation);
+        show_code(act, invitation);
+        if (act->no_wait || await_joiner(act, member, task, &failure))
+            return TRUE;
+    }
+    /* Whoever gives up does not expect the code to stay valid. */
+    if (wire_error_code(failure) != WIRE_ERROR_CANCELLED || !client_resume(act->client))
+        return wire_pass(error, &failure);
+    return end_invitation(act, member, task, error) &&
+           wire_fail(error, WIRE_ERROR_CANCELLED, "the invitation is withdrawn");
+}
+
+/* ---- on the machine that joins ---- */
+
+static gboolean can_ask(void)
+{
+    return ask_is_dialog() || isatty(STDIN_FILENO);
+}
+
+/* It is shown while it is typed: 20 symbols are too many to type blind. why: what was wrong
+ * with the last one, or NULL. */
+static char *ask_code(const char *why, GError **error)
+{
+    char *code = NULL;
+    if (can_ask()) {
+        g_autoptr(Prompt) prompt = prompt_new(
+            PROMPT_QUESTIONS, "Join by a code",
+            why ? why : "Type the code that the member shows. Case and dashes do not matter.");
+        prompt_add(prompt, "Code", TRUE);
+        char **answers = ask_on_terminal(prompt);
+        code = answers ? g_strdup(answers[0]) : NULL;
+        if (answers)
+            prompt_answers_free(answers);
+    } else {
+        code = ask_secret("Code");
+    }
+    return code ? code
+                : wire_fail_null(
+                      error, WIRE_ERROR_CANCELLED,
+                      "no code was given: gantry cluster invite on a member shows one");
+}
+
+/* A person who has mistyped the code is asked again. *code is the one that was right. */
+static json_t *ask_member(const Act *act, Connection *joiner, char **code, GError **error)
+{
+    const EnterArguments given = enter_arguments(act->params);
+    *code = given.code ? g_strdup(given.code) : ask_code(NULL, error);
+    while (*code) {
+        g_autoptr(GError) failure = NULL;
+        const ClusterInvitationParams params = {.member = given.member, .code = *code};
+        json_t *told = steps_ask(act, joiner, "cluster.invitation",
+                                 cluster_invitation_params_json(&params), &failure);
+        if (told)
+            return told;
+        if (given.code || !can_ask() || g_strcmp0(wire_error_field(failure), "code") != 0)
+            return wire_pass_null(error, &failure);
+        g_free(*code);
+        *code = ask_code(failure->message, error);
+    }
+    return NULL;
+}
+
+/* The joiner stands in for the member, which this person may have no session with; so it must
+ * have the cluster's rules first. */
+static void try_firewall(const Act *act, Connection *joiner, const json_t *rules,
+                         gboolean filtered)
+{
+    const gint64 end = g_get_monotonic_time() + (gint64)RULES_WITHIN * G_USEC_PER_SEC;
+    if (!filtered && !wire_get_boolean(rules, "enabled", FALSE))
+        return;
+    do {
+        g_autoptr(json_t) own = act_call(act, joiner, "firewall.list", json_object(), NULL);
+        if (own && json_equal(json_object_get(own, "digest"), json_object_get(rules, "digest")))
+            break;
+    } while (g_get_monotonic_time() < end && client_pause(act->client, 5 * LOOK_EVERY, NULL));
+    firewall_try_joined(act, joiner, joiner, filtered);
+}
+
+/* Only a hint after a failure: a host may have such a name. */
+static gboolean looks_like_code(const char *member)
+{
+    return g_regex_match_simple("^([[:alnum:]]{5}-?){4}$", member, 0, 0);
+}
+
+gboolean act_cluster_enter(const Act *act, GError **error)
+{
+    char *addresses[2] = {NULL};
+    g_autofree char *code = NULL;
+    Connection *joiner = act_find_connection(act, error);
+    g_autoptr(json_t) told = joiner ? ask_member(act, joiner, &code, error) : NULL;
+    if (joiner && !told && error && looks_like_code(enter_arguments(act->params).member)) {
+        g_autofree char *message = (*error)->message;
+        (*error)->message =
+            g_strconcat(message,
+                        ". MEMBER looks like a code, but the member's "
+                        "address comes first: gantry cluster enter MEMBER [CODE]",
+                        NULL);
+    }
+    if (!told || !join_plan_invited(act, told, joiner, addresses, error))
+        return FALSE;
+    g_autofree char *link0 = addresses[0], *link1 = addresses[1];
+    const ClusterEnterParams params = {.member = enter_arguments(act->params).member,
+                                       .code = code,
+                                       .link0 = link0,
+                                       .link1 = link1};
+    const gboolean filtered = firewall_filters_node(act, joiner);
+    if (!steps_confirm(act, "changed", error) ||
+        !steps_do(act, joiner, "cluster.enter", cluster_enter_params_json(&params), error))
+        return FALSE;
+    try_firewall(act, joiner, json_object_get(told, "firewall.list"), filtered);
+    const char *cluster =
+        wire_get_string(json_object_get(told, "cluster.status"), "cluster", "");
+    return steps_end(
+        act, json_pack("{s:s,s:s}", "node", connection_name(joiner), "cluster", cluster),
+        "%s is a member of %s\n", connection_name(joiner), cluster);
+}

@@ -1,0 +1,23 @@
+/* cluster/invite - cluster invite and cluster enter: a join by a one-time code, for which
+ * nobody needs SSH to both machines. The agents carry the exchange (backend/peer/invitation.h).
+ */
+#pragma once
+
+#include "tui/command/own.h"
+#include "tui/command/table.h"
+
+/* clang-format off */
+#define INVITE(X) X(BOOLEAN, withdraw, .help = "end the node's open invitation")
+WIRE_STRUCT(InviteArguments, invite_arguments, INVITE)
+
+#define ENTER(X) \
+    X(STRING, member, true, 1, 253, .help = "the address that is shown with the code") \
+    X(STRING, code, false, 1, 256, \
+      .help = "the code; default: it is asked for, or read from standard input") \
+    X(STRING, link0, false, 1, 253, \
+      .help = "the node's address on the first link; default: chosen from its networks") \
+    X(STRING, link1, false, 1, 253, .help = "the node's address on a second link")
+WIRE_STRUCT(EnterArguments, enter_arguments, ENTER)
+/* clang-format on */
+
+ActFunction act_cluster_invite, act_cluster_enter;

@@ -1,0 +1,415 @@
+/* cluster join: this person's sessions to a member and to each joining node carry the
+ * exchange. The member says what a joiner needs (cluster.add), the joiner takes it
+ * (cluster.accept); when the joiner can't, the member takes it back. */
+#include "tui/command/cluster/join.h"
+
+#include "backend/wire/params/cluster.h"
+#include "backend/wire/params/guest.h"
+#include "tui/command/act.h"
+#include "tui/command/cluster/numbers.h"
+#include "tui/command/network/firewall.h"
+#include "tui/command/network/network.h"
+#include "tui/command/own.h"
+#include "tui/command/steps.h"
+
+#include <string.h>
+
+enum {
+    LINKS = 2,
+    SETTLE = 10000000, /* microseconds that a cluster may take to be quorate */
+    ASK_AGAIN = 250000
+};
+
+typedef struct {
+    Connection *connection;
+    const char *name;
+    char *addresses[LINKS];
+    GPtrArray *changes; /* of NumberChange: its guests that get other numbers */
+} Joiner;
+
+typedef struct {
+    const Act *act;
+    const char *given[LINKS]; /* --link0 and --link1 */
+    Connection *member;       /* NULL: it has invited the joiner, and there is no session */
+    const char *member_name;
+    json_t *status;      /* of the member */
+    json_t *connections; /* the member's connections */
+    const char *cluster;
+    char *addresses[LINKS]; /* the member's, on the first links that the cluster has, */
+    int links[LINKS];       /* and their numbers */
+    GPtrArray *joiners;     /* of Joiner */
+    json_t *guests;         /* of the cluster */
+    GHashTable *taken;      /* numbers of guests in the cluster, with those that join */
+} Join;
+
+static void joiner_free(gpointer data)
+{
+    Joiner *joiner = data;
+    for (int i = 0; i < LINKS; i++)
+        g_free(joiner->addresses[i]);
+    g_clear_pointer(&joiner->changes, g_ptr_array_unref);
+    g_free(joiner);
+}
+
+/* ---- addresses ---- */
+
+static gboolean choose_all(const Join *join, Joiner *joiner, const json_t *connections,
+                           GError **error)
+{
+    static const char *const options[] = {"link0", "link1"};
+    for (int i = 0; i < LINKS && join->addresses[i]; i++) {
+        joiner->addresses[i] =
+            join->given[i] ? g_strdup(join->given[i])
+                           : network_choose(join->connections, join->addresses[i], connections);
+        if (joiner->addresses[i])
+            continue;
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, options[i],
+            "%s has no address in the network of %s (link %d of %s): give one "
+            "with --link%d",
+            joiner->name, join->addresses[i], join->links[i], join->member_name, i);
+    }
+    return TRUE;
+}
+
+/* ---- looking at all of them ---- */
+
+/* A cluster that was just made or changed takes a moment to be seen as quorate. */
+static json_t *ask_settled(const Join *join, GError **error)
+{
+    gint64 end = g_get_monotonic_time() + SETTLE;
+    for (;;) {
+        g_autoptr(json_t) status =
+            steps_ask(join->act, join->member, "cluster.status", NULL, error);
+        if (!status || wire_get_boolean(status, "quorate", FALSE) ||
+            g_strcmp0(wire_get_string(status, "state", NULL), "none") == 0 ||
+            g_get_monotonic_time() > end)
+            return g_steal_pointer(&status);
+        g_usleep(ASK_AGAIN);
+    }
+}
+
+/* What the node knows of guests, of all nodes or of one; an agent that is older than this knows
+ * nothing. */
+static json_t *ask_guests(const Join *join, Connection *connection, const char *node)
+{
+    g_autoptr(json_t) answer =
+        steps_ask(join->act, connection, "cluster.guests",
+                  cluster_guests_params_json(&(ClusterGuestsParams){.node = node}), NULL);
+    return json_incref(json_object_get(answer, "guests"));
+}
+
+static json_t *ask_definition(const Join *join, Connection *connection, const char *id)
+{
+    GuestDefinitionParams params = {.guest = id, .saved = true};
+    return steps_ask(join->act, connection, "guest.definition",
+                     guest_definition_params_json(&params), NULL);
+}
+
+/* Containers of two machines may well have one path: then their definitions differ. */
+static gboolean is_same_guest(const Join *join, Connection *connection, const json_t *known,
+                              const json_t *guest)
+{
+    const char *id = wire_get_string(known, "id", "");
+    if (strcmp(id, wire_get_string(guest, "id", "?")) != 0 ||
+        strcmp(wire_get_string(known, "native", ""), wire_get_string(guest, "native", "?")) !=
+            0)
+        return FALSE;
+    if (g_str_has_prefix(id, "vm/"))
+        return TRUE;
+    g_autoptr(json_t) there = ask_definition(join, join->member, id);
+    g_autoptr(json_t) here = ask_definition(join, connection, id);
+    return here && there &&
+           json_equal(json_object_get(here, "text"), json_object_get(there, "text"));
+}
+
+/* One that was a member under another name has its numbers still. */
+static void keep_numbers(const Join *join, Connection *connection, const json_t *guests)
+{
+    JSON_EACH (known, join->guests) {
+        if (strcmp(wire_get_string(known, "state", ""), "left") != 0)
+            continue;
+        JSON_EACH (guest, guests) {
+            if (is_same_guest(join, connection, known, guest))
+                numbers_keep(join->taken, guest);
+        }
+    }
+}
+
+/* There may be no link 0 any more. */
+static gboolean take_links(Join *join, GError **error)
+{
+    size_t link;
+    const json_t *address;
+    int count = 0;
+    gboolean alone = json_array_size(json_object_get(join->status, "nodes")) == 1;
+    json_array_foreach(steps_own_addresses(join->status), link, address)
+    {
+        if (!json_is_string(address))
+            continue;
+        if (count == LINKS)
+            return wire_fail(error, WIRE_ERROR_STATE,
+                             "nodes join over at most %d links: remove link %zu of the cluster "
+                             "%s with gantry cluster link remove, and add it again afterwards",
+                             LINKS, link, join->cluster);
+        if (alone &&
+            !steps_check_reachable(join->status, json_string_value(address), NULL, error))
+            return wire_fail_prefix(
+                error, "link %zu must be replaced first (gantry cluster link): ", link);
+        join->links[count] = (int)link;
+        join->addresses[count++] = g_strdup(json_string_value(address));
+    }
+    if (count < LINKS && join->given[1])
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "link1",
+                               "cluster %s has only one link: give its address with --link0",
+                               join->cluster);
+    return TRUE;
+}
+
+static gboolean look_at_member(Join *join, GError **error)
+{
+    join->status = ask_settled(join, error);
+    join->connections =
+        join->status ? steps_ask(join->act, join->member, "link.list", NULL, error) : NULL;
+    if (!join->connections || !steps_check_member(join->member, join->status, error))
+        return FALSE;
+    join->member_name = connection_name(join->member);
+    join->cluster = wire_get_string(join->status, "cluster", "");
+    if (json_is_object(json_object_get(join->status, "device")))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "cluster %s has a quorum device, which suits its number of nodes and "
+                         "whose certificates a new node does not have: remove it first (gantry "
+                         "cluster device remove), and add it again for an even number of nodes",
+                         join->cluster);
+    join->guests = ask_guests(join, join->member, NULL);
+    numbers_take(join->taken, join->guests);
+    return take_links(join, error);
+}
+
+/* The last of the joiners is judged: one that is in no cluster can't be the member of its name,
+ * which is seen, nor may two that join have one name. */
+static gboolean has_free_name(const Join *join, const char *name, GError **error)
+{
+    const char *whose = NULL;
+    JSON_EACH (node, json_object_get(join->status, "nodes"))
+        if (wire_get_boolean(node, "member", FALSE) &&
+            g_ascii_strcasecmp(wire_get_string(node, "name", ""), name) == 0)
+            whose = "has a node of that name";
+    for (guint i = 0; i + 1 < join->joiners->len; i++)
+        if (g_ascii_strcasecmp(((const Joiner *)join->joiners->pdata[i])->name, name) == 0)
+            whose = "would get two nodes of that name";
+    if (!whose)
+        return TRUE;
+    return wire_fail(
+        error, WIRE_ERROR_STATE,
+        "a machine that is called %s can't join, as the cluster %s %s: give it another "
+        "name with gantry node rename NAME there",
+        name, join->cluster, whose);
+}
+
+static gboolean look_at_joiner(Join *join, Connection *connection, GError **error)
+{
+    Joiner *joiner = g_new0(Joiner, 1);
+    joiner->connection = connection;
+    joiner->name = connection_name(connection);
+    g_ptr_array_add(join->joiners, joiner);
+    g_autoptr(json_t) status =
+        steps_ask(join->act, joiner->connection, "cluster.status", NULL, error);
+    g_autoptr(json_t) connections =
+        status ? steps_ask(join->act, joiner->connection, "link.list", NULL, error) : NULL;
+    if (!connections)
+        return FALSE;
+    const char *present = wire_get_string(status, "cluster", NULL);
+    if (present &&
+        (strcmp(present, join->cluster) != 0 || wire_get_boolean(status, "quorate", FALSE)))
+        return wire_fail(error, WIRE_ERROR_STATE, "%s is in the cluster %s already",
+                         joiner->name, present);
+    if (!present && !has_free_name(join, joiner->name, error))
+        return FALSE;
+    g_autoptr(json_t) guests = ask_guests(join, joiner->connection, joiner->name);
+    keep_numbers(join, joiner->connection, guests);
+    joiner->changes = numbers_forecast(join->taken, guests);
+    if (!choose_all(join, joiner, connections, error))
+        return FALSE;
+    for (int i = 0; !present && i < LINKS && joiner->addresses[i]; i++)
+        if (!steps_check_reachable(status, joiner->addresses[i], i ? "link1" : "link0", error))
+            return FALSE;
+    return TRUE;
+}
+
+static gboolean look(Join *join, GError **error)
+{
+    WireStrings nodes = join_arguments(join->act->params).node;
+    if (nodes.count > 1 && (join->given[0] || join->given[1]))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "link0",
+                               "addresses can be given for one node at a time");
+    if (!look_at_member(join, error))
+        return FALSE;
+    for (gsize i = 0; i < nodes.count; i++) {
+        const ClientNode *node =
+            client_add(join->act->client, wire_strings_at(nodes, i), join->act->options, error);
+        if (!node || !look_at_joiner(join, node->connection, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* ---- the plan ---- */
+
+static void append_numbers(GString *text, const Join *join)
+{
+    gboolean first = TRUE;
+    for (guint j = 0; j < join->joiners->len; j++) {
+        const Joiner *joiner = join->joiners->pdata[j];
+        for (guint i = 0; i < joiner->changes->len; i++) {
+            const NumberChange *change = joiner->changes->pdata[i];
+            if (first)
+                g_string_append(text,
+                                "\nGuests whose numbers are taken get others; tags, notes "
+                                "and all else stay:\n\n");
+            first = FALSE;
+            g_string_append_printf(text, "  %-16s %s %s becomes number %d\n", joiner->name,
+                                   change->id, change->name, change->number);
+        }
+    }
+}
+
+static void print_plan(const Join *join)
+{
+    size_t size = json_array_size(json_object_get(join->status, "nodes"));
+    g_autoptr(GString) text = g_string_new(NULL);
+    g_string_append_printf(
+        text, "Cluster %s has %zu node%s and config version %d. To join:\n\n", join->cluster,
+        size, size == 1 ? "" : "s", (int)wire_get_integer(join->status, "config_version", 0));
+    for (guint j = 0; j < join->joiners->len; j++) {
+        const Joiner *joiner = join->joiners->pdata[j];
+        for (int i = 0; i < LINKS && joiner->addresses[i]; i++)
+            g_string_append_printf(text, "  %-12s link %d  %-16s in the network of %s\n",
+                                   i ? "" : joiner->name, join->links[i], joiner->addresses[i],
+                                   join->addresses[i]);
+    }
+    g_string_append(
+        text, "\nOn each of them the cluster's key and corosync.conf are written and corosync "
+              "is started anew; guests go on running. On the members corosync reads the "
+              "changed corosync.conf; nothing restarts there.\n");
+    if (size == 1)
+        g_string_append(text,
+                        "Until the first of them has joined, the cluster of one node is not "
+                        "quorate for seconds.\n");
+    gsize usual = text->len;
+    append_numbers(text, join);
+    steps_say(join->act, "%s", text->str);
+    if (join->act->quiet && text->len > usual) /* no other plan tells of these */
+        act_remark("%s", text->str + usual);
+}
+
+/* ---- doing it ---- */
+
+static gboolean accept_on(const Join *join, const Joiner *joiner, const json_t *added,
+                          GError **error)
+{
+    ClusterAcceptParams params = cluster_accept_params(added);
+    return steps_do(join->act, joiner->connection, "cluster.accept",
+                    cluster_accept_params_json(&params), error);
+}
+
+/* The joiner could not: the member need not wait for it. */
+static void take_back(const Join *join, const char *task)
+{
+    g_autoptr(json_t) cancelled =
+        act_call(join->act, join->member, "task.cancel", act_task_params(task), NULL);
+    g_autoptr(json_t) ended =
+        cancelled ? act_wait_task(join->act, join->member, task, NULL) : NULL;
+}
+
+static gboolean join_one(const Join *join, const Joiner *joiner, GError **error)
+{
+    ClusterAddParams params = {
+        .node = joiner->name, .link0 = joiner->addresses[0], .link1 = joiner->addresses[1]};
+    g_autoptr(json_t) added = steps_ask(join->act, join->member, "cluster.add",
+                                        cluster_add_params_json(&params), error);
+    if (!added)
+        return FALSE;
+    const char *task = wire_get_string(added, "task", NULL);
+    if (!accept_on(join, joiner, added, error)) {
+        if (task)
+            take_back(join, task);
+        return FALSE;
+    }
+    if (!task || steps_finish(join->act, join->member, task, error))
+        return TRUE;
+    return wire_fail_prefix(
+        error,
+        "%s has the files of the cluster, but is no member (gantry -H %s cluster leave "
+        "--alone makes it forget them): ",
+        joiner->name, joiner->name);
+}
+
+static gboolean join_all(const Join *join, GError **error)
+{
+    g_autoptr(json_t) rows = json_array();
+    for (guint i = 0; i < join->joiners->len; i++) {
+        const Joiner *joiner = join->joiners->pdata[i];
+        gboolean filtered = firewall_filters_node(join->act, joiner->connection);
+        if (!join_one(join, joiner, error))
+            return FALSE;
+        firewall_try_joined(join->act, join->member, joiner->connection, filtered);
+        steps_say(join->act, "%s is a member of %s\n", joiner->name, join->cluster);
+        json_array_append_new(
+            rows, json_pack("{s:s,s:s}", "node", joiner->name, "cluster", join->cluster));
+    }
+    return act_is_table(join->act) || act_print(join->act, rows);
+}
+
+static Join join_begin(const Act *act)
+{
+    ClusterAddParams params = cluster_add_params(act->params);
+    return (Join){.act = act,
+                  .given = {params.link0, params.link1},
+                  .joiners = g_ptr_array_new_with_free_func(joiner_free),
+                  .taken = numbers_new()};
+}
+
+static void join_clear(Join *join)
+{
+    for (int i = 0; i < LINKS; i++)
+        g_free(join->addresses[i]);
+    g_ptr_array_unref(join->joiners);
+    g_hash_table_unref(join->taken);
+    json_decref(join->guests);
+    json_decref(join->status);
+    json_decref(join->connections);
+}
+
+gboolean act_cluster_join(const Act *act, GError **error)
+{
+    Join join = join_begin(act);
+    join.member = act_find_connection(act, error);
+    gboolean good = join.member && look(&join, error);
+    if (good)
+        print_plan(&join);
+    good = good && steps_confirm(act, "changed", error) && join_all(&join, error);
+    join_clear(&join);
+    return good;
+}
+
+/* The member has checked its quorum and its quorum device when it invited, and does again. */
+gboolean join_plan_invited(const Act *act, const json_t *told, Connection *joiner,
+                           char *addresses[2], GError **error)
+{
+    Join join = join_begin(act);
+    join.member_name = wire_get_string(told, "node", "");
+    join.status = json_incref(json_object_get(told, "cluster.status"));
+    join.connections = json_incref(json_object_get(told, "link.list"));
+    join.guests =
+        json_incref(json_object_get(json_object_get(told, "cluster.guests"), "guests"));
+    join.cluster = wire_get_string(join.status, "cluster", "");
+    numbers_take(join.taken, join.guests);
+    gboolean good = take_links(&join, error) && look_at_joiner(&join, joiner, error);
+    if (good)
+        print_plan(&join);
+    for (int i = 0; good && i < LINKS; i++)
+        addresses[i] = g_strdup(((const Joiner *)join.joiners->pdata[0])->addresses[i]);
+    join_clear(&join);
+    return good;
+}

@@ -1,0 +1,88 @@
+#include "tui/command/cluster/numbers.h"
+
+#include "backend/base/each.h"
+#include "backend/wire/message.h"
+#include "backend/wire/vocabulary.h"
+
+static void change_free(gpointer data)
+{
+    NumberChange *change = data;
+    g_free(change->id);
+    g_free(change->name);
+    g_free(change);
+}
+
+/* 0 when it is no identifier. */
+static int number_of(const json_t *guest)
+{
+    GuestKind kind;
+    int number = 0;
+    (void)guest_id_parse(wire_get_string(guest, "id", ""), &kind, &number);
+    return number;
+}
+
+/* Which guest of which node it is; NULL: that is not said. */
+static char *identity_of(const json_t *guest)
+{
+    const char *native = wire_get_string(guest, "native", NULL);
+    return native ? g_strdup_printf("%s:%s", wire_get_string(guest, "node", ""), native) : NULL;
+}
+
+GHashTable *numbers_new(void)
+{
+    return g_hash_table_new_full(NULL, NULL, NULL, g_free);
+}
+
+void numbers_keep(GHashTable *taken, const json_t *guest)
+{
+    g_hash_table_insert(taken, GINT_TO_POINTER(number_of(guest)), identity_of(guest));
+}
+
+void numbers_take(GHashTable *taken, const json_t *guests)
+{
+    JSON_EACH (guest, guests)
+        numbers_keep(taken, guest);
+}
+
+static gint by_number(gconstpointer a, gconstpointer b)
+{
+    return number_of(*(json_t *const *)a) - number_of(*(json_t *const *)b);
+}
+
+static int lowest_free(GHashTable *taken, int from)
+{
+    while (g_hash_table_contains(taken, GINT_TO_POINTER(from)))
+        from++;
+    return from;
+}
+
+GPtrArray *numbers_forecast(GHashTable *taken, const json_t *guests)
+{
+    GPtrArray *changes = g_ptr_array_new_with_free_func(change_free);
+    g_autoptr(GPtrArray) list = g_ptr_array_new();
+    JSON_EACH (guest, guests)
+        g_ptr_array_add(list, guest);
+    g_ptr_array_sort(list, by_number);
+    for (guint i = 0; i < list->len; i++) {
+        const json_t *guest = list->pdata[i];
+        gpointer number = GINT_TO_POINTER(number_of(guest)), owner;
+        g_autofree char *identity = identity_of(guest);
+        gboolean is_taken = g_hash_table_lookup_extended(taken, number, NULL, &owner);
+        if (!is_taken)
+            g_hash_table_insert(taken, number, g_steal_pointer(&identity));
+        if (!number || !is_taken || (identity && g_strcmp0(identity, owner) == 0))
+            continue;
+        NumberChange *change = g_new0(NumberChange, 1);
+        change->id = g_strdup(wire_get_string(guest, "id", ""));
+        change->name = g_strdup(wire_get_string(guest, "name", ""));
+        g_ptr_array_add(changes, change);
+    }
+    /* Those that keep theirs come first. */
+    int next = GUEST_NUMBER_MIN;
+    for (guint i = 0; i < changes->len; i++) {
+        NumberChange *change = changes->pdata[i];
+        change->number = next = lowest_free(taken, next);
+        g_hash_table_insert(taken, GINT_TO_POINTER(next), NULL);
+    }
+    return changes;
+}

@@ -1,0 +1,207 @@
+/* cluster device: a quorum device for the cluster, on a machine that is no node.
+ *
+ * This person's sessions carry the certificates: the host signs what one member has made,
+ * and all other members get it (agent/cluster/join/certificates.h). On the host only Debian's
+ * corosync-qnetd is needed, and there the person is root or may become it by sudo. */
+#include "backend/wire/params/cluster.h"
+#include "tui/command/act.h"
+#include "tui/command/network/network.h"
+#include "tui/command/own.h"
+#include "tui/command/remote.h"
+#include "tui/command/steps.h"
+
+#include <string.h>
+
+/* For any login shell: one word that holds no single quote. */
+#define ON_HOST(script)                                                                        \
+    "sh -c '"                                                                                  \
+    "if [ \"$(id -u)\" = 0 ]; then s=; else s=\"sudo -n\"; fi; "                               \
+    "d=/etc/corosync/qnetd/nssdb; " script "'"
+
+/* First a line with its addresses, then its certificate. */
+static const char look_command[] = ON_HOST(
+    "command -v corosync-qnetd-certutil >/dev/null || { "
+    "echo \"corosync-qnetd is not installed there: apt install corosync-qnetd\" >&2; exit 3; "
+    "}; "
+    "$s test -r $d/qnetd-cacert.crt || { "
+    "echo \"corosync-qnetd has no certificates there (or you may not become root by sudo): "
+    "dpkg-reconfigure corosync-qnetd\" >&2; exit 3; }; "
+    "hostname -I; $s cat $d/qnetd-cacert.crt");
+
+/* A request in base64 comes in, a certificate in base64 goes out. The name of the cluster
+ * is of letters, digits, dots, dashes and underscores (corosync_name_is_valid). */
+static const char sign_command[] = ON_HOST(
+    "t=$(mktemp) || exit; trap \"rm -f $t\" EXIT; base64 -d >$t && "
+    "$s corosync-qnetd-certutil -s -c $t -n \"$1\" >&2 && $s base64 $d/cluster-\"$1\".crt");
+
+typedef struct {
+    const Act *act;
+    Connection *member; /* with which it is done */
+    json_t *status;
+    GPtrArray *others; /* of Connection: the other nodes, borrowed */
+    const char *cluster, *host;
+    const char *algorithm;
+    Remote *remote;
+    char *address;   /* of the host, for the nodes */
+    char *authority; /* in base64 */
+} Device;
+
+/* ---- looking ---- */
+
+/* In the network of the first connection that it shares with this member; else its first one.
+ */
+static char *choose_address(const Device *device, const char *line, GError **error)
+{
+    g_auto(GStrv) known = g_strsplit_set(line, " \t\r", -1);
+    g_autoptr(json_t) connections =
+        steps_ask(device->act, device->member, "link.list", NULL, error);
+    if (!connections)
+        return NULL;
+    JSON_EACH (own, steps_own_addresses(device->status)) {
+        for (char **address = known; json_is_string(own) && *address; address++)
+            if (**address && network_reaches(connections, json_string_value(own), *address))
+                return g_strdup(*address);
+    }
+    if (known[0] && *known[0])
+        return g_strdup(known[0]);
+    return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "address",
+                                "%s says no address of its own: give one with --address",
+                                device->host);
+}
+
+static gboolean look_at_host(Device *device, GError **error)
+{
+    device->remote =
+        remote_open(device->act->client, device->host, device->act->options, error);
+    g_autofree char *said =
+        device->remote ? remote_run(device->remote, look_command, NULL, error) : NULL;
+    if (!said)
+        return FALSE;
+    char *end = strchr(said, '\n');
+    if (!end || !strstr(end, "BEGIN CERTIFICATE"))
+        return wire_fail(error, WIRE_ERROR_FAILED, "%s: its certificate can't be read",
+                         device->host);
+    *end++ = '\0';
+    device->authority = g_base64_encode((const guchar *)end, strlen(end));
+    const char *given = device_arguments(device->act->params).address;
+    device->address = given ? g_strdup(given) : choose_address(device, said, error);
+    return device->address != NULL;
+}
+
+static void print_plan(const Device *device)
+{
+    size_t size = json_array_size(json_object_get(device->status, "nodes"));
+    gboolean half = g_str_equal(device->algorithm, "ffsplit");
+    int votes = half ? 1 : (int)size - 1;
+    steps_say(device->act,
+              "Quorum device for the cluster %s, of %zu nodes:\n\n"
+              "  host        %s, which the nodes reach at %s (TCP port 5403)\n"
+              "  algorithm   %s: %s\n"
+              "  votes       %d, so %zu in all, of which %zu are needed\n\n"
+              "The nodes get certificates that %s signs. corosync on the nodes reads the "
+              "changed corosync.conf and corosync-qdevice is started beside it; nothing else "
+              "restarts. It stays only when the device votes on all nodes.\n",
+              device->cluster, size, device->host, device->address, device->algorithm,
+              half ? "when the nodes lose each other, one half goes on"
+                   : "the last node standing goes on, but without the device none may be lost",
+              votes, size + (size_t)votes, (size + (size_t)votes) / 2 + 1, device->host);
+}
+
+/* ---- doing it ---- */
+
+static gboolean certify(const Device *device, GError **error)
+{
+    ClusterDevicePrepareParams prepare = {.authority = device->authority};
+    g_autoptr(json_t) prepared =
+        steps_ask(device->act, device->member, "cluster.device_prepare",
+                  cluster_device_prepare_params_json(&prepare), error);
+    g_autofree char *command = g_strdup_printf("%s sh %s", sign_command, device->cluster);
+    g_autofree char *signed_one =
+        prepared ? remote_run(device->remote, command, wire_get_string(prepared, "request", ""),
+                              error)
+                 : NULL;
+    if (!signed_one)
+        return FALSE;
+    ClusterDeviceCertifyParams certified = {.certificate = signed_one};
+    g_autoptr(json_t) taken = steps_ask(device->act, device->member, "cluster.device_certify",
+                                        cluster_device_certify_params_json(&certified), error);
+    ClusterDeviceAcceptParams spread = {.authority = device->authority,
+                                        .bundle = wire_get_string(taken, "bundle", "")};
+    for (guint i = 0; taken && i < device->others->len; i++) {
+        g_autoptr(json_t) done =
+            steps_ask(device->act, device->others->pdata[i], "cluster.device_accept",
+                      cluster_device_accept_params_json(&spread), error);
+        if (!done)
+            return FALSE;
+    }
+    return taken != NULL;
+}
+
+static gboolean add(Device *device, GError **error)
+{
+    if (json_is_object(json_object_get(device->status, "device")))
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "the cluster has the quorum device %s: remove it first, with gantry "
+            "cluster device remove",
+            wire_get_string(json_object_get(device->status, "device"), "host", "?"));
+    size_t size = json_array_size(json_object_get(device->status, "nodes"));
+    if (size % 2 != 0 && g_str_equal(device->algorithm, "ffsplit"))
+        return wire_fail_field(
+            error, WIRE_ERROR_STATE, "algorithm",
+            "a device is for an even number of nodes, here are %zu: they have "
+            "a majority by themselves. gantry help cluster device tells of "
+            "--algorithm lms",
+            size);
+    device->others = steps_others(device->act, device->status,
+                                  "all nodes get certificates of the device", error);
+    if (!device->others || !look_at_host(device, error))
+        return FALSE;
+    print_plan(device);
+    ClusterDeviceAddParams params = {.host = device->address, .algorithm = device->algorithm};
+    return steps_confirm(device->act, "changed", error) && certify(device, error) &&
+           steps_do(device->act, device->member, "cluster.device_add",
+                    cluster_device_add_params_json(&params), error);
+}
+
+static gboolean take_out(const Device *device, GError **error)
+{
+    const char *present =
+        wire_get_string(json_object_get(device->status, "device"), "host", "");
+    if (*present)
+        steps_say(
+            device->act,
+            "The quorum device %s leaves the cluster %s: corosync reads the changed "
+            "corosync.conf and corosync-qdevice ends on all nodes; nothing else restarts.\n",
+            present, device->cluster);
+    /* Known by its address, or by the name that was typed when it was added. */
+    ClusterDeviceRemoveParams params = {.confirm = *present ? present : device->host};
+    return (!*present || steps_confirm(device->act, "changed", error)) &&
+           steps_do(device->act, device->member, "cluster.device_remove",
+                    cluster_device_remove_params_json(&params), error);
+}
+
+gboolean act_cluster_quorum_device(const Act *act, GError **error)
+{
+    DeviceArguments given = device_arguments(act->params);
+    Device device = {.act = act,
+                     .host = given.host,
+                     .algorithm =
+                         WIRE_OR(cluster_device_add_params(act->params), algorithm, "ffsplit")};
+    gboolean adding = g_str_equal(given.act, "add");
+    device.status = steps_cluster(act, &device.member, error);
+    device.cluster = wire_get_string(device.status, "cluster", "");
+    gboolean good = device.status && (adding ? add(&device, error) : take_out(&device, error));
+    g_autoptr(json_t) done =
+        json_pack("{s:s,s:s?}", "cluster", device.cluster, "device", device.address);
+    if (good && adding)
+        steps_end(act, json_incref(done), "%s votes in %s\n", device.address, device.cluster);
+    else if (good)
+        steps_end(act, json_incref(done), "%s has no quorum device\n", device.cluster);
+    remote_close(device.remote);
+    g_clear_pointer(&device.others, g_ptr_array_unref);
+    json_decref(device.status);
+    g_free(device.address);
+    g_free(device.authority);
+    return good;
+}

@@ -1,0 +1,206 @@
+/* cluster address, link, rename: how a cluster is connected and called. A plan first,
+ * then the task of a member; a rename goes on over a session to each node. */
+#include "backend/wire/params/cluster.h"
+#include "tui/command/act.h"
+#include "tui/command/network/network.h"
+#include "tui/command/own.h"
+#include "tui/command/steps.h"
+
+#include <string.h>
+
+static const json_t *node_of(const json_t *status, const char *name)
+{
+    return wire_array_find(json_object_get(status, "nodes"), "name", name);
+}
+
+/* ---- address ---- */
+
+/* Better asked now than taken back later. A node that is off can't be asked. */
+static gboolean has_address(const Act *act, const json_t *node, const char *address,
+                            GError **error)
+{
+    const char *name = wire_get_string(node, "name", "");
+    if (!wire_get_boolean(node, "member", FALSE))
+        return TRUE;
+    Connection *connection = steps_member(act, name, address, error);
+    g_autoptr(json_t) connections = steps_ask(act, connection, "link.list", NULL, error);
+    g_autoptr(json_t) status =
+        connections ? steps_ask(act, connection, "cluster.status", NULL, error) : NULL;
+    if (!status || !steps_check_reachable(status, address, "address", error))
+        return FALSE;
+    if (network_has(connections, address) || !g_hostname_is_ip_address(address))
+        return TRUE;
+    return wire_fail_field(error, WIRE_ERROR_STATE, "address",
+                           "%s does not have the address %s: give it to the machine first",
+                           name, address);
+}
+
+/* Another one must carry the cluster meanwhile. */
+static gboolean has_connection(const json_t *node, int number, GError **error)
+{
+    const json_t *addresses = json_object_get(node, "addresses");
+    size_t count = 0;
+    JSON_EACH (one, addresses)
+        count += json_is_string(one) ? 1 : 0;
+    if (!json_is_string(json_array_get(addresses, (size_t)number)))
+        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "link",
+                             "the cluster has no link %d: see gantry cluster status", number);
+    else if (count < 2)
+        wire_error_set(error, WIRE_ERROR_STATE,
+                       "link %d is the only one, and the cluster can't do without it: add "
+                       "another first, with gantry cluster link add NODE=ADDRESS...",
+                       number);
+    else
+        return TRUE;
+    return FALSE;
+}
+
+static void plan_address(const Act *act, const json_t *node, int number, const char *address)
+{
+    const char *before =
+        json_string_value(json_array_get(json_object_get(node, "addresses"), (size_t)number));
+    gboolean member = wire_get_boolean(node, "member", FALSE);
+    steps_say(
+        act,
+        "%s, link %d: %s instead of %s\n\n"
+        "Each member first checks that it has its address on the link. "
+        "corosync takes another address only on a new link: so link %d goes at all "
+        "nodes, while the others carry the cluster, then it comes back with the new address. "
+        "Nothing restarts. When not all members are connected over it then, it is put back "
+        "as it was.\n"
+        "%s",
+        wire_get_string(node, "name", ""), number, address, before ? before : "none", number,
+        member ? ""
+               : "The node is not seen now: it needs the new file before it gets in again, by "
+                 "gantry cluster join.\n");
+}
+
+/* NODE=ADDRESS of further nodes. */
+static gboolean have_addresses(const Act *act, const json_t *status, WireStrings words,
+                               GError **error)
+{
+    const char *word;
+    for (gsize i = 0; (word = wire_strings_at(words, i)); i++) {
+        g_auto(GStrv) halves = g_strsplit(word, "=", 2);
+        const json_t *node = halves[0] ? node_of(status, halves[0]) : NULL;
+        if (!node || !halves[1])
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "also",
+                                   "\"%s\" is not NODE=ADDRESS with a node of the cluster",
+                                   word);
+        if (!has_address(act, node, halves[1], error))
+            return FALSE;
+        steps_say(act, "%s: %s\n", halves[0], halves[1]);
+    }
+    return TRUE;
+}
+
+gboolean act_cluster_address(const Act *act, GError **error)
+{
+    Connection *connection;
+    ClusterAddressParams params = cluster_address_params(act->params);
+    const char *name = params.node, *address = params.address;
+    int number = (int)params.link;
+    g_autoptr(json_t) status = steps_cluster(act, &connection, error);
+    if (!status)
+        return FALSE;
+    const json_t *node = node_of(status, name);
+    if (!node)
+        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "node",
+                               "the cluster has no node %s", name);
+
+    if (!has_connection(node, number, error) || !has_address(act, node, address, error) ||
+        !have_addresses(act, status, params.also, error))
+        return FALSE;
+    plan_address(act, node, number, address);
+    return steps_confirm(act, "changed", error) &&
+           steps_do(act, connection, "cluster.address", cluster_address_params_json(&params),
+                    error) &&
+           steps_end(act, cluster_address_params_json(&params), "%s has %s on link %d\n", name,
+                     address, number);
+}
+
+/* ---- link ---- */
+
+static gboolean read_number(WireStrings words, guint64 *number, GError **error)
+{
+    if (words.count == 1 &&
+        g_ascii_string_to_unsigned(wire_strings_at(words, 0), 10, 0, 7, number, NULL))
+        return TRUE;
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "what",
+                           "which link is to go: a number of gantry cluster status");
+}
+
+static void plan_link(const Act *act, WireStrings words, gboolean adding)
+{
+    g_autoptr(GString) text = g_string_new(adding ? "A new link:\n\n" : "Removing link ");
+    for (gsize i = 0; i < words.count; i++)
+        g_string_append_printf(text, adding ? "  %s\n" : "%s:", wire_strings_at(words, i));
+    g_string_append(text, adding ? "\ncorosync on all nodes reads the changed corosync.conf; "
+                                   "nothing restarts. When not all members are connected over "
+                                   "it then, it is taken back.\n"
+                                 : " the cluster goes over what is left. Nothing restarts.\n");
+    steps_say(act, "%s", text->str);
+}
+
+gboolean act_cluster_link(const Act *act, GError **error)
+{
+    Connection *connection;
+    WireStrings words = link_arguments(act->params).what;
+    gboolean adding = g_str_equal(link_arguments(act->params).act, "add");
+    guint64 number = 0;
+    g_autoptr(json_t) status = steps_cluster(act, &connection, error);
+    if (!status || (!adding && !read_number(words, &number, error)))
+        return FALSE;
+    plan_link(act, words, adding);
+    if (!steps_confirm(act, "changed", error))
+        return FALSE;
+    json_t *params =
+        adding ? cluster_link_add_params_json(&(ClusterLinkAddParams){.addresses = words})
+               : cluster_link_remove_params_json(
+                     &(ClusterLinkRemoveParams){.link = (gint64)number, .given.link = true});
+    return steps_do(act, connection, adding ? "cluster.link_add" : "cluster.link_remove",
+                    params, error) &&
+           steps_end(act, json_object(), "the link is %s\n", adding ? "up" : "gone");
+}
+
+/* ---- rename ---- */
+
+/* One after the other, and each waits until it is back: there is never more than one away. */
+static gboolean restart_all(const Act *act, const json_t *status, const char *name,
+                            GError **error)
+{
+    JSON_EACH (node, json_object_get(status, "nodes")) {
+        const char *node_name = wire_get_string(node, "name", "");
+        Connection *connection = steps_member(act, node_name, NULL, error);
+        if (!steps_do(act, connection, "cluster.restart", NULL, error))
+            return wire_fail_prefix(
+                error,
+                "the cluster is called %s, but not yet at all nodes (gantry -H NODE "
+                "cluster restart): ",
+                name);
+        steps_say(act, "%s knows the new name\n", node_name);
+    }
+    return TRUE;
+}
+
+gboolean act_cluster_rename(const Act *act, GError **error)
+{
+    Connection *connection;
+    const char *name = cluster_rename_params(act->params).name;
+    g_autoptr(json_t) status = steps_cluster(act, &connection, error);
+    if (!status || !steps_check_whole(status, "it would keep the earlier name", error))
+        return FALSE;
+    size_t size = json_array_size(json_object_get(status, "nodes"));
+    steps_say(
+        act,
+        "%s is to be called %s.\n\n"
+        "First corosync.conf is changed on all nodes. Then corosync is started anew on one "
+        "node after the other, each waits until it is back; guests go on running.%s\n",
+        wire_get_string(status, "cluster", ""), name,
+        size < 3 ? "\nWhile it starts, for seconds, the cluster is not quorate." : "");
+    return steps_confirm(act, "changed", error) &&
+           steps_do(act, connection, "cluster.rename", act_params(act, act->method), error) &&
+           restart_all(act, status, name, error) &&
+           steps_end(act, json_pack("{s:s}", "cluster", name), "the cluster is called %s\n",
+                     name);
+}

@@ -1,0 +1,93 @@
+/* guest edit and guest notes: a guest's definition or notes in the person's own editor. A
+ * definition's changes are shown before they count, and who was slower than somebody else is
+ * told. */
+#include "backend/wire/params/guest.h"
+#include "tui/command/act.h"
+#include "tui/prompt/ask.h"
+
+#include "tui/screen/edit.h"
+
+#include <glib/gstdio.h>
+#include <stdio.h>
+#include <string.h>
+
+enum { TEXT_MAX = 1 << 20, NOTES_MAX = 65536 /* bytes */ };
+
+/* By diff(1), which every workstation has; without it the question stands alone. */
+static void show_difference(const char *before, const char *after)
+{
+    g_autofree char *old = edit_keep(before, "gantry-before-XXXXXX");
+    g_autofree char *new = edit_keep(after, "gantry-after-XXXXXX");
+    g_autofree char *text = NULL;
+    const char *words[] = {"diff", "-u", "--label", "as it is", "--label", "as you wrote it",
+                           old,    new,  NULL};
+    if (old && new &&g_spawn_sync(NULL, (char **)(gintptr)words, NULL, G_SPAWN_SEARCH_PATH,
+                                  NULL, NULL, &text, NULL, NULL, NULL))
+        fputs(text, stdout);
+    (void)fflush(stdout);
+    if (old)
+        (void)g_unlink(old);
+    if (new)
+        (void)g_unlink(new);
+}
+
+static gboolean define(const Act *act, Connection *connection, const json_t *shown,
+                       const char *text, GError **error)
+{
+    GuestDefineParams params = guest_define_params(act->params);
+    params.text = text;
+    params.digest = wire_get_string(shown, "digest", "");
+    g_autoptr(json_t) begun =
+        act_call(act, connection, act->method->name, guest_define_params_json(&params), error);
+    return act_finish(act, connection, begun, error);
+}
+
+/* Adds to the error where the text is, which would be lost. Returns FALSE. */
+static gboolean keep(const char *text, const char *name, GError **error)
+{
+    g_autofree char *path = edit_keep(text, name);
+    return wire_fail_prefix(error, "what you wrote is kept in %s: ", path ? path : "no file");
+}
+
+gboolean act_guest_edit(const Act *act, GError **error)
+{
+    GuestDefinitionParams asked = {.guest = guest_define_params(act->params).guest,
+                                   .saved = true};
+    Connection *connection = act_find_connection(act, error);
+    g_autoptr(json_t) shown = act_call(act, connection, "guest.definition",
+                                       guest_definition_params_json(&asked), error);
+    if (!shown)
+        return FALSE;
+    gboolean xml = strcmp(wire_get_string(shown, "format", ""), "libvirt-xml") == 0;
+    const char *before = wire_get_string(shown, "text", "");
+    g_autofree char *text = ask_edit(before, xml ? "domain.xml" : "lxc.conf", TEXT_MAX, error);
+    if (!text || act_is_unchanged(before, text))
+        return text != NULL;
+    show_difference(before, text);
+    if (!act_agrees(act, "Shall it be so? [y/N] "))
+        wire_error_set(error, WIRE_ERROR_CANCELLED, "nothing was changed");
+    else if (define(act, connection, shown, text, error))
+        return TRUE;
+    return keep(text, xml ? "gantry-XXXXXX.xml" : "gantry-XXXXXX.conf", error);
+}
+
+gboolean act_guest_notes(const Act *act, GError **error)
+{
+    Connection *connection = act_find_connection(act, error);
+    g_autoptr(json_t) shown =
+        act_call(act, connection, "guest.show", act_params(act, act->method), error);
+    const char *before = wire_get_string(shown, "notes", "");
+    g_autofree char *text = shown ? ask_edit(before, "notes.txt", NOTES_MAX, error) : NULL;
+    /* Editors end a text with a newline. */
+    if (text && !g_str_has_suffix(before, "\n"))
+        g_strchomp(text);
+    if (!text || act_is_unchanged(before, text))
+        return text != NULL;
+    GuestSetParams params = {.guest = wire_get_string(shown, "id", ""),
+                             .notes = text,
+                             .revision = wire_get_integer(shown, "revision", 0),
+                             .given.revision = true};
+    g_autoptr(json_t) done =
+        act_call(act, connection, act->method->name, guest_set_params_json(&params), error);
+    return done || keep(text, "gantry-notes-XXXXXX.txt", error);
+}

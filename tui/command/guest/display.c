@@ -1,0 +1,173 @@
+/* guest display and guest screenshot: a VM's screen in the workstation's own VNC viewer, or in
+ * a file.
+ *
+ * The picture comes through the session to the node, SSH or the local socket, so no port is
+ * open there. Here the viewer finds it at an address of this machine alone, and one viewer gets
+ * it. */
+#include "backend/base/io.h"
+#include "backend/base/pump.h"
+#include "tui/command/act.h"
+#include "tui/command/own.h"
+#include "tui/prompt/ask.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <glib-unix.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+enum { PIECE = 65536 };
+
+/* How the usual viewers take a host and a port. */
+static const struct {
+    const char *program, *address;
+} viewers[] = {
+    {"remote-viewer", "vnc://127.0.0.1:%d"},
+    {"vncviewer", "127.0.0.1::%d"},
+    {"gvncviewer", "127.0.0.1::%d"},
+};
+
+static int listen_here(int *port, GError **error)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET,
+                                  .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t length = sizeof address;
+    int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (listener >= 0 && bind(listener, (struct sockaddr *)&address, sizeof address) == 0 &&
+        listen(listener, 1) == 0 &&
+        getsockname(listener, (struct sockaddr *)&address, &length) == 0) {
+        *port = ntohs(address.sin_port);
+        return listener;
+    }
+    wire_error_set(error, WIRE_ERROR_FAILED, "no port for the viewer can be had: %s",
+                   g_strerror(errno));
+    if (listener >= 0)
+        (void)close(listener);
+    return -1;
+}
+
+/* Without a graphical session the person starts one elsewhere, as through ssh -L. */
+static void start_viewer(int port)
+{
+    gboolean graphical = g_getenv("DISPLAY") || g_getenv("WAYLAND_DISPLAY");
+    for (size_t i = 0; i < G_N_ELEMENTS(viewers) && graphical; i++) {
+        g_autofree char *program = g_find_program_in_path(viewers[i].program);
+        g_auto(GStrv) halves = g_strsplit(viewers[i].address, "%d", 2);
+        g_autofree char *address = g_strdup_printf("%s%d", halves[0], port);
+        char *words[] = {program, address, NULL};
+        if (program && g_spawn_async(NULL, words, NULL,
+                                     G_SPAWN_STDOUT_TO_DEV_NULL | G_SPAWN_STDERR_TO_DEV_NULL,
+                                     NULL, NULL, NULL, NULL))
+            return;
+    }
+    fprintf(stderr, "Point a VNC viewer at 127.0.0.1:%d of this machine. Ctrl-C ends.\n", port);
+}
+
+static gboolean on_viewer(int descriptor, GIOCondition condition, gpointer user)
+{
+    *(gboolean *)user = TRUE;
+    return G_SOURCE_REMOVE;
+}
+
+static int wait_for_viewer(const Act *act, int listener, GError **error)
+{
+    gboolean there = FALSE;
+    guint source = g_unix_fd_add(listener, G_IO_IN, on_viewer, &there);
+    while (!there)
+        if (!client_iterate(act->client, error)) {
+            g_source_remove(source);
+            return -1;
+        }
+    int viewer = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
+    if (viewer < 0)
+        wire_error_set(error, WIRE_ERROR_FAILED, "the viewer went away: %s", g_strerror(errno));
+    return viewer;
+}
+
+typedef struct {
+    int stream, own; /* own: the viewer's socket, or a file */
+    gboolean is_file;
+    int failure; /* with a file: an errno, or 0 */
+    gint ended;
+} Joined;
+
+static gpointer run_join(gpointer data)
+{
+    Joined *joined = data;
+    char piece[PIECE];
+    ssize_t length = 0;
+    if (!joined->is_file)
+        (void)pump_run((PumpEnd){joined->own, joined->own},
+                       (PumpEnd){joined->stream, joined->stream}, NULL);
+    else
+        do
+            length = io_read_up_to(joined->stream, piece, sizeof piece);
+        while (length > 0 && io_write_all(joined->own, piece, (size_t)length));
+    joined->failure = length ? errno : 0;
+    g_atomic_int_set(&joined->ended, 1);
+    g_main_context_wakeup(NULL);
+    return NULL;
+}
+
+/* The session needs the main loop meanwhile. Closes both descriptors. */
+static gboolean join(const Act *act, Joined joined, GError **error)
+{
+    GThread *thread = g_thread_new("display", run_join, &joined);
+    gboolean good = TRUE;
+    while (good && !g_atomic_int_get(&joined.ended))
+        good = client_iterate(act->client, error);
+    (void)shutdown(joined.own, SHUT_RDWR);
+    (void)shutdown(joined.stream, SHUT_RDWR);
+    g_thread_join(thread);
+    (void)close(joined.own);
+    (void)close(joined.stream);
+    return good && (!joined.failure ||
+                    wire_fail(error, WIRE_ERROR_FAILED, "the picture can't be written: %s",
+                              g_strerror(joined.failure)));
+}
+
+gboolean act_display(const Act *act, GError **error)
+{
+    Connection *connection = act_find_connection(act, error);
+    int port = 0, listener = connection ? listen_here(&port, error) : -1;
+    if (listener < 0)
+        return FALSE;
+    start_viewer(port);
+    int viewer = wait_for_viewer(act, listener, error);
+    (void)close(listener);
+    if (viewer < 0)
+        return FALSE;
+    g_autoptr(json_t) answer =
+        act_call(act, connection, act->method->name, act_params(act, act->method), error);
+    int stream = act_open_stream(connection, answer, error);
+    if (stream < 0)
+        (void)close(viewer);
+    return stream >= 0 && join(act, (Joined){stream, viewer}, error);
+}
+
+gboolean act_screenshot(const Act *act, GError **error)
+{
+    const char *path = screenshot_arguments(act->params).file;
+    Connection *connection;
+    g_autoptr(json_t) answer = act_call_method(act, &connection, error);
+    int stream = act_open_stream(connection, answer, error);
+    if (stream < 0)
+        return FALSE;
+    /* A form in the console does not show that the file exists. */
+    int existing = ask_is_dialog() ? O_EXCL : O_TRUNC;
+    int file = open(path, O_WRONLY | O_CREAT | existing | O_CLOEXEC, 0644);
+    if (file < 0) {
+        wire_error_set(error, WIRE_ERROR_FAILED, "%s can't be made: %s", path,
+                       g_strerror(errno));
+        (void)close(stream);
+        return FALSE;
+    }
+    gboolean good = join(act, (Joined){stream, file, .is_file = TRUE}, error);
+    g_autoptr(json_t) ended = good ? act_end_stream(act, connection, answer, error) : NULL;
+    if (!ended)
+        (void)unlink(path);
+    return ended != NULL;
+}

@@ -1,0 +1,109 @@
+/* export: a VM becomes an OVA, on the node or, through a relay, on this machine. */
+#include "backend/wire/params/export.h"
+#include "tui/command/guest/import_plan.h"
+#include "tui/command/own.h"
+#include "tui/command/relayed.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static gboolean check_new(const char *file, GError **error)
+{
+    struct stat status;
+    return lstat(file, &status) != 0 ||
+           wire_fail_field(error, WIRE_ERROR_STATE, "file", "%s %s", file,
+                           S_ISDIR(status.st_mode) ? "is a directory: name a new file in it"
+                                                   : "is there already: choose another name");
+}
+
+static gboolean fail_writing(const char *file, GError **error)
+{
+    return wire_fail_field(error, WIRE_ERROR_STORAGE, "file", "%s can't be written: %s", file,
+                           g_strerror(errno));
+}
+
+static json_t *begin(const Act *act, Connection *connection, const ExportGuestParams *params,
+                     GError **error)
+{
+    return act_call(act, connection, act->method->name, export_guest_params_json(params),
+                    error);
+}
+
+/* The task as it has ended. */
+static json_t *receive(const Act *act, Connection *connection, const char *part, GError **error)
+{
+    ExportGuestParams params = export_guest_params(act->params);
+    g_autoptr(Relayed) relayed = relayed_output(act, connection, part, error);
+    if (!relayed)
+        return NULL;
+    params.relay = relayed_id(relayed);
+    g_autoptr(json_t) begun = begin(act, connection, &params, error), ended = NULL;
+    const char *task = wire_get_string(begun, "task", NULL);
+    g_autoptr(GError) failure = NULL;
+    if (!task || act_follow_task(act, connection, task, &ended, &failure))
+        return g_steal_pointer(&ended);
+    if (!ended)
+        json_decref(act_call(act, connection, "task.cancel", act_task_params(task), NULL));
+    if (ended || wire_error_code(failure) != WIRE_ERROR_CANCELLED)
+        return wire_pass_null(error, &failure);
+    return wire_fail_null(
+        error, WIRE_ERROR_CANCELLED,
+        "the export is cancelled, since only this command can write its file");
+}
+
+/* Whole or not at all, and never over another file. */
+static json_t *save(const Act *act, Connection *connection, const char *file, GError **error)
+{
+    g_autofree char *part = g_strconcat(file, ".XXXXXX", NULL);
+    if (!check_new(file, error))
+        return NULL;
+    int output = g_mkstemp_full(part, O_WRONLY | O_CLOEXEC, 0600);
+    if (output < 0) {
+        (void)fail_writing(file, error);
+        return NULL;
+    }
+    g_autoptr(json_t) ended = receive(act, connection, part, error);
+    const gboolean good = ended && (fsync(output) == 0 || fail_writing(file, error)) &&
+                          check_new(file, error) &&
+                          (rename(part, file) == 0 || fail_writing(file, error));
+    (void)close(output);
+    if (!good)
+        (void)unlink(part);
+    return good ? g_steal_pointer(&ended) : NULL;
+}
+
+static json_t *leave_on_node(const Act *act, Connection *connection, const char *file,
+                             GError **error)
+{
+    ExportGuestParams params = export_guest_params(act->params);
+    params.file = file;
+    g_autoptr(json_t) begun = begin(act, connection, &params, error), ended = NULL;
+    return begun && act_follow_task(act, connection, wire_get_string(begun, "task", ""), &ended,
+                                    error)
+               ? g_steal_pointer(&ended)
+               : NULL;
+}
+
+gboolean act_export(const Act *act, GError **error)
+{
+    const char *file = export_guest_params(act->params).file;
+    Connection *connection = act_find_connection(act, error);
+    if (!connection)
+        return FALSE;
+    if (!g_regex_match_simple("\\.ova$", file, G_REGEX_CASELESS, 0))
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "file",
+            "an export is an OVA, so its name must end in .ova, and %s does not", file);
+    const Target *target = connection_target(connection);
+    g_autofree char *path = import_whole_path(file);
+    g_autoptr(json_t) ended =
+        export_arguments(act->params).on_node || g_regex_match_simple("^[\\w.-]+:", file, 0, 0)
+            ? leave_on_node(act, connection, file, error)
+        : target->path && !target->relay && geteuid() == 0
+            ? leave_on_node(act, connection, path, error)
+            : save(act, connection, *file == '~' ? path : file, error);
+    return ended && (act_is_table(act) || act_print(act, ended));
+}

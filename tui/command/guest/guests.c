@@ -1,0 +1,316 @@
+#include "tui/command/guest/guests.h"
+
+#include "backend/base/text.h"
+#include "backend/wire/params/guest.h"
+#include "tui/command/own.h"
+#include "tui/command/spelling.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define ANSWERED_BY                                                                            \
+    "(answered by)" /* in a guest's object: the index of a node of the client                  \
+                     */
+
+static gboolean is_group(const char *word)
+{
+    return g_str_has_prefix(word, GUESTS_TAG) || g_str_has_prefix(word, GUESTS_POOL);
+}
+
+static gboolean has_type(const Act *act, const json_t *guest)
+{
+    return !act->command->type ||
+           g_str_has_prefix(wire_get_string(guest, "id", ""), act->command->type);
+}
+
+static gboolean has_tag(const json_t *guest, const char *tag)
+{
+    g_autofree char *lower = g_ascii_strdown(tag, -1);
+    WireStrings tags = wire_strings(json_object_get(guest, "tags"));
+    return wire_strings_contain(tags, tag) || wire_strings_contain(tags, lower);
+}
+
+gboolean guests_is_wanted(const Act *act, const json_t *guest)
+{
+    GroupArguments groups = group_arguments(act->params);
+    gboolean wanted = !groups.given.tag && !groups.given.pool;
+    for (gsize i = 0; i < groups.tag.count; i++)
+        wanted |= has_tag(guest, wire_strings_at(groups.tag, i));
+    return has_type(act, guest) &&
+           (wanted || wire_strings_contain(groups.pool, wire_get_string(guest, "pool", NULL)));
+}
+
+static gboolean matches(const json_t *guest, const char *word, gboolean any_case)
+{
+    if (g_str_has_prefix(word, GUESTS_TAG))
+        return has_tag(guest, word + strlen(GUESTS_TAG));
+    if (g_str_has_prefix(word, GUESTS_POOL))
+        return g_strcmp0(wire_get_string(guest, "pool", NULL), word + strlen(GUESTS_POOL)) == 0;
+    g_autofree char *typed = wire_fold(word),
+                    *name = wire_fold(wire_get_string(guest, "name", ""));
+    return any_case ? typed && g_strcmp0(typed, name) == 0 : act_is_named(guest, word);
+}
+
+/* Those of the guests that the word names; a new array. */
+static json_t *find(const Act *act, const json_t *guests, const char *word)
+{
+    json_t *found = json_array();
+    for (int any_case = 0; any_case < 2 && json_array_size(found) == 0; any_case++)
+        JSON_EACH (guest, guests)
+            if (has_type(act, guest) && matches(guest, word, any_case))
+                json_array_append(found, guest);
+    return found;
+}
+
+static gboolean has_all(const Act *act, const json_t *guests)
+{
+    for (guint i = 0; i < act->guests->len; i++) {
+        g_autoptr(json_t) found = find(act, guests, act->guests->pdata[i]);
+        if (is_group(act->guests->pdata[i]) || json_array_size(found) == 0)
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* Adds the guests of the nodes from that index on, and why nodes have not answered. */
+static void list_nodes(const Act *act, guint from, json_t *guests, GPtrArray *failures)
+{
+    for (guint i = from; i < client_count(act->client); i++) {
+        GError *failure = NULL;
+        g_autoptr(json_t) answer = act_call_node(act, i, "guest.list", json_object(), &failure);
+        json_t *listed = json_object_get(answer, "guests");
+        JSON_EACH (guest, listed)
+            json_object_set_new(guest, ANSWERED_BY, json_integer(i));
+        json_array_extend(guests, listed);
+        if (failure)
+            g_ptr_array_add(failures, failure);
+    }
+}
+
+/* All guests that the cluster has on record, also those of lost nodes; may be NULL. */
+static json_t *list_recorded(const Act *act)
+{
+    g_autoptr(json_t) answer = act_call_node(act, 0, "cluster.guests", json_object(), NULL);
+    return json_incref(json_object_get(answer, "guests"));
+}
+
+void guests_suggest(const Act *act, const char *word, GError **error)
+{
+    g_autoptr(json_t) guests = list_recorded(act);
+    g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);
+    JSON_EACH (guest, guests) {
+        if (!has_type(act, guest) && act_is_named(guest, word)) {
+            g_autofree char *other =
+                g_strdup_printf("%s, with the noun guest", wire_get_string(guest, "id", ""));
+            spelling_suggest(error, other);
+            return;
+        }
+        if (has_type(act, guest))
+            g_ptr_array_add(names, g_strdup(wire_get_string(guest, "name", "")));
+    }
+    const char *nearest = spelling_nearest(word, names);
+    spelling_suggest(error, g_strcmp0(nearest, word) != 0 ? nearest : NULL);
+}
+
+static gboolean refuse(const Act *act, const char *word, size_t count,
+                       const GPtrArray *failures, GError **error)
+{
+    const char *type = act->command->type, *noun = !type                     ? "guest"
+                                                   : g_str_equal(type, "vm") ? "VM"
+                                                                             : "container";
+    if (count > 1)
+        return wire_fail(
+            error, WIRE_ERROR_AMBIGUOUS,
+            "%zu guests are called %s: give the id, as in gantry guest ls, or one node with -H",
+            count, word);
+    if (failures->len > 0) {
+        g_propagate_error(error, g_error_copy(failures->pdata[0]));
+        return FALSE;
+    }
+    if (is_group(word))
+        return wire_fail(error, WIRE_ERROR_NOT_FOUND, "no %s has %s", noun, word);
+    wire_error_set(error, WIRE_ERROR_NOT_FOUND, "there is no %s %s", noun, word);
+    guests_suggest(act, word, error);
+    return FALSE;
+}
+
+static void selected_clear(gpointer data)
+{
+    SelectedGuest *guest = data;
+    g_free(guest->id);
+    g_free(guest->name);
+    g_free(guest->node);
+    g_free(guest->state);
+}
+
+static void add(const Act *act, GArray *selected, const json_t *object, gboolean named)
+{
+    gint64 node = wire_get_integer(object, ANSWERED_BY, -1);
+    const char *id = wire_get_string(object, "id", "");
+    Connection *connection =
+        node < 0 ? NULL : client_node(act->client, (guint)node)->connection;
+    for (guint i = 0; i < selected->len; i++) {
+        SelectedGuest *there = &g_array_index(selected, SelectedGuest, i);
+        if (there->connection == connection && g_str_equal(there->id, id)) {
+            there->named |= named;
+            return;
+        }
+    }
+    SelectedGuest guest = {g_strdup(id),
+                           wire_text_clean(wire_get_string(object, "name", id), -1, FALSE),
+                           g_strdup(wire_get_string(object, "node", NULL)),
+                           g_strdup(wire_get_string(object, "state", NULL)),
+                           connection,
+                           named};
+    g_array_append_val(selected, guest);
+}
+
+static gboolean names_one(const Act *act)
+{
+    return act->guests->len == 1 && !is_group(act->guests->pdata[0]);
+}
+
+GArray *guests_select(const Act *act, GError **error)
+{
+    g_autoptr(GArray) selected = g_array_new(FALSE, FALSE, sizeof(SelectedGuest));
+    g_autoptr(GPtrArray) failures =
+        g_ptr_array_new_with_free_func((GDestroyNotify)g_error_free);
+    g_autoptr(json_t) guests = json_array();
+    guint given = client_count(act->client);
+    gboolean groups = FALSE;
+    g_array_set_clear_func(selected, selected_clear);
+    if (!names_one(act) && !act->command->several)
+        return wire_fail_null(error, WIRE_ERROR_PARAMS,
+                              "%s %s is for one guest, not for a tag or a pool",
+                              act->command->noun, act->command->verb);
+    if (names_one(act) && !act->command->type) { /* the agent looks it up */
+        g_autoptr(json_t) word = json_pack("{s:s}", "id", (const char *)act->guests->pdata[0]);
+        add(act, selected, word, TRUE);
+        return g_steal_pointer(&selected);
+    }
+    list_nodes(act, 0, guests, failures);
+    if (!has_all(act, guests) && !client_add_peers(act->client, act->options, error))
+        return NULL;
+    list_nodes(act, given, guests, failures);
+    for (guint i = 0; i < act->guests->len; i++) {
+        const char *word = act->guests->pdata[i];
+        g_autoptr(json_t) listed = find(act, guests, word);
+        g_autoptr(json_t) recorded =
+            json_array_size(listed) || is_group(word) ? NULL : list_recorded(act);
+        g_autoptr(json_t) found = recorded ? find(act, recorded, word) : json_incref(listed);
+        size_t count = json_array_size(found);
+        if (count == 0 || (count > 1 && !is_group(word))) {
+            refuse(act, word, count, failures, error);
+            return NULL;
+        }
+        JSON_EACH (guest, found)
+            add(act, selected, guest, !is_group(word));
+        groups |= is_group(word);
+    }
+    for (guint i = 0; groups && i < failures->len; i++) {
+        g_prefix_error((GError **)&failures->pdata[i], "the guests of a node are left out: ");
+        *act->status = act_complain(failures->pdata[i]);
+    }
+    return g_steal_pointer(&selected);
+}
+
+/* ---- running ---- */
+
+/* The command for one guest; its params are to be unreferenced. */
+static Act act_for(const Act *act, const SelectedGuest *guest)
+{
+    Act one = *act;
+    one.params = json_copy(act->params);
+    one.connection = guest->connection;
+    (void)json_object_update_new(
+        one.params, guest_show_params_json(&(GuestShowParams){.guest = guest->id}));
+    return one;
+}
+
+/* Takes the error over. FALSE when the person wants no more: the guests from `untouched` on are
+ * then left as they are. */
+static gboolean tell_failure(const Act *act, const GArray *guests, guint index, guint untouched,
+                             GError *failure)
+{
+    g_autoptr(GError) error = failure;
+    g_prefix_error(&error, "%s: ", g_array_index(guests, SelectedGuest, index).name);
+    if (error)
+        *act->status = act_complain(error);
+    gboolean going = !error || wire_error_code(error) != WIRE_ERROR_CANCELLED;
+    for (guint i = untouched; !going && i < guests->len; i++)
+        act_remark("gantry: %s: nothing was done",
+                   g_array_index(guests, SelectedGuest, i).name);
+    return going;
+}
+
+static void run_in_turn(const Act *act, const GArray *guests)
+{
+    gboolean going = TRUE;
+    for (guint i = 0; going && i < guests->len; i++) {
+        const SelectedGuest *guest = &g_array_index(guests, SelectedGuest, i);
+        Act one = act_for(act, guest);
+        GError *failure = NULL;
+        if (act->command->run != act_change && act_is_table(act))
+            act_line(act, "%s%s %s:", i ? "\n" : "", guest->id, guest->name);
+        act->command->run(&one, &failure);
+        going = tell_failure(act, guests, i, i + 1, failure);
+        json_decref(one.params);
+    }
+}
+
+/* Begins all tasks before it waits for the first: ten shutdowns take as long as one. */
+static void run_at_once(const Act *act, GArray *guests)
+{
+    g_autoptr(json_t) answers = json_array();
+    gboolean going = TRUE;
+    for (guint i = 0; going && i < guests->len; i++) {
+        SelectedGuest *guest = &g_array_index(guests, SelectedGuest, i);
+        Act one = act_for(act, guest);
+        GError *failure = NULL;
+        json_t *answer = act_call_method(&one, &guest->connection, &failure);
+        json_array_append_new(answers, answer ? answer : json_null());
+        going = tell_failure(act, guests, i, i + 1, failure);
+        json_decref(one.params);
+    }
+    for (guint i = 0; i < json_array_size(answers); i++) {
+        const SelectedGuest *guest = &g_array_index(guests, SelectedGuest, i);
+        GError *failure = NULL;
+        if (!json_is_null(json_array_get(answers, i)))
+            act_finish(act, guest->connection, json_array_get(answers, i), &failure);
+        tell_failure(act, guests, i, guests->len, failure);
+    }
+}
+
+gboolean guests_run(const Act *act, GError **error)
+{
+    g_autoptr(GArray) guests = guests_select(act, error);
+    g_autoptr(GString) names = g_string_new(NULL);
+    if (!guests)
+        return FALSE;
+    for (guint i = 0; i < guests->len; i++) {
+        const SelectedGuest *guest = &g_array_index(guests, SelectedGuest, i);
+        if (!guest->named && act->command->needless &&
+            g_strcmp0(guest->state, act->command->needless) == 0) {
+            fprintf(stderr, "%s is %s already\n", guest->name, act->command->needless);
+            g_array_remove_index(guests, i--);
+        } else {
+            g_string_append_printf(names, "%s%s", names->len ? ", " : "", guest->name);
+        }
+    }
+    if (guests->len > 0 && !act_accepts_loss(act, names->str, error))
+        return FALSE;
+    if (names_one(act)) {
+        Act one = act_for(act, &g_array_index(guests, SelectedGuest, 0));
+        g_autoptr(json_t) params = one.params;
+        return act->command->run(&one, error);
+    }
+    g_autoptr(json_t) results = json_array();
+    Act all = *act;
+    all.results = results;
+    /* What is created takes space and bandwidth: one after the other. */
+    if (act->command->run == act_change && !act->command->creates)
+        run_at_once(&all, guests);
+    else
+        run_in_turn(&all, guests);
+    return act_is_table(act) || act_print(act, results);
+}

@@ -1,0 +1,304 @@
+/* import: finds the source, has the node make a plan, shows it and asks, and then has the
+ * guests imported one by one, each with the parameters of its plan. */
+#include "backend/wire/params/import.h"
+#include "backend/wire/task.h"
+#include "tui/command/guest/import_plan.h"
+#include "tui/command/output.h"
+#include "tui/command/own.h"
+#include "tui/command/relayed.h"
+#include "tui/command/steps.h"
+#include "tui/prompt/ask.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+typedef struct {
+    const Act *act;
+    Connection *connection;
+    Relayed *relayed; /* NULL: the source is on the node */
+    gboolean is_host;
+    json_t *params; /* of import.plan */
+} Import;
+
+static void import_clear(Import *import)
+{
+    relayed_free(import->relayed);
+    json_decref(import->params);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Import, import_clear)
+
+/* ---- the source ---- */
+
+static gboolean fits(const char *pattern, const char *word)
+{
+    return g_regex_match_simple(pattern, word, G_REGEX_CASELESS, 0);
+}
+
+static gboolean is_this_machine(const Connection *connection)
+{
+    const Target *target = connection_target(connection);
+    return target->path && !target->relay;
+}
+
+/* A file of this machine goes before one of the node, and both before a host. */
+static gboolean find_source(Import *import, GError **error)
+{
+    static const char volume[] = "^[\\w.-]+:(?![0-9]+$|//)",
+                      file[] = "^(?!ssh://)[^@]*(/|\\.(ov[af]|vmx|vmdk|vhdx?|vdi|qcow2|raw|img|"
+                               "vma|tar|tgz|zst|gz|xz|lzo|bz2)$)",
+                      far[] = "^(?!ssh://)([^/:]+@[^/:]+:[^:]*[/.][^:]*$|[\\w.-]+:/(?!/))";
+    const Act *act = import->act;
+    const ImportPlanParams given = import_plan_params(act->params);
+    g_autofree char *path = import_whole_path(given.source);
+    const gboolean here = !import_arguments(act->params).on_node && access(path, F_OK) == 0;
+    if (here && g_file_test(path, G_FILE_TEST_IS_DIR))
+        return wire_fail(error, WIRE_ERROR_PARAMS,
+                         "%s is a directory: name the .vmx or .ovf file in it", given.source);
+    if (here && is_this_machine(import->connection) && geteuid() == 0)
+        return json_object_update_new(
+                   import->params,
+                   import_list_params_json(&(ImportListParams){.source = path})) == 0;
+    if (!here && fits(far, given.source))
+        return wire_fail(error, WIRE_ERROR_PARAMS,
+                         "%s is a file of another machine: fetch it with scp first. To take "
+                         "the guests of a Proxmox VE or ESXi host, name only %.*s",
+                         given.source, (int)strcspn(given.source, ":"), given.source);
+    if (!here && (*given.source == '/' || fits(volume, given.source)))
+        return TRUE;
+    if (!here && (fits(file, given.source) || import_arguments(act->params).on_node))
+        return wire_fail(error, WIRE_ERROR_NOT_FOUND,
+                         "there is no file %s: name one of this machine, or one of the node by "
+                         "its whole path",
+                         given.source);
+    /* The files that it names lie beside it, and not beside a link to it. */
+    g_autofree char *real = here ? realpath(path, NULL) : NULL;
+    import->is_host = !here;
+    import->relayed = here ? relayed_file(act, import->connection, real ? real : path, error)
+                           : relayed_host(act, import->connection, given.source, error);
+    if (!import->relayed && !here && !strchr(given.source, '@') && error &&
+        wire_error_code(*error) == WIRE_ERROR_UNREACHABLE)
+        return wire_fail_prefix(error,
+                                "there is no file %s (a name with spaces needs quotes), so "
+                                "it is taken for a host: ",
+                                given.source);
+    return import->relayed &&
+           json_object_update_new(import->params, import_list_params_json(&(ImportListParams){
+                                                      .relay = relayed_id(import->relayed)})) ==
+               0;
+}
+
+/* The result of a task that only looks. Steals params. */
+static json_t *survey(const Import *import, const char *method, json_t *params, GError **error)
+{
+    g_autoptr(json_t) begun = act_call(import->act, import->connection, method, params, error);
+    g_autoptr(json_t) ended = begun ? act_wait_task(import->act, import->connection,
+                                                    wire_get_string(begun, "task", ""), error)
+                                    : NULL;
+    if (!ended || task_state_of(ended) == TASK_DONE)
+        return json_incref(json_object_get(ended, "result"));
+    return wire_fail_null(error, WIRE_ERROR_FAILED, "%s",
+                          wire_get_string(ended, "error", "see gantry task log"));
+}
+
+/* ---- a host's guests ---- */
+
+static json_t *describe_entry(const json_t *entry)
+{
+    g_autofree char *size =
+        output_cell(&(CommandColumn){.as = AS_BYTES}, json_object_get(entry, "size"));
+    const char *present = wire_get_string(entry, "present", NULL);
+    return json_pack("{s:o,s:o,s:O*}", "label",
+                     json_sprintf("%s %s", wire_get_string(entry, "id", ""),
+                                  wire_get_string(entry, "name", "")),
+                     "note",
+                     json_sprintf("%s  %-7s %10s%s%s", wire_get_string(entry, "type", ""),
+                                  wire_get_string(entry, "state", ""), size,
+                                  present ? "  here as " : "", present ? present : ""),
+                     "refusal", json_object_get(entry, "problem"));
+}
+
+static gboolean mark_guests(const Import *import, const json_t *entries, GError **error)
+{
+    g_autoptr(json_t) items = json_array(), ids = json_array();
+    g_autofree char *title =
+        g_strdup_printf("Guests of %s", import_plan_params(import->params).source);
+    JSON_EACH (entry, entries)
+        json_array_append_new(items, describe_entry(entry));
+    g_autoptr(json_t) marked = ask_marks(title, items);
+    JSON_EACH (place, marked)
+        (void)json_array_append(
+            ids,
+            json_object_get(json_array_get(entries, (size_t)json_integer_value(place)), "id"));
+    if (json_array_size(ids) == 0)
+        return wire_fail(error, WIRE_ERROR_CANCELLED, "nothing was imported");
+    return json_object_update_new(import->params, import_plan_params_json(&(ImportPlanParams){
+                                                      .guests = wire_strings(ids)})) == 0;
+}
+
+/* *chosen: the person has marked some in the console, so the import goes on. */
+static gboolean list_guests(const Import *import, gboolean *chosen, GError **error)
+{
+    const Act *act = import->act;
+    const ImportListParams params = import_list_params(import->params);
+    g_autoptr(json_t) list =
+        survey(import, "import.list", import_list_params_json(&params), error);
+    const json_t *entries = json_object_get(list, "guests");
+    if (!list)
+        return FALSE;
+    if (!act_is_table(act))
+        return act_print(act, entries);
+    if (json_array_size(entries) == 0)
+        return act_line(act, "%s has no guests", params.source);
+    if (ask_is_dialog())
+        return *chosen = mark_guests(import, entries, error);
+    (void)act_print(act, entries);
+    act_remark("Name some of them, or give --all: gantry import %s %s --plan", params.source,
+               wire_get_string(json_array_get(entries, 0), "id", "ID"));
+    return TRUE;
+}
+
+/* ---- the plan ---- */
+
+static gboolean is_blocked(const json_t *plan)
+{
+    return json_array_size(json_object_get(plan, "obstacles")) > 0;
+}
+
+static gboolean is_ready(const json_t *plan)
+{
+    return json_object_get(plan, "task") || (json_object_get(plan, "id") && !is_blocked(plan));
+}
+
+static guint count_plans(const json_t *plans, gboolean (*is)(const json_t *plan))
+{
+    guint count = 0;
+    JSON_EACH (plan, plans)
+        count += is(plan) ? 1 : 0;
+    return count;
+}
+
+static json_t *make_plan(const Import *import, GError **error)
+{
+    const Act *act = import->act;
+    json_t *result = survey(import, "import.plan", json_incref(import->params), error);
+    const json_t *plans = json_object_get(result, "guests");
+    if (plans && ask_is_dialog())
+        import_plan_sum_up(act, plans);
+    for (size_t i = 0; act_is_table(act) && i < json_array_size(plans); i++) {
+        if (i > 0)
+            act_line(act, "%s", "");
+        import_plan_print(act, json_array_get(plans, i));
+    }
+    return result;
+}
+
+static gboolean check_obstacles(const Import *import, const json_t *plans, GError **error)
+{
+    if (import_arguments(import->act->params).skip && count_plans(plans, is_ready))
+        return TRUE;
+    JSON_EACH (plan, plans)
+        if (is_blocked(plan))
+            return wire_fail(
+                error, WIRE_ERROR_STATE, "nothing was imported%s: %s: %s",
+                count_plans(plans, is_ready) ? " (--skip imports those without obstacles)" : "",
+                wire_get_string(plan, "was", ""),
+                json_string_value(json_array_get(json_object_get(plan, "obstacles"), 0)));
+    return TRUE;
+}
+
+/* Until the person agrees to one, or gives up. */
+static json_t *agree_on_plan(const Import *import, GError **error)
+{
+    const Act *act = import->act;
+    const gboolean asks =
+        !confirm_arguments(act->params).yes && act_is_table(act) && ask_is_possible();
+    for (;;) {
+        g_autoptr(json_t) result = make_plan(import, error);
+        const json_t *plans = json_object_get(result, "guests");
+        if (!result || import_arguments(act->params).plan)
+            return g_steal_pointer(&result);
+        const gboolean possible = check_obstacles(import, plans, NULL);
+        if (possible && !count_plans(plans, is_ready))
+            return g_steal_pointer(&result);
+        const char *question = possible ? "\nImport?" : "\nThis plan has obstacles. Change it?";
+        const AskAnswer answer = asks ? ask_yes_no_change(question, possible) : ASK_NO;
+        if (answer == ASK_CHANGE || (answer == ASK_YES && !possible)) {
+            (void)import_plan_change(plans, import->params);
+            continue;
+        }
+        if (!check_obstacles(import, plans, error) ||
+            (!asks && !steps_confirm(act, "imported", error)))
+            return NULL;
+        return !asks || answer == ASK_YES
+                   ? g_steal_pointer(&result)
+                   : wire_fail_null(error, WIRE_ERROR_CANCELLED, "nothing was imported");
+    }
+}
+
+/* ---- the guests ---- */
+
+/* The plan gets "guest", its id here, and the task's "warnings". */
+static gboolean import_guest(const Import *import, json_t *plan, GError **error)
+{
+    const Act *act = import->act;
+    g_autoptr(json_t) ended = NULL;
+    if (import_plan_params(import->params).shutdown)
+        relayed_allow_shutdown(import->relayed, wire_get_string(plan, "entry", NULL));
+    g_autoptr(json_t) begun =
+        json_object_get(plan, "task")
+            ? json_incref(plan)
+            : act_call(act, import->connection, "import.guest",
+                       json_incref(json_object_get(plan, "params")), error);
+    const char *task = wire_get_string(begun, "task", NULL);
+    if (!task ||
+        !(import->relayed ? relayed_follow_task(import->relayed, task, &ended, error)
+                          : act_follow_task(act, import->connection, task, &ended, error)))
+        return FALSE;
+    const json_t *result = json_object_get(ended, "result");
+    (void)json_object_set(plan, "guest", json_object_get(result, "guest"));
+    (void)json_object_set(plan, "warnings", json_object_get(result, "warnings"));
+    if (act_is_table(act))
+        act_line(act, "%s is imported as %s", wire_get_string(plan, "was", ""),
+                 wire_get_string(result, "guest", ""));
+    return TRUE;
+}
+
+/* One that fails stops no other, but a person who has stopped one means all. */
+static gboolean import_guests(const Import *import, const json_t *plans, GError **error)
+{
+    guint failed = count_plans(plans, is_blocked);
+    JSON_EACH (plan, plans) {
+        g_autoptr(GError) failure = NULL;
+        if (!is_ready(plan) || import_guest(import, plan, &failure))
+            continue;
+        wire_set_text(plan, "error", failure->message);
+        if (json_array_size(plans) == 1 || wire_error_code(failure) == WIRE_ERROR_CANCELLED ||
+            wire_error_code(failure) == WIRE_ERROR_UNREACHABLE)
+            return wire_pass(error, &failure);
+        (void)act_complain(failure);
+        failed++;
+    }
+    return !failed ||
+           wire_fail(error, WIRE_ERROR_FAILED, "%u of the %zu guests %s not imported", failed,
+                     json_array_size(plans), failed == 1 ? "is" : "are");
+}
+
+gboolean act_import(const Act *act, GError **error)
+{
+    const ImportPlanParams given = import_plan_params(act->params);
+    g_auto(Import)
+        import = {act, act_find_connection(act, error), .params = act_params(act, act->method)};
+    if (!import.connection || !find_source(&import, error))
+        return FALSE;
+    gboolean chosen = !import.is_host || given.all || given.guests.count;
+    if (!chosen && !list_guests(&import, &chosen, error))
+        return FALSE;
+    if (!chosen)
+        return TRUE;
+    g_autoptr(json_t) result = agree_on_plan(&import, error);
+    const gboolean good =
+        result && (import_arguments(act->params).plan ||
+                   import_guests(&import, json_object_get(result, "guests"), error));
+    return (!result || act_is_table(act) || act_print(act, result)) && good;
+}

@@ -1,0 +1,299 @@
+#include "tui/command/guest/import_plan.h"
+
+#include "backend/wire/params/import.h"
+#include "backend/wire/spec_rows.h"
+#include "tui/prompt/ask.h"
+#include "tui/screen/text.h"
+
+#include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+enum { LABEL = 10, DIALOG = 72, NARROWEST = 40 /* columns */ };
+
+/* A file gets whole lines. */
+static int find_width(void)
+{
+    struct winsize size = {0};
+    if (ask_is_dialog())
+        return DIALOG;
+    return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col
+               ? MAX(size.ws_col, NARROWEST)
+               : G_MAXINT16;
+}
+
+static void put(const Act *act, const char *label, const char *text)
+{
+    g_auto(GStrv) lines = text_wrap(text, find_width() - LABEL);
+    for (char **line = lines; *line; line++)
+        act_line(act, "%-*s%s", LABEL, line == lines ? label : "", *line);
+}
+
+static void put_each(const Act *act, const char *label, const json_t *sentences)
+{
+    JSON_EACH (sentence, sentences)
+        put(act, label, json_is_string(sentence) ? json_string_value(sentence) : "");
+}
+
+static const char *text_of(const json_t *object, const char *member)
+{
+    return wire_get_string(object, member, "");
+}
+
+/* In the words of --set. What is off or empty is left out. */
+static void add_settings(GString *text, const WireParameter *rows, const json_t *settings)
+{
+    for (const WireParameter *row = rows; row->name; row++) {
+        const json_t *value = json_object_get(settings, row->name);
+        g_autofree char *word = row->names == WIRE_NAMES_FILE && json_is_array(value)
+                                    ? g_strdup_printf("%zu", json_array_size(value))
+                                    : wire_parameter_to_text(row, value);
+        if (!word || !*word || json_is_false(value) ||
+            (json_is_integer(value) && !json_integer_value(value)))
+            continue;
+        g_string_append_printf(text, "%s%s", text->len ? ", " : "", row->name);
+        if (!json_is_true(value))
+            g_string_append_printf(text, "=%s", word);
+    }
+}
+
+static char *size_of(const json_t *object, const char *member)
+{
+    return g_format_size_full((guint64)wire_get_integer(object, member, 0),
+                              G_FORMAT_SIZE_IEC_UNITS);
+}
+
+static void put_disk(const Act *act, const json_t *disk)
+{
+    g_autoptr(GString) text = g_string_new(text_of(disk, "device"));
+    g_autofree char *size = size_of(disk, "size");
+    const gboolean drive = g_str_equal(text_of(disk, "kind"), "cd");
+    if (*text_of(disk, "from"))
+        g_string_append_printf(text, " (%s)", text_of(disk, "from"));
+    g_string_append_printf(text, " -> %s", wire_get_string(disk, "name", "a disk"));
+    if (*text_of(disk, "bus"))
+        g_string_append_printf(text, " on %s", text_of(disk, "bus"));
+    if (wire_get_integer(disk, "size", 0) > 0)
+        g_string_append_printf(text, ", %s", size);
+    if (drive)
+        g_string_append_printf(text, ", %s", wire_get_string(disk, "medium", "empty"));
+    else
+        g_string_append_printf(text, ", storage %s", wire_get_string(disk, "storage", "?"));
+    add_settings(text, wire_spec_disk, json_object_get(disk, "settings"));
+    put(act, drive ? "CD drive" : "Disk", text->str);
+}
+
+static void put_nic(const Act *act, const json_t *nic)
+{
+    g_autoptr(GString) text = g_string_new(text_of(nic, "device"));
+    g_string_append_printf(text, " (%s", wire_get_string(nic, "was", "no network"));
+    if (wire_get_integer(nic, "was_vlan", 0))
+        g_string_append_printf(text, ", VLAN %d", (int)wire_get_integer(nic, "was_vlan", 0));
+    g_string_append_printf(text, ") -> %s", wire_get_string(nic, "bridge", "left out"));
+    if (wire_get_integer(nic, "vlan", 0))
+        g_string_append_printf(text, ", VLAN %d", (int)wire_get_integer(nic, "vlan", 0));
+    if (*text_of(nic, "bridge"))
+        g_string_append_printf(text, ", %s", wire_get_string(nic, "mac", "a new MAC address"));
+    add_settings(text, wire_spec_nic, json_object_get(nic, "settings"));
+    put(act, "Card", text->str);
+}
+
+static void put_copy(const Act *act, const json_t *plan)
+{
+    g_autofree char *size = size_of(plan, "size"), *copy = size_of(plan, "copy");
+    const json_t *document = json_object_get(json_object_get(plan, "params"), "document");
+    g_autoptr(GString) text = g_string_new(NULL);
+    if (wire_get_integer(plan, "copy", 0))
+        g_string_append_printf(text, "about %s, for disks of %s", copy, size);
+    else
+        g_string_append_printf(text, "the data in disks of %s", size);
+    if (wire_get_boolean(plan, "variables", FALSE))
+        g_string_append(text, "; its UEFI variables");
+    if (wire_get_boolean(plan, "tpm_state", FALSE))
+        g_string_append(text, "; its TPM's state");
+    if (wire_get_boolean(plan, "firewall", FALSE))
+        g_string_append(text, "; its firewall rules");
+    if (*text_of(document, "notes"))
+        g_string_append(text, "; its notes");
+    put(act, "Copies", text->str);
+}
+
+static void put_guest(const Act *act, const json_t *plan)
+{
+    g_autoptr(GString) settings = g_string_new(NULL);
+    JSON_EACH (disk, json_object_get(plan, "disks"))
+        put_disk(act, disk);
+    JSON_EACH (nic, json_object_get(plan, "nics"))
+        put_nic(act, nic);
+    add_settings(settings, wire_spec_guest, json_object_get(plan, "settings"));
+    put(act, "Settings", settings->str);
+    put_copy(act, plan);
+    put_each(act, "Note", json_object_get(plan, "changes"));
+    if (wire_get_boolean(plan, "convertible", FALSE))
+        put(act, "Offer",
+            "virt-v2v is installed: --convert gives it VirtIO, which is faster than the "
+            "devices that it has");
+}
+
+/* Obstacles are what is read first in a dialog, and last in a terminal. */
+static void put_troubles(const Act *act, const json_t *plan)
+{
+    if (ask_is_dialog())
+        put_each(act, "Obstacle", json_object_get(plan, "obstacles"));
+    put_each(act, "Warning", json_object_get(plan, "omitted"));
+    if (!ask_is_dialog())
+        put_each(act, "Obstacle", json_object_get(plan, "obstacles"));
+}
+
+void import_plan_print(const Act *act, const json_t *plan)
+{
+    const char *was = text_of(plan, "was");
+    if (*text_of(plan, "present"))
+        act_line(act, "%s is here already, as %s; with --name it is imported once more", was,
+                 text_of(plan, "present"));
+    else if (*text_of(plan, "task"))
+        act_line(act, "%s is being imported already, by task %s", was, text_of(plan, "task"));
+    else if (*text_of(plan, "id"))
+        act_line(act, "%s -> %s %s", was, text_of(plan, "id"), text_of(plan, "name"));
+    else
+        act_line(act, "%s", was);
+    if (ask_is_dialog())
+        put_troubles(act, plan);
+    if (*text_of(plan, "id"))
+        put_guest(act, plan);
+    if (!ask_is_dialog())
+        put_troubles(act, plan);
+}
+
+void import_plan_sum_up(const Act *act, const json_t *plans)
+{
+    size_t obstacles = 0, warnings = 0;
+    gboolean possible = FALSE;
+    JSON_EACH (plan, plans) {
+        const size_t own = json_array_size(json_object_get(plan, "obstacles"));
+        obstacles += own;
+        possible |= !own && json_object_get(plan, "id");
+        warnings += json_array_size(json_object_get(plan, "omitted"));
+    }
+    if (obstacles || warnings)
+        act_line(act, "%zu obstacle%s, %zu warning%s. %s\n", obstacles,
+                 obstacles == 1 ? "" : "s", warnings, warnings == 1 ? "" : "s",
+                 !obstacles ? "Yes imports."
+                 : possible ? "Yes imports the guests without obstacles."
+                            : "Nothing can be imported: Yes changes the plan.");
+}
+
+char *import_whole_path(const char *word)
+{
+    return g_str_has_prefix(word, "~/") ? g_canonicalize_filename(word + 2, g_get_home_dir())
+                                        : g_canonicalize_filename(word, NULL);
+}
+
+/* ---- changes ---- */
+
+typedef struct {
+    Prompt *prompt;
+    const char *parameters[PROMPT_FIELDS_MAX]; /* of each field */
+    const char *olds[PROMPT_FIELDS_MAX];       /* the OLD of a mapping, or NULL */
+} Questions;
+
+static void add_question(Questions *questions, const char *what, const char *parameter,
+                         const char *old, const char *now)
+{
+    const guint count = questions->prompt->count;
+    for (guint i = 0; old && i < count; i++)
+        if (questions->parameters[i] == parameter && g_strcmp0(questions->olds[i], old) == 0)
+            return;
+    if (count == PROMPT_FIELDS_MAX)
+        return;
+    g_autofree char *label =
+        g_strdup_printf("%s%s%s [%s]", what, old ? " for " : "", old ? old : "", now);
+    questions->parameters[count] = parameter;
+    questions->olds[count] = old;
+    prompt_add(questions->prompt, label, TRUE);
+}
+
+static const char *place_of(const json_t *row)
+{
+    return wire_get_string(row, "was", text_of(row, "device"));
+}
+
+static const WireParameter *row_of(const char *parameter)
+{
+    return wire_parameter_find(wire_method_find("import.plan"), parameter);
+}
+
+static void add_questions(Questions *questions, const json_t *plans, const json_t *params)
+{
+    static const char storages[] = "storages", bridges[] = "bridges";
+    const gboolean converts = import_plan_params(params).convert;
+    gboolean convertible = converts, running = FALSE;
+    JSON_EACH (plan, plans)
+        running |= wire_get_boolean(plan, "running", FALSE);
+    if (running)
+        add_question(questions, "Shut down there", "shutdown", NULL,
+                     import_plan_params(params).shutdown ? "yes" : "no");
+    JSON_EACH (plan, plans) {
+        convertible |= wire_get_boolean(plan, "convertible", FALSE);
+        JSON_EACH (disk, json_object_get(plan, "disks"))
+            if (!g_str_equal(text_of(disk, "kind"), "cd"))
+                add_question(questions, "Storage", storages, place_of(disk),
+                             text_of(disk, "storage"));
+        JSON_EACH (nic, json_object_get(plan, "nics"))
+            add_question(questions, "Bridge", bridges, place_of(nic),
+                         wire_get_string(nic, "bridge", "none"));
+    }
+    const json_t *only = json_array_size(plans) == 1 ? json_array_get(plans, 0) : NULL;
+    const char *slash = strchr(text_of(only, "id"), '/');
+    g_autofree char *set =
+        wire_parameter_to_text(row_of("set"), json_object_get(params, "set"));
+    if (only) {
+        add_question(questions, "Name", "name", NULL, text_of(only, "name"));
+        add_question(questions, "Number", "number", NULL, slash ? slash + 1 : "");
+    }
+    if (convertible)
+        add_question(questions, "Convert to VirtIO", "convert", NULL, converts ? "yes" : "no");
+    add_question(questions, "Settings", "set", NULL, set ? set : "");
+}
+
+/* What is mistyped is said, and left as it was. */
+static void take_answer(json_t *params, const char *parameter, const char *old,
+                        const char *text)
+{
+    g_autoptr(GError) failure = NULL;
+    const gboolean is_set = g_strcmp0(parameter, "set") == 0;
+    g_autoptr(GRegex) gap = g_regex_new("[, ]+(?=[\\w.-]+=)", G_REGEX_RAW, 0, NULL);
+    g_autofree char *list =
+        is_set ? g_regex_replace_literal(gap, text, -1, 0, ",", 0, NULL) : NULL;
+    g_autoptr(json_t) value =
+        old ? json_pack("[o]", json_sprintf("%s=%s", old, text))
+            : wire_parameter_from_text(row_of(parameter), list ? list : text, &failure);
+    json_t *earlier = json_object_get(params, parameter);
+    if (is_set && g_str_equal(text, "-"))
+        (void)json_object_del(params, parameter);
+    else if (failure)
+        act_remark("%s", failure->message);
+    else if (old && json_is_array(earlier))
+        (void)json_array_extend(earlier, value);
+    else
+        (void)json_object_set(params, parameter, value);
+}
+
+gboolean import_plan_change(const json_t *plans, json_t *params)
+{
+    g_autoptr(Prompt) prompt =
+        prompt_new(PROMPT_QUESTIONS, "Change the plan",
+                   "An empty answer keeps what is in brackets. A bridge may have a VLAN, as "
+                   "vmbr0:20, and 'none' leaves a card out. Settings are as memory=4G,cores=2, "
+                   "and replace those in brackets; '-' is none.");
+    Questions questions = {prompt};
+    add_questions(&questions, plans, params);
+    char **answers = ask_on_terminal(prompt);
+    if (!answers)
+        return FALSE;
+    for (guint i = 0; i < prompt->count; i++)
+        if (*g_strstrip(answers[i]))
+            take_answer(params, questions.parameters[i], questions.olds[i], answers[i]);
+    prompt_answers_free(answers);
+    return TRUE;
+}

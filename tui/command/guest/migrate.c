@@ -1,0 +1,153 @@
+/* guest migrate: a plan for all guests that were named, shown and asked about; then they
+ * move, one after the other. */
+#include "tui/command/guest/migrate.h"
+#include "backend/wire/params/guest.h"
+#include "tui/command/act.h"
+#include "tui/command/guest/guests.h"
+#include "tui/command/own.h"
+#include "tui/command/steps.h"
+#include "tui/screen/text.h"
+
+#include <stdio.h>
+
+typedef struct {
+    GuestMigrateParams params;
+    Connection *connection; /* of the node that has the guest */
+} Migration;
+
+/* Runs a task of that method to its end; the object that it ended as, if it is done. */
+static json_t *run_task(const Act *act, const Migration *migration, const char *method,
+                        GError **error)
+{
+    g_autoptr(json_t) begun = act_call(act, migration->connection, method,
+                                       guest_migrate_params_json(&migration->params), error);
+    return begun ? steps_result(act, migration->connection, wire_get_string(begun, "task", ""),
+                                migration->params.guest, error)
+                 : NULL;
+}
+
+/* Finds the guest's node, and adds its plan to the plans. */
+static gboolean plan_one(const Act *act, Migration *migration, json_t *plans, GError **error)
+{
+    g_autoptr(json_t) params = guest_migrate_params_json(&migration->params);
+    Act one = *act;
+    one.params = params;
+    one.connection = migration->connection;
+    migration->connection = act_find_connection(&one, error);
+    g_autoptr(json_t) task = run_task(act, migration, "guest.plan", error);
+    if (task)
+        json_array_append(plans, json_object_get(task, "result"));
+    return task != NULL;
+}
+
+/* ", memory 96.0 MiB"; nothing for nothing. */
+static void append_size(GString *text, const char *what, gint64 bytes)
+{
+    g_autofree char *size = g_format_size_full((guint64)MAX(bytes, 0), G_FORMAT_SIZE_IEC_UNITS);
+    if (bytes > 0)
+        g_string_append_printf(text, "%s %s, ", what, size);
+}
+
+static void append_one(GString *text, const json_t *plan)
+{
+    g_string_append_printf(
+        text, "  %-8s %-12s %s -> %s  %-7s  ", wire_get_string(plan, "guest", "?"),
+        wire_get_string(plan, "name", "?"), wire_get_string(plan, "from", "?"),
+        wire_get_string(plan, "node", "?"), wire_get_string(plan, "mode", "?"));
+    append_size(text, "memory", wire_get_integer(plan, "memory_bytes", 0));
+    append_size(text, "copies", wire_get_integer(plan, "disk_bytes", 0));
+    g_string_append_printf(text, "about %d s\n", (int)wire_get_integer(plan, "seconds", 0));
+    const char *reason = wire_get_string(plan, "reason", "");
+    if (*reason)
+        g_string_append_printf(text, "      why: %s\n", reason);
+    /* Copied, and yet to stay where it is. */
+    JSON_EACH (entry, json_object_get(plan, "kept"))
+        g_string_append_printf(text, "      stays there, too: %s: %s\n",
+                               wire_get_string(entry, "path", "?"),
+                               wire_get_string(entry, "why", ""));
+    JSON_EACH (obstacle, json_object_get(plan, "obstacles")) {
+        const char *fix = wire_get_string(obstacle, "fix", "");
+        g_string_append_printf(text, "      can't: %s\n",
+                               wire_get_string(obstacle, "text", "?"));
+        if (*fix)
+            g_string_append_printf(text, "        fix: %s\n", fix);
+    }
+}
+
+guint move_print_plans(const Act *act, const json_t *plans, gboolean only)
+{
+    g_autoptr(GString) text = g_string_new(NULL);
+    guint obstacles = 0;
+    JSON_EACH (plan, plans) {
+        append_one(text, plan);
+        obstacles += (guint)json_array_size(json_object_get(plan, "obstacles"));
+    }
+    g_autofree char *clean = text_clean(text->str);
+    if (act_is_table(act))
+        act_write(act, clean);
+    else if (only)
+        act_print(act, plans);
+    if (only && obstacles)
+        *act->status = 1;
+    return obstacles;
+}
+
+gboolean move_refuse(guint obstacles, GError **error)
+{
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "nothing was moved: %u obstacle%s in the way, see above and --plan",
+                     obstacles, obstacles == 1 ? " is" : "s are");
+}
+
+static gboolean migrate_all(const Act *act, const Migration *migrations, const json_t *plans,
+                            GError **error)
+{
+    g_autoptr(json_t) rows = json_array();
+    for (size_t i = 0; i < json_array_size(plans); i++) {
+        const json_t *plan = json_array_get(plans, i);
+        json_t *ended = run_task(act, &migrations[i], act->method->name, error);
+        if (!ended)
+            return FALSE;
+        if (act_is_table(act))
+            act_line(act, "%s is on %s", wire_get_string(plan, "name", "?"),
+                     wire_get_string(plan, "node", "?"));
+        act_tell_kept(json_object_get(ended, "result"));
+        json_array_append_new(rows, ended);
+    }
+    return act_is_table(act) || act_print(act, rows);
+}
+
+gboolean act_guest_migrate(const Act *act, GError **error)
+{
+    MigrateArguments given = migrate_arguments(act->params);
+    GuestMigrateParams params = guest_migrate_params(act->params);
+    if (given.live + given.offline + given.restart > 1)
+        return wire_fail(error, WIRE_ERROR_PARAMS,
+                         "--live, --offline and --restart exclude each other");
+
+    params.mode = given.live      ? "live"
+                  : given.offline ? "offline"
+                  : given.restart ? "restart"
+                                  : NULL;
+    g_autoptr(GArray) guests = guests_select(act, error);
+    if (!guests)
+        return FALSE;
+    g_autofree Migration *migrations = g_new0(Migration, guests->len);
+    g_autoptr(json_t) plans = json_array();
+    for (guint i = 0; i < guests->len; i++) {
+        const SelectedGuest *guest = &g_array_index(guests, SelectedGuest, i);
+        Migration *migration = &migrations[json_array_size(plans)];
+        *migration = (Migration){params, guest->connection};
+        migration->params.guest = guest->id;
+        if (!guest->named && g_strcmp0(guest->node, params.node) == 0)
+            fprintf(stderr, "%s is on %s already\n", guest->name, params.node);
+        else if (!plan_one(act, migration, plans, error))
+            return FALSE;
+    }
+    guint obstacles = move_print_plans(act, plans, given.plan);
+    if (given.plan || json_array_size(plans) == 0)
+        return TRUE;
+    return obstacles ? move_refuse(obstacles, error)
+                     : steps_confirm(act, "moved", error) &&
+                           migrate_all(act, migrations, plans, error);
+}

@@ -1,0 +1,255 @@
+#include "tui/command/guest/picture.h"
+
+#include <string.h>
+
+enum {
+    HIGH = 16,
+    WIDE = 8,
+    DIGITS = 2 * HIGH,
+    NEAR = 20 /* pixels that a cursor or another font may differ in */
+};
+
+static const struct {
+    const char *letter;
+    guint8 lines[HIGH];
+} font[] = {
+#include "tui/command/guest/vga_font.inc"
+};
+
+typedef struct {
+    const char *letter; /* NULL: no letter */
+    guint32 front, back;
+} Cell;
+
+/* ---- colours ---- */
+
+static int cube(int value)
+{
+    return value < 48 ? 0 : value < 115 ? 1 : (value - 35) / 40;
+}
+
+static void put_colour(GString *line, int ground, guint32 colour, gboolean full)
+{
+    int red = (int)(colour >> 16 & 0xff), green = (int)(colour >> 8 & 0xff);
+    int blue = (int)(colour & 0xff);
+    if (full)
+        g_string_append_printf(line, "\033[%d;2;%d;%d;%dm", ground, red, green, blue);
+    else
+        g_string_append_printf(line, "\033[%d;5;%dm", ground,
+                               16 + 36 * cube(red) + 6 * cube(green) + cube(blue));
+}
+
+static void put_cell(GString *line, const Cell *cell, const Cell *before, gboolean full)
+{
+    if (!before || cell->front != before->front)
+        put_colour(line, 38, cell->front, full);
+    if (!before || cell->back != before->back)
+        put_colour(line, 48, cell->back, full);
+    g_string_append(line, cell->letter);
+}
+
+/* ---- letters ---- */
+
+static guint32 pixel(const Picture *picture, int x, int y)
+{
+    return picture->pixels[(size_t)y * (size_t)picture->width + (size_t)x];
+}
+
+/* How many pixels differ from a letter of the font, 128 at the most. */
+static int distance(const guint8 *lines, const guint8 *letter, guint8 turned)
+{
+    int count = 0;
+    for (int i = 0; i < HIGH; i++)
+        count += __builtin_popcount((unsigned)((lines[i] ^ turned) ^ letter[i]));
+    return count;
+}
+
+/* Latin, Greek, Cyrillic, punctuation, arrows and frames. Terminals would turn or join other
+ * scripts, and signs of mathematics look like frames. */
+static gboolean is_wanted(gunichar letter)
+{
+    return (letter < 0x530 || (letter >= 0x1e00 && letter < 0x2200) ||
+            (letter >= 0x2500 && letter < 0x2600)) &&
+           g_unichar_isgraph(letter) && !g_unichar_iszerowidth(letter) &&
+           !g_unichar_iswide(letter);
+}
+
+/* Unifont's letters of one column, by their lines in hexadecimal digits. Its file has a line
+ * "0041:0000...00" for each; of letters that look alike the first one counts. */
+static GHashTable *read_unifont(void)
+{
+    GHashTable *letters = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
+    g_autofree char *text = NULL;
+    if (!g_file_get_contents(PICTURE_UNIFONT, &text, NULL, NULL))
+        return letters;
+    for (char *rest = text, *line, *shape; (line = strsep(&rest, "\n"));) {
+        gunichar letter = (gunichar)g_ascii_strtoull(line, &shape, 16);
+        if (*shape++ == ':' && strlen(shape) == DIGITS && is_wanted(letter) &&
+            !g_hash_table_contains(letters, shape))
+            g_hash_table_insert(letters, g_strdup(shape),
+                                g_ucs4_to_utf8(&letter, 1, NULL, NULL, NULL));
+    }
+    return letters;
+}
+
+static const char *find_in_unifont(const guint8 *lines, guint8 turned)
+{
+    static GHashTable *letters;
+    char shape[DIGITS + 1];
+    if (!letters)
+        letters = read_unifont();
+    for (size_t i = 0; i < HIGH; i++)
+        g_snprintf(shape + 2 * i, 3, "%02X", (unsigned)(lines[i] ^ turned));
+    return g_hash_table_lookup(letters, shape);
+}
+
+static gboolean find_letter(const guint8 *lines, Cell *cell)
+{
+    int best = NEAR + 1;
+    guint32 first = cell->back, second = cell->front;
+    for (size_t i = 0; i < G_N_ELEMENTS(font) && best > 0; i++)
+        for (int turned = 0; turned < 2; turned++) {
+            int found = distance(lines, font[i].lines, turned ? 0xff : 0);
+            if (found >= best)
+                continue;
+            best = found;
+            cell->letter = font[i].letter;
+            cell->front = turned ? first : second;
+            cell->back = turned ? second : first;
+        }
+    for (int turned = 0; turned < 2 && best > 0; turned++) {
+        const char *letter = find_in_unifont(lines, turned ? 0xff : 0);
+        if (letter) {
+            *cell = (Cell){letter, turned ? first : second, turned ? second : first};
+            return TRUE;
+        }
+    }
+    return best <= NEAR;
+}
+
+/* A letter has two colours, and a blank one. */
+static gboolean read_cell(const Picture *picture, int x, int y, Cell *cell)
+{
+    guint8 lines[HIGH] = {0};
+    guint32 back = pixel(picture, x, y), front = back;
+    for (int row = 0; row < HIGH; row++)
+        for (int column = 0; column < WIDE; column++) {
+            guint32 colour = pixel(picture, x + column, y + row);
+            if (colour == back)
+                continue;
+            if (front != back && colour != front)
+                return FALSE;
+            front = colour;
+            lines[row] |= (guint8)(0x80 >> column);
+        }
+    *cell = (Cell){" ", front, back};
+    return front == back || find_letter(lines, cell);
+}
+
+/* The letters of a screen whose cells are that wide; NULL: too little of it is text. */
+static Cell *read_text(const Picture *picture, int wide, int *rows, int *columns)
+{
+    int strange = 0, letters = 0;
+    *rows = picture->height / HIGH;
+    *columns = picture->width / wide;
+    Cell *cells = g_new0(Cell, (size_t)*rows * (size_t)*columns + 1);
+    for (int i = 0; i < *rows * *columns; i++) {
+        Cell *cell = &cells[i];
+        int x = i % *columns * wide, y = i / *columns * HIGH;
+        if (!read_cell(picture, x, y, cell)) {
+            *cell = (Cell){"?", 0xaaaaaa, 0};
+            strange++;
+        } else if (*cell->letter != ' ') {
+            letters++;
+        }
+    }
+    if (strange * 8 <= letters)
+        return cells;
+    g_free(cells);
+    return NULL;
+}
+
+/* It has nothing but the sides of a frame. */
+static gboolean is_empty(const Cell *cells, int row, int width)
+{
+    for (int i = 0; i < width; i++) {
+        const char *letter = cells[row * width + i].letter;
+        if (letter && !strstr(" │║", letter))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* Of more lines than there are rows the empty ones go, the lowest first; then those at the top.
+ */
+static void put_text(GPtrArray *lines, const Cell *cells, int count, int width, int rows,
+                     int columns, gboolean full)
+{
+    for (int row = count - 1; row >= 0 && (int)lines->len < rows; row--) {
+        if ((int)lines->len + row >= rows && is_empty(cells, row, width))
+            continue;
+        GString *line = g_string_new(NULL);
+        for (int i = 0; i < MIN(width, columns); i++)
+            put_cell(line, &cells[row * width + i], i ? &cells[row * width + i - 1] : NULL,
+                     full);
+        g_ptr_array_insert(lines, 0, g_string_free(line, FALSE));
+    }
+}
+
+/* ---- pictures ---- */
+
+/* The mean colour of a part of the picture. */
+static guint32 mean(const Picture *picture, int x, int y, int to_x, int to_y)
+{
+    int down = MAX(to_y - y, 1), across = MAX(to_x - x, 1);
+    guint64 red = 0, green = 0, blue = 0, count = (guint64)down * (guint64)across;
+    for (int row = y; row < y + down; row++)
+        for (int column = x; column < x + across; column++) {
+            guint32 colour = pixel(picture, column, row);
+            red += colour >> 16 & 0xff;
+            green += colour >> 8 & 0xff;
+            blue += colour & 0xff;
+        }
+    return (guint32)(red / count << 16 | green / count << 8 | blue / count);
+}
+
+/* Each letter is two pixels, one above the other, as wide as high on most terminals. */
+static void put_blocks(GPtrArray *lines, const Picture *picture, int rows, int columns,
+                       gboolean full)
+{
+    int high = MIN(rows * 2, columns * picture->height / picture->width);
+    int wide = MIN(columns, high * picture->width / picture->height);
+    for (int row = 0; row + 1 < high; row += 2) {
+        GString *line = g_string_new(NULL);
+        Cell before = {0};
+        for (int i = 0; i < wide; i++) {
+            int x = i * picture->width / wide, to = (i + 1) * picture->width / wide;
+            int y = row * picture->height / high, half = (row + 1) * picture->height / high;
+            int end = (row + 2) * picture->height / high;
+            Cell cell = {"▀", mean(picture, x, y, to, half), mean(picture, x, half, to, end)};
+            put_cell(line, &cell, i ? &before : NULL, full);
+            before = cell;
+        }
+        g_ptr_array_add(lines, g_string_free(line, FALSE));
+    }
+}
+
+GStrv picture_lines(const Picture *picture, int rows, int columns, gboolean full)
+{
+    GPtrArray *lines = g_ptr_array_new();
+    int count = 0, width = 0;
+    /* VGA's text mode leaves a column between letters; consoles on a picture do not. */
+    static const int widths[] = {9, 8};
+    g_autofree Cell *cells = NULL;
+    for (size_t i = 0; i < G_N_ELEMENTS(widths) && !cells; i++)
+        if (picture->width % widths[i] == 0)
+            cells = read_text(picture, widths[i], &count, &width);
+    if (cells)
+        put_text(lines, cells, count, width, rows, columns, full);
+    else if (picture->width > 0 && picture->height > 0)
+        put_blocks(lines, picture, rows, columns, full);
+    while ((int)lines->len < rows)
+        g_ptr_array_add(lines, g_strdup(""));
+    g_ptr_array_add(lines, NULL);
+    return (GStrv)g_ptr_array_free(lines, FALSE);
+}

@@ -1,0 +1,286 @@
+#include "tui/command/guest/rfb.h"
+
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "tui/command/guest/picture.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <string.h>
+#include <unistd.h>
+
+enum {
+    SIDE_MAX = 8192, /* pixels */
+    REST = 60,       /* ms between two pictures */
+    LOOK = 250,      /* ms between looks at the terminal's size */
+    SHIFT = 0xffe1,
+    CONTROL = 0xffe3,
+    ALT = 0xffe9,
+};
+
+typedef struct {
+    int screen, terminal;
+    const RfbSize *size;
+    gboolean full;
+    Picture picture;
+    GStrv shown; /* the lines that the terminal has */
+} Rfb;
+
+/* ---- bytes ---- */
+
+static gboolean skip(const Rfb *rfb, size_t length)
+{
+    char piece[4096];
+    for (; length > 0; length -= MIN(length, sizeof piece))
+        if (!io_read_all(rfb->screen, piece, MIN(length, sizeof piece)))
+            return FALSE;
+    return TRUE;
+}
+
+static guint number16(const guint8 *bytes)
+{
+    return (guint)bytes[0] << 8 | bytes[1];
+}
+
+static guint32 number32(const guint8 *bytes)
+{
+    return (guint32)number16(bytes) << 16 | number16(bytes + 2);
+}
+
+/* ---- the beginning ---- */
+
+static gboolean resize(Rfb *rfb, guint width, guint height)
+{
+    if (width < 1 || height < 1 || width > SIDE_MAX || height > SIDE_MAX)
+        return FALSE;
+    g_free(rfb->picture.pixels);
+    rfb->picture = (Picture){(int)width, (int)height, g_new0(guint32, (size_t)width * height)};
+    return TRUE;
+}
+
+/* The agent has been asked who this is, so the screen asks for nothing. */
+static gboolean greet(Rfb *rfb)
+{
+    static const guint8 without_password = 1, shared = 1;
+    guint8 version[12], count, kind, result[4], start[24];
+    gboolean offered = FALSE;
+    if (!io_read_all(rfb->screen, version, sizeof version) ||
+        memcmp(version, "RFB 003.", 8) != 0 ||
+        !io_write_all(rfb->screen, "RFB 003.008\n", sizeof version) ||
+        !io_read_all(rfb->screen, &count, 1))
+        return FALSE;
+    for (guint i = 0; i < count; i++) {
+        if (!io_read_all(rfb->screen, &kind, 1))
+            return FALSE;
+        offered |= kind == without_password;
+    }
+    return offered && io_write_all(rfb->screen, &without_password, 1) &&
+           io_read_all(rfb->screen, result, sizeof result) && number32(result) == 0 &&
+           io_write_all(rfb->screen, &shared, 1) &&
+           io_read_all(rfb->screen, start, sizeof start) &&
+           skip(rfb, MIN(number32(start + 20), 65536)) &&
+           resize(rfb, number16(start), number16(start + 2));
+}
+
+/* 32 bits a pixel, of which blue is the first byte; Raw and DesktopSize. */
+static gboolean choose_format(const Rfb *rfb)
+{
+    static const guint8 format[] = {0, 0,   0, 0,   32, 24, 0, 1, 0, 255,
+                                    0, 255, 0, 255, 16, 8,  0, 0, 0, 0};
+    static const guint8 encodings[] = {2, 0, 0, 2, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0x21};
+    return io_write_all(rfb->screen, format, sizeof format) &&
+           io_write_all(rfb->screen, encodings, sizeof encodings);
+}
+
+static gboolean ask_picture(const Rfb *rfb, gboolean changes)
+{
+    const guint width = (guint)rfb->picture.width, height = (guint)rfb->picture.height;
+    const guint8 ask[] = {3,
+                          changes ? 1 : 0,
+                          0,
+                          0,
+                          0,
+                          0,
+                          (guint8)(width >> 8),
+                          (guint8)width,
+                          (guint8)(height >> 8),
+                          (guint8)height};
+    return io_write_all(rfb->screen, ask, sizeof ask);
+}
+
+/* ---- pictures ---- */
+
+static gboolean get_pixels(const Rfb *rfb, guint x, guint y, guint width, guint height)
+{
+    const Picture *picture = &rfb->picture;
+    if (x + width > (guint)picture->width || y + height > (guint)picture->height)
+        return FALSE;
+    for (guint row = y; row < y + height; row++) {
+        guint32 *line = picture->pixels + (size_t)row * (size_t)picture->width + x;
+        if (!io_read_all(rfb->screen, line, width * sizeof *line))
+            return FALSE;
+        for (guint i = 0; i < width; i++)
+            line[i] = GUINT32_FROM_LE(line[i]) & 0xffffff;
+    }
+    return TRUE;
+}
+
+static gboolean get_update(Rfb *rfb, gboolean *resized)
+{
+    guint8 head[3], part[12];
+    if (!io_read_all(rfb->screen, head, sizeof head))
+        return FALSE;
+    for (guint i = number16(head + 1); i > 0; i--) {
+        if (!io_read_all(rfb->screen, part, sizeof part))
+            return FALSE;
+        guint width = number16(part + 4), height = number16(part + 6);
+        gint32 encoding = (gint32)number32(part + 8);
+        *resized |= encoding == -223;
+        if (encoding == -223 ? !resize(rfb, width, height)
+                             : encoding != 0 || !get_pixels(rfb, number16(part),
+                                                            number16(part + 2), width, height))
+            return FALSE;
+    }
+    return TRUE;
+}
+
+/* Only the lines that have changed are written. */
+static gboolean draw(Rfb *rfb)
+{
+    int rows = g_atomic_int_get(&rfb->size->rows);
+    GStrv lines =
+        picture_lines(&rfb->picture, rows, g_atomic_int_get(&rfb->size->columns), rfb->full);
+    gboolean all = !rfb->shown || (int)g_strv_length(rfb->shown) != rows;
+    g_autoptr(GString) text = g_string_new(all ? "\033[0m\033[?25l\033[2J" : NULL);
+    for (int i = 0; lines[i]; i++)
+        if (all || strcmp(lines[i], rfb->shown[i]) != 0)
+            g_string_append_printf(text, "\033[%d;1H%s\033[0m\033[K", i + 1, lines[i]);
+    g_strfreev(rfb->shown);
+    rfb->shown = lines;
+    return io_write_all(rfb->terminal, text->str, text->len);
+}
+
+static gboolean on_screen(Rfb *rfb)
+{
+    guint8 kind, head[7];
+    gboolean resized = FALSE;
+    if (!io_read_all(rfb->screen, &kind, 1))
+        return FALSE;
+    switch (kind) {
+    case 0:
+        if (!get_update(rfb, &resized) || !draw(rfb))
+            return FALSE;
+        g_usleep((gulong)REST * 1000);
+        return ask_picture(rfb, !resized);
+    case 2: /* a bell */
+        return io_write_all(rfb->terminal, "\a", 1);
+    case 3: /* text that was copied there */
+        return io_read_all(rfb->screen, head, sizeof head) && skip(rfb, number32(head + 3));
+    default:
+        return FALSE;
+    }
+}
+
+/* ---- keys ---- */
+
+static gboolean send_key(const Rfb *rfb, guint32 key, gboolean down)
+{
+    const guint8 event[] = {
+        4,          down, 0, 0, (guint8)(key >> 24), (guint8)(key >> 16), (guint8)(key >> 8),
+        (guint8)key};
+    return io_write_all(rfb->screen, event, sizeof event);
+}
+
+static gboolean press(const Rfb *rfb, guint32 with, guint32 key)
+{
+    return (!with || send_key(rfb, with, TRUE)) && send_key(rfb, key, TRUE) &&
+           send_key(rfb, key, FALSE) && (!with || send_key(rfb, with, FALSE));
+}
+
+static gboolean press_letter(const Rfb *rfb, gunichar letter)
+{
+    static const char shifted[] = "~!@#$%^&*()_+{}|:\"<>?";
+    if (letter == '\r' || letter == '\n')
+        return press(rfb, 0, 0xff0d);
+    if (letter == '\t')
+        return press(rfb, 0, 0xff09);
+    if (letter == 0x7f || letter == '\b')
+        return press(rfb, 0, 0xff08);
+    if (letter < ' ')
+        return press(rfb, CONTROL, letter + 0x60);
+    gboolean shift = letter < 0x7f &&
+                     (g_ascii_isupper((char)letter) || strchr(shifted, (int)letter) != NULL);
+    return press(rfb, shift ? SHIFT : 0, letter < 0x100 ? letter : 0x1000000 | letter);
+}
+
+/* What terminals send for keys that have no letter. */
+static const struct {
+    const char *bytes;
+    guint32 key;
+} sequences[] = {
+    {"[A", 0xff52},   {"[B", 0xff54},   {"[C", 0xff53},   {"[D", 0xff51},   {"OA", 0xff52},
+    {"OB", 0xff54},   {"OC", 0xff53},   {"OD", 0xff51},   {"[H", 0xff50},   {"[F", 0xff57},
+    {"OH", 0xff50},   {"OF", 0xff57},   {"[1~", 0xff50},  {"[4~", 0xff57},  {"[2~", 0xff63},
+    {"[3~", 0xffff},  {"[5~", 0xff55},  {"[6~", 0xff56},  {"OP", 0xffbe},   {"OQ", 0xffbf},
+    {"OR", 0xffc0},   {"OS", 0xffc1},   {"[[A", 0xffbe},  {"[[B", 0xffbf},  {"[[C", 0xffc0},
+    {"[[D", 0xffc1},  {"[[E", 0xffc2},  {"[11~", 0xffbe}, {"[12~", 0xffbf}, {"[13~", 0xffc0},
+    {"[14~", 0xffc1}, {"[15~", 0xffc2}, {"[17~", 0xffc3}, {"[18~", 0xffc4}, {"[19~", 0xffc5},
+    {"[20~", 0xffc6}, {"[21~", 0xffc7}, {"[23~", 0xffc8}, {"[24~", 0xffc9},
+};
+
+/* Escape alone, a key without a letter, or Alt and a letter. Returns what it took. */
+static const char *press_escape(const Rfb *rfb, const char *at)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(sequences); i++)
+        if (g_str_has_prefix(at + 1, sequences[i].bytes))
+            return press(rfb, 0, sequences[i].key) ? at + 1 + strlen(sequences[i].bytes) : NULL;
+    if (at[1] > ' ' && at[1] < 0x7f)
+        return press(rfb, ALT, (guint32)at[1]) ? at + 2 : NULL;
+    return press(rfb, 0, 0xff1b) ? at + 1 : NULL;
+}
+
+static gboolean on_keys(const Rfb *rfb)
+{
+    char typed[256];
+    ssize_t length = read(rfb->terminal, typed, sizeof typed - 1);
+    if (length <= 0)
+        return length < 0 && errno == EINTR;
+    typed[length] = '\0';
+    for (const char *at = typed; at && at < typed + length;) {
+        gunichar letter = g_utf8_get_char_validated(at, typed + length - at);
+        if (*at == '\033') {
+            if (!(at = press_escape(rfb, at)))
+                return FALSE;
+            continue;
+        }
+        gboolean known = letter < 0x110000;
+        if (known && *at && !press_letter(rfb, letter))
+            return FALSE;
+        at = known ? g_utf8_next_char(at) : at + 1;
+    }
+    return TRUE;
+}
+
+/* ---- both ---- */
+
+gboolean rfb_run(int screen, int terminal, const RfbSize *size, gboolean full, GError **error)
+{
+    Rfb rfb = {.screen = screen, .terminal = terminal, .size = size, .full = full};
+    gboolean begun = greet(&rfb) && choose_format(&rfb) && ask_picture(&rfb, FALSE);
+    for (gboolean good = begun; good;) {
+        struct pollfd ends[] = {{.fd = screen, .events = POLLIN},
+                                {.fd = terminal, .events = POLLIN}};
+        if (poll(ends, G_N_ELEMENTS(ends), LOOK) < 0)
+            continue;
+        if (rfb.shown && g_atomic_int_get(&size->rows) != (gint)g_strv_length(rfb.shown))
+            good = draw(&rfb); /* the terminal has another size now */
+        good = good && (!ends[1].revents || on_keys(&rfb)) &&
+               (!ends[0].revents || on_screen(&rfb));
+    }
+    g_strfreev(rfb.shown);
+    g_free(rfb.picture.pixels);
+    if (!begun)
+        wire_error_set(error, WIRE_ERROR_FAILED,
+                       "the screen does not answer in the protocol of VNC");
+    return begun;
+}

@@ -1,0 +1,75 @@
+/* guest view: a VM's screen in this terminal, or in a pane of the console, with its keyboard.
+ */
+#include "tui/command/act.h"
+#include "tui/command/guest/rfb.h"
+#include "tui/command/terminal.h"
+
+#include <glib-unix.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+typedef struct {
+    int screen, terminal;
+    RfbSize size;
+    gboolean full;
+    GError *failure;
+} View;
+
+static void on_resized(int rows, int columns, gpointer user)
+{
+    View *view = user;
+    g_atomic_int_set(&view->size.rows, rows);
+    g_atomic_int_set(&view->size.columns, columns);
+}
+
+static gpointer run_view(gpointer data)
+{
+    View *view = data;
+    (void)rfb_run(view->screen, view->terminal, &view->size, view->full, &view->failure);
+    (void)shutdown(view->terminal, SHUT_RDWR);
+    return NULL;
+}
+
+/* The terminal is joined to one end of a pair, the picture is drawn into the other. */
+static gboolean show(const Act *act, int screen, GError **error)
+{
+    int pair[2];
+    const char *colours = g_getenv("COLORTERM");
+    gboolean left = FALSE;
+    View view = {.screen = screen,
+                 .full = colours && (strstr(colours, "truecolor") || strstr(colours, "24bit"))};
+    terminal_size(&view.size.rows, &view.size.columns);
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
+        return wire_fail(error, WIRE_ERROR_FAILED,
+                         "the screen can't be joined to the terminal");
+    view.terminal = pair[1];
+    (void)g_unix_set_fd_nonblocking(screen, FALSE, NULL); /* a thread of its own may wait */
+    GThread *thread = g_thread_new("view", run_view, &view);
+    const TerminalOptions options = {.raw = TRUE, .resized = on_resized, .user = &view};
+    gboolean good = terminal_join(act->client, pair[0], &options, &left, error);
+    (void)shutdown(screen, SHUT_RDWR);
+    g_thread_join(thread);
+    (void)close(pair[1]);
+    if (good && view.failure && !left) {
+        g_propagate_error(error, view.failure);
+        return FALSE;
+    }
+    g_clear_error(&view.failure);
+    return good;
+}
+
+gboolean act_view(const Act *act, GError **error)
+{
+    if (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO))
+        return wire_fail(error, WIRE_ERROR_PARAMS,
+                         "guest view needs a terminal; 'gantry guest screenshot' makes a file");
+    Connection *connection;
+    g_autoptr(json_t) answer = act_call_method(act, &connection, error);
+    int screen = act_open_stream(connection, answer, error);
+    if (screen < 0)
+        return FALSE;
+    gboolean good = show(act, screen, error);
+    (void)close(screen);
+    return good;
+}

@@ -1,0 +1,488 @@
+/* Changes of the firewall. Each goes to the node that it concerns, which answers when it is in
+ * force. One to the rules of nodes is on trial then: the command connects anew, as the person
+ * would, and confirms it over that connection. */
+#include "tui/command/network/firewall.h"
+
+#include "backend/wire/params/firewall.h"
+#include "tui/command/own.h"
+#include "tui/command/steps.h"
+#include "tui/prompt/ask.h"
+#include "tui/screen/edit.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#define SUFFIX ".fw"
+
+enum {
+    FILE_MAX = 512 << 10,
+    LOOK_EVERY = 100 /* ms */,
+    JOINED_SECONDS = 60,
+    JOINER_SILENT = 15000 /* ms */,
+    START_TIME_FIELD = 20
+};
+
+/* NULL: it is not reached. */
+static Connection *find_node(Client *client, const char *name)
+{
+    for (guint i = 0; i < client_count(client); i++) {
+        const ClientNode *node = client_node(client, i);
+        if (!node->error && g_str_equal(connection_name(node->connection), name))
+            return node->connection;
+    }
+    return NULL;
+}
+
+Connection *firewall_connection(const Act *act, const char *node, GError **error)
+{
+    const ClientNode *first = client_node(act->client, 0);
+    if (first->error)
+        return wire_fail_null(error, wire_error_code(first->error), "%s",
+                              first->error->message);
+    if (node && !find_node(act->client, node) &&
+        !client_add_peers(act->client, act->options, error))
+        return NULL;
+    Connection *its = node ? find_node(act->client, node) : NULL;
+    return its ? its : first->connection;
+}
+
+json_t *firewall_look_up(const Act *act, const char *target, GError **error)
+{
+    return act_call(act, firewall_connection(act, NULL, error), "firewall.list",
+                    firewall_list_params_json(&(FirewallListParams){target}), error);
+}
+
+/* ---- the trial ---- */
+
+#define TRIAL(X)                                                                               \
+    X(STRING, id) X(STRINGS, nodes) X(BOOLEAN, in_force) X(INTEGER, left) X(NUMBER, age)
+WIRE_STRUCT(Trial, trial_of, TRIAL)
+
+/* The trial as that node has it: a new reference, JSON's null when there is none. */
+static json_t *ask_trial(const Act *act, Connection *connection, GError **error)
+{
+    g_autoptr(json_t) status = steps_ask(act, connection, "firewall.status", NULL, error);
+    return json_incref(json_object_get(status, "trial"));
+}
+
+/* Another node hears of it a moment later. */
+static gboolean await_in_force(const Act *act, Connection *connection, const Trial *trial,
+                               GError **error)
+{
+    const gint64 end = g_get_monotonic_time() + trial->left * G_USEC_PER_SEC;
+    while (g_get_monotonic_time() < end) {
+        g_autoptr(json_t) there = ask_trial(act, connection, error);
+        if (trial_of(there).in_force && g_strcmp0(trial_of(there).id, trial->id) == 0)
+            return TRUE;
+        if (!there || !client_pause(act->client, LOOK_EVERY, error))
+            return FALSE;
+    }
+    return wire_fail(
+        error, WIRE_ERROR_TIMEOUT,
+        "the new rules did not come into force on %s: see 'gantry firewall status'",
+        connection_name(connection));
+}
+
+static double read_seconds(const char *path, int field)
+{
+    g_autofree char *text = NULL;
+    if (!g_file_get_contents(path, &text, NULL, NULL))
+        return 0;
+    g_auto(GStrv) fields = g_strsplit(strchr(text, ')') ? strrchr(text, ')') : text, " ", -1);
+    return (int)g_strv_length(fields) > field ? g_ascii_strtod(fields[field], NULL) : 0;
+}
+
+/* Whether this command runs in a login by SSH that began after the change. */
+static gboolean is_new_login(const Trial *trial)
+{
+    g_autofree char *leader = g_strdup_printf("/proc/%d/stat", (int)getsid(0));
+    double began = read_seconds(leader, START_TIME_FIELD) / (double)sysconf(_SC_CLK_TCK);
+    return g_getenv("SSH_CONNECTION") && !g_getenv("TMUX") && !g_getenv("STY") &&
+           read_seconds("/proc/uptime", 0) - began < trial->age;
+}
+
+/* The agent's own socket works whatever the rules are, so there a person has to vouch. */
+static gboolean is_vouched_for(const Act *act, const Trial *trial, GError **error)
+{
+    g_autofree char *question = g_strdup_printf(
+        "The new rules are in force. Whether you can still log in cannot be seen from the node "
+        "itself: try it from another terminal.\nKeep them? [y/N] (undone in %d s) ",
+        (int)trial->left);
+    if (confirm_arguments(act->params).yes || is_new_login(trial))
+        return TRUE;
+    if (!ask_is_possible())
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "the new rules are undone in %d s, unless you log in anew and run 'gantry "
+            "firewall confirm'",
+            (int)trial->left);
+    g_autofree char *answer = ask_yes_or_no(question, (int)trial->left);
+    return (answer && g_ascii_tolower(*answer) == 'y') ||
+           wire_fail(error, WIRE_ERROR_CANCELLED, "the change was not confirmed here");
+}
+
+/* A node that the cluster has lost gets the rules when it returns. */
+static gboolean is_lost(Connection *connection, const char *name)
+{
+    return json_is_false(json_object_get(
+        wire_array_find(connection_peer(connection)->peers, "name", name), "member"));
+}
+
+static gboolean confirm_anew(const Act *act, Connection *first, const Trial *trial,
+                             GError **error)
+{
+    g_autoptr(Client) fresh = client_new(act->options, error);
+    Connection *witness = NULL;
+    for (gsize i = 0; fresh && i < trial->nodes.count; i++) {
+        const char *name = wire_strings_at(trial->nodes, i);
+        if (!client_node(fresh, 0)->error && !find_node(fresh, name) &&
+            !client_add_peers(fresh, act->options, error))
+            return FALSE;
+        if (!find_node(fresh, name) && (trial->nodes.count == 1 || !is_lost(first, name)))
+            return wire_fail(error, WIRE_ERROR_UNREACHABLE,
+                             "%s takes no new connection under the new rules", name);
+        witness = witness ? witness : find_node(fresh, name);
+    }
+    if (fresh && !witness)
+        return wire_fail(error, WIRE_ERROR_UNREACHABLE, "none of the changed nodes is reached");
+    g_autoptr(json_t) done =
+        fresh ? client_call(fresh, witness, "firewall.confirm",
+                            firewall_confirm_params_json(
+                                &(FirewallConfirmParams){trial->id, connection_name(first)}),
+                            ANSWER_DEADLINE, error)
+              : NULL;
+    return done != NULL;
+}
+
+/* Connections that were there before go on working, so the change need not wait for its time.
+ */
+static gboolean undo(const Act *act, Connection *connection, const Trial *trial,
+                     GError **failure, GError **error)
+{
+    WireErrorCode code = wire_error_code(*failure);
+    if (code != WIRE_ERROR_UNREACHABLE && code != WIRE_ERROR_CANCELLED)
+        return wire_pass(error, failure);
+    (void)client_resume(act->client);
+    g_autoptr(json_t) done =
+        act_call(act, connection, "firewall.revert",
+                 firewall_revert_params_json(&(FirewallRevertParams){trial->id}), NULL);
+    return wire_fail(
+        error, code, "%s: %s", (*failure)->message,
+        done ? "the earlier rules are back"
+             : "unless it was confirmed elsewhere, the earlier rules come back by themselves");
+}
+
+static gboolean confirm(const Act *act, Connection *connection, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(json_t) json = ask_trial(act, connection, error);
+    const Trial trial = trial_of(json);
+    const char *wanted = firewall_confirm_params(act->params).trial;
+    if (!trial.id || (wanted && !g_str_equal(wanted, trial.id)))
+        return json && wire_fail(error, WIRE_ERROR_STATE,
+                                 "no %schange to the firewall awaits confirmation: it was "
+                                 "confirmed, or was undone",
+                                 trial.id ? "such " : "");
+    for (gsize i = 0; i < trial.nodes.count; i++) {
+        const char *name = wire_strings_at(trial.nodes, i);
+        if (!firewall_connection(act, name, error) ||
+            (find_node(act->client, name) &&
+             !await_in_force(act, find_node(act->client, name), &trial, error)))
+            return FALSE;
+    }
+    Connection *first = firewall_connection(act, NULL, NULL);
+    return ((connection_target(first)->host || is_vouched_for(act, &trial, &failure)) &&
+            confirm_anew(act, first, &trial, &failure)) ||
+           undo(act, connection, &trial, &failure, error);
+}
+
+gboolean act_firewall_confirm(const Act *act, GError **error)
+{
+    return confirm(act, firewall_connection(act, NULL, error), error) &&
+           steps_end(act, json_object(), "the new rules of the firewall stay\n");
+}
+
+/* ---- a node that joins ---- */
+
+gboolean firewall_filters_node(const Act *act, Connection *connection)
+{
+    g_autoptr(json_t) status = steps_ask(act, connection, "firewall.status", NULL, NULL);
+    return wire_get_boolean(status, "enabled", FALSE);
+}
+
+static gboolean takes_new_connection(const Act *act, const Connection *connection)
+{
+    g_autoptr(GError) failure = NULL;
+    return !connection_target(connection)->host ||
+           client_add_again(act->client, connection, NULL, act->options, &failure) ||
+           wire_error_code(failure) != WIRE_ERROR_UNREACHABLE;
+}
+
+static json_t *ask_rules(const Act *act, Connection *connection, const char *target,
+                         GError **error)
+{
+    return client_call(act->client, connection, "firewall.list",
+                       firewall_list_params_json(&(FirewallListParams){target}), JOINER_SILENT,
+                       error);
+}
+
+/* Some seconds after a join, the members know the joiner and it has their documents. like: the
+ * answer that is awaited, or NULL for any. NULL too when that agent falls silent: a node's
+ * first rules may cut a connection, which its kernel has not been tracking. */
+static json_t *await_rules(const Act *act, Connection *connection, const char *target,
+                           const json_t *like)
+{
+    const gint64 end = g_get_monotonic_time() + (gint64)JOINED_SECONDS * G_USEC_PER_SEC;
+    do {
+        g_autoptr(GError) failure = NULL;
+        g_autoptr(json_t) found = ask_rules(act, connection, target, &failure);
+        if (failure && wire_error_code(failure) == WIRE_ERROR_TIMEOUT)
+            return NULL;
+        if (found && (!like || json_equal(json_object_get(like, "digest"),
+                                          json_object_get(found, "digest"))))
+            return g_steal_pointer(&found);
+    } while (g_get_monotonic_time() < end && client_pause(act->client, 5 * LOOK_EVERY, NULL));
+    return NULL;
+}
+
+static void switch_joiner_off(const Act *act, Connection *member, const char *name,
+                              const char *target)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(json_t) done =
+        steps_ask(act, member, "firewall.disable",
+                  firewall_disable_params_json(&(FirewallDisableParams){target}), &failure);
+    if (done)
+        act_remark("warning: the cluster's firewall would shut you out of %s, so it is off "
+                   "there: add a rule for your address, and run 'gantry firewall enable %s'",
+                   name, target);
+    else
+        act_remark("warning: the cluster's firewall shuts you out of %s: add a rule for your "
+                   "address on another node (%s)",
+                   name, failure->message);
+}
+
+void firewall_try_joined(const Act *act, Connection *member, Connection *connection,
+                         gboolean filtered)
+{
+    const char *name = connection_name(connection);
+    g_autofree char *target = g_strconcat("node/", name, NULL);
+    g_autoptr(json_t) cluster = ask_rules(act, member, NULL, NULL);
+    if (!filtered && !wire_get_boolean(cluster, "enabled", FALSE))
+        return;
+    g_autoptr(json_t) rules = await_rules(act, member, target, NULL);
+    if (rules && !wire_get_boolean(rules, "enabled", FALSE)) {
+        if (filtered)
+            act_remark("warning: %s is no longer filtered, as it has the cluster's rules now: "
+                       "see 'gantry firewall status'",
+                       name);
+        return;
+    }
+    g_autoptr(json_t) shared = rules ? await_rules(act, connection, NULL, cluster) : NULL,
+                      own = shared ? await_rules(act, connection, target, rules) : NULL;
+    g_autoptr(json_t) applied = own ? client_call(act->client, connection, "firewall.prepare",
+                                                  json_object(), JOINER_SILENT, NULL)
+                                    : NULL;
+    if (!takes_new_connection(act, connection))
+        switch_joiner_off(act, member, name, target);
+    else if (!applied)
+        act_remark("warning: the cluster's firewall is not in force on %s yet, and was not "
+                   "tried there: see 'gantry firewall status'",
+                   name);
+}
+
+/* ---- changes ---- */
+
+#define CHANGED(X) X(STRING, target) X(STRINGS, warnings) X(STRING, trial)
+WIRE_STRUCT(Changed, changed_of, CHANGED)
+
+/* Steals params. *connection: where it was made. */
+static json_t *change(const Act *act, const char *method, json_t *params,
+                      Connection **connection, GError **error)
+{
+    g_autoptr(json_t) given = params;
+    const char *target = firewall_list_params(params).target;
+    g_autoptr(json_t) known = target ? firewall_look_up(act, target, error) : json_object();
+    *connection =
+        known ? firewall_connection(act, wire_get_string(known, "node", NULL), error) : NULL;
+    /* A change to all nodes may keep this command from reaching them afterwards. */
+    if (*connection && !json_is_string(json_object_get(known, "node")) &&
+        !client_add_peers(act->client, act->options, error))
+        return NULL;
+    json_t *answer = act_call(act, *connection, method, json_incref(given), error);
+    for (gsize i = 0; i < changed_of(answer).warnings.count; i++)
+        act_remark("warning: %s", wire_strings_at(changed_of(answer).warnings, i));
+    return answer;
+}
+
+/* answer may be NULL, which fails. */
+static gboolean settle(const Act *act, Connection *connection, json_t *answer, GError **error)
+{
+    if (!changed_of(answer).trial)
+        return answer != NULL;
+    if (firewall_arguments(act->params).trial) {
+        act_remark(
+            "on trial: undone within a minute, unless you run 'gantry firewall confirm'");
+        return TRUE;
+    }
+    (void)json_object_del(answer, "trial");
+    return confirm(act, connection, error);
+}
+
+static gboolean finish(const Act *act, const json_t *answer)
+{
+    return act_is_table(act) || act_print(act, answer);
+}
+
+gboolean act_firewall_change(const Act *act, GError **error)
+{
+    Connection *connection = NULL;
+    g_autoptr(json_t) answer =
+        change(act, act->method->name, act_params(act, act->method), &connection, error);
+    return settle(act, connection, answer, error) && finish(act, answer);
+}
+
+/* Tells of a wrong line, and asks whether to mend it. */
+static gboolean edits_again(GError **failure)
+{
+    if (!*failure || wire_error_code(*failure) != WIRE_ERROR_PARAMS || !ask_is_possible())
+        return FALSE;
+    g_autofree char *question =
+        g_strconcat((*failure)->message, "\nEdit it again? [y/N] ", NULL);
+    g_autofree char *answer = ask_yes_or_no(question, 0);
+    g_clear_error(failure);
+    return (answer && g_ascii_tolower(*answer) == 'y') ||
+           wire_fail(failure, WIRE_ERROR_CANCELLED, "nothing was changed");
+}
+
+gboolean act_firewall_edit(const Act *act, GError **error)
+{
+    Connection *connection = NULL;
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(json_t) answer = NULL;
+    g_autoptr(json_t) shown =
+        firewall_look_up(act, firewall_list_params(act->params).target, error);
+    const char *before = wire_get_string(shown, "text", "");
+    g_autofree char *text =
+        shown ? ask_edit(*before ? before : "[RULES]\n\n", "rules.fw", FILE_MAX, error) : NULL;
+    if (!text || act_is_unchanged(before, text))
+        return text != NULL;
+    FirewallImportParams params = {wire_get_string(shown, "target", ""), text,
+                                   .digest = wire_get_string(shown, "digest", NULL)};
+    for (;;) {
+        answer = change(act, act->method->name, firewall_import_params_json(&params),
+                        &connection, &failure);
+        char *mended =
+            edits_again(&failure) ? ask_edit(text, "rules.fw", FILE_MAX, &failure) : NULL;
+        if (!mended)
+            break;
+        g_free(text);
+        params.text = text = mended;
+    }
+    if (answer && settle(act, connection, answer, &failure))
+        return finish(act, answer);
+    g_autofree char *kept = edit_keep(text, "gantry-rules-XXXXXX.fw");
+    if (kept)
+        act_remark("what you wrote is kept: 'gantry firewall import %s --target %s' takes it",
+                   kept, params.target);
+    return wire_pass(error, &failure);
+}
+
+/* ---- import ---- */
+
+/* The cluster's file has the names that the others use. */
+typedef enum { OF_CLUSTER, OF_NODE, OF_GUEST } FileKind;
+
+static FileKind kind_of(const char *path)
+{
+    g_autofree char *name = g_path_get_basename(path);
+    return g_str_equal(name, "cluster" SUFFIX) ? OF_CLUSTER
+           : g_str_equal(name, "host" SUFFIX)  ? OF_NODE
+                                               : OF_GUEST;
+}
+
+static gint by_kind(gconstpointer a, gconstpointer b)
+{
+    const char *one = *(char *const *)a, *other = *(char *const *)b;
+    return kind_of(one) != kind_of(other) ? (int)kind_of(one) - (int)kind_of(other)
+                                          : strcmp(one, other);
+}
+
+static GPtrArray *find_files(WireStrings words)
+{
+    GPtrArray *paths = g_ptr_array_new_with_free_func(g_free);
+    for (gsize i = 0; i < words.count; i++) {
+        g_autoptr(GDir) directory = g_dir_open(wire_strings_at(words, i), 0, NULL);
+        if (!directory)
+            g_ptr_array_add(paths, g_strdup(wire_strings_at(words, i)));
+        for (const char *name; directory && (name = g_dir_read_name(directory));)
+            if (g_str_has_suffix(name, SUFFIX))
+                g_ptr_array_add(paths, g_build_filename(wire_strings_at(words, i), name, NULL));
+    }
+    g_ptr_array_sort(paths, by_kind);
+    return paths;
+}
+
+/* Proxmox VE has a node's file in nodes/NAME/. Elsewhere it is for the node that is asked. */
+static char *target_of(const char *path, Connection *connection, GError **error)
+{
+    g_autofree char *name = g_path_get_basename(path), *folder = g_path_get_dirname(path);
+    g_autofree char *node = g_path_get_basename(folder), *above = g_path_get_dirname(folder);
+    size_t digits = strspn(name, G_CSET_DIGITS);
+    if (kind_of(path) == OF_NODE)
+        return g_strconcat(
+            "node/", g_str_has_suffix(above, "nodes") ? node : connection_name(connection),
+            NULL);
+    if (kind_of(path) == OF_CLUSTER || (digits && g_str_equal(name + digits, SUFFIX)))
+        return g_strndup(name, strcspn(name, "."));
+    return wire_fail_null(
+        error, WIRE_ERROR_PARAMS,
+        "its name is not cluster.fw, host.fw or a guest's number and .fw: say "
+        "whose it is with --target");
+}
+
+static json_t *import_file(const Act *act, const char *path, Connection **connection,
+                           GError **error)
+{
+    FirewallImportParams params = firewall_import_params(act->params);
+    Connection *first = firewall_connection(act, NULL, error);
+    g_autofree char *target = !first          ? NULL
+                              : params.target ? g_strdup(params.target)
+                                              : target_of(path, first, error);
+    g_autofree char *text = target ? edit_read_file(path, FILE_MAX, error) : NULL;
+    params.target = target;
+    params.text = text;
+    json_t *answer = text ? change(act, act->method->name, firewall_import_params_json(&params),
+                                   connection, error)
+                          : NULL;
+    return answer ? answer : wire_fail_prefix_null(error, "%s: ", path);
+}
+
+/* The files of the cluster and its nodes are one change, as each may need the others. */
+gboolean act_firewall_import(const Act *act, GError **error)
+{
+    const FirewallArguments arguments = firewall_arguments(act->params);
+    g_autoptr(GPtrArray) paths = find_files(arguments.files);
+    g_autoptr(json_t) answers = json_array();
+    if (!paths->len || (arguments.target && paths->len > 1))
+        return wire_fail(error, WIRE_ERROR_PARAMS,
+                         paths->len ? "--target is for a single file" : "there is no .fw file");
+    for (guint i = 0; i < paths->len; i++) {
+        Connection *connection = NULL;
+        json_t *answer = import_file(act, paths->pdata[i], &connection, error);
+        if (!answer && changed_of(json_array_get(answers, i - 1)).trial && !arguments.trial)
+            json_decref(act_call(act, firewall_connection(act, NULL, NULL), "firewall.revert",
+                                 json_object(), NULL));
+        if (!answer)
+            return FALSE;
+        json_array_append_new(answers, answer);
+        if ((i + 1 == paths->len || kind_of(paths->pdata[i + 1]) == OF_GUEST) &&
+            !settle(act, connection, answer, error))
+            return FALSE;
+    }
+    for (guint i = 0; act_is_table(act) && i < paths->len; i++)
+        (void)act_line(act, "%s has the rules of %s",
+                       changed_of(json_array_get(answers, i)).target,
+                       (const char *)paths->pdata[i]);
+    return finish(act, answers);
+}

@@ -1,0 +1,36 @@
+/* network/firewall - the commands of the noun firewall: those that show (firewall_show.c), and
+ * those that change and confirm (firewall.c). */
+#pragma once
+
+#include "backend/wire/struct.h"
+#include "tui/command/act.h"
+
+/* clang-format off */
+#define FIREWALL_TRIAL(X) \
+    X(BOOLEAN, trial, .help = "leave a change to nodes on trial, for 'gantry firewall confirm'")
+#define FIREWALL_FILES(X) \
+    X(STRINGS, files, true, 1, 4096, \
+      .help = "cluster.fw, host.fw or VMID.fw, or directories with such files") \
+    X(STRING, target, false, 1, 140, .help = "whose rules one file has; default: as it is named") \
+    FIREWALL_TRIAL(X)
+WIRE_STRUCT(FirewallArguments, firewall_arguments, FIREWALL_FILES)
+
+#define FIREWALL_FOLLOW(X) X(BOOLEAN, follow, .help = "go on printing drops, until interrupted")
+WIRE_STRUCT(FollowArguments, follow_arguments, FIREWALL_FOLLOW)
+/* clang-format on */
+
+ActFunction act_firewall_change, act_firewall_edit, act_firewall_import, act_firewall_confirm;
+ActFunction act_firewall_rules, act_firewall_show, act_firewall_check, act_firewall_drops;
+
+/* The session with that node of the cluster, if it is reached; else the command's own. */
+Connection *firewall_connection(const Act *act, const char *node, GError **error);
+/* FALSE too when it does not say, as an older agent. */
+gboolean firewall_filters_node(const Act *act, Connection *connection);
+/* A node that has joined has the cluster's rules, which nobody has confirmed for it. This tries
+ * them as a change is tried, and tells what has become of its firewall. filtered: it did
+ * before.
+ */
+void firewall_try_joined(const Act *act, Connection *member, Connection *connection,
+                         gboolean filtered);
+/* What firewall.list says of a target (NULL: the cluster), without hits. */
+json_t *firewall_look_up(const Act *act, const char *target, GError **error);

@@ -1,0 +1,172 @@
+/* What the firewall has and does: rules with their hits, one packet's verdict, and drops. */
+#include "tui/command/network/firewall.h"
+
+#include "backend/wire/params/firewall.h"
+#include "tui/command/output.h"
+#include "tui/command/steps.h"
+#include "tui/model/firewall.h"
+
+enum { FOLLOW_EVERY = 1000 /* ms */ };
+
+static void write_table(const Act *act, const CommandColumn *columns, const json_t *rows)
+{
+    g_autofree char *table = output_table(columns, rows);
+    (void)act_write(act, table);
+}
+
+static void tell_remarks(const json_t *answer)
+{
+    JSON_EACH (remark, json_object_get(answer, "remarks"))
+        act_remark("%s", json_string_value(remark));
+}
+
+/* ---- rules ---- */
+
+/* With the hits of its own node, or of all where it has none. */
+static json_t *list_with_hits(const Act *act, GError **error)
+{
+    FirewallListParams params = firewall_list_params(act->params);
+    g_autoptr(json_t) listed = firewall_look_up(act, params.target, error);
+    const char *node = wire_get_string(listed, "node", NULL);
+    if (!listed || (node ? !firewall_connection(act, node, error)
+                         : !client_add_peers(act->client, act->options, error)))
+        return NULL;
+    params.hits = true;
+    for (guint i = 0; i < client_count(act->client); i++) {
+        const ClientNode *one = client_node(act->client, i);
+        g_autoptr(GError) failure = NULL;
+        const char *name = one->error ? one->name : connection_name(one->connection);
+        if (node && g_strcmp0(node, name) != 0)
+            continue;
+        g_autoptr(json_t) there = act_call_node(act, i, "firewall.list",
+                                                firewall_list_params_json(&params), &failure);
+        if (!there)
+            act_remark("the hits of a node are missing: %s", failure->message);
+        firewall_add_hits(listed, there);
+    }
+    return g_steal_pointer(&listed);
+}
+
+static void write_rules(const Act *act, const json_t *listed)
+{
+    static const CommandColumn columns[] = {{"pos", "POS"},         {"state", "STATE"},
+                                            {"hits", "HITS"},       {"shown", "RULE"},
+                                            {"comment", "COMMENT"}, {NULL}};
+    g_autoptr(json_t) rows = json_array();
+    g_autofree char *state = firewall_state_text(listed);
+    firewall_add_rule_rows(listed, rows);
+    write_table(act, columns, rows);
+    act_remark("%s", state);
+    tell_remarks(listed);
+    JSON_EACH (row, rows)
+        if (json_object_get(row, "problem"))
+            act_remark("rule %d is not in force: %s", (int)wire_get_integer(row, "pos", 0),
+                       wire_get_string(row, "problem", ""));
+}
+
+gboolean act_firewall_rules(const Act *act, GError **error)
+{
+    g_autoptr(json_t) listed = list_with_hits(act, error);
+    if (listed && act_is_table(act))
+        write_rules(act, listed);
+    return listed && (act_is_table(act) || act_print(act, json_object_get(listed, "rules")));
+}
+
+gboolean act_firewall_show(const Act *act, GError **error)
+{
+    static const CommandColumn options[] = {
+        {"option", "OPTION"}, {"value", "VALUE"}, {"help", "MEANING"}, {NULL}};
+    static const CommandColumn names[] = {{"kind", "KIND"},
+                                          {"name", "NAME"},
+                                          {"address", "ADDRESS"},
+                                          {"comment", "COMMENT"},
+                                          {NULL}};
+    g_autoptr(json_t) listed = list_with_hits(act, error), rows = json_array();
+    if (!listed || !act_is_table(act))
+        return listed && act_print(act, listed);
+    write_table(act, options, json_object_get(listed, "options"));
+    firewall_add_name_rows(listed, rows);
+    if (json_array_size(rows) && act_write(act, "\n"))
+        write_table(act, names, rows);
+    (void)act_write(act, "\n");
+    write_rules(act, listed);
+    return TRUE;
+}
+
+/* ---- one packet ---- */
+
+gboolean act_firewall_check(const Act *act, GError **error)
+{
+    g_autoptr(json_t) answer = act_call_method(act, NULL, error);
+    if (!answer || !act_is_table(act))
+        return answer && act_print(act, answer);
+    g_autofree char *text = firewall_verdict_text(answer);
+    (void)act_write(act, text);
+    tell_remarks(answer);
+    return TRUE;
+}
+
+/* ---- drops ---- */
+
+static json_t *gather_drops(const Act *act, GError **error)
+{
+    g_autoptr(json_t) all = json_array();
+    for (guint i = 0; i < client_count(act->client); i++) {
+        g_autoptr(GError) failure = NULL;
+        g_autoptr(json_t) answer =
+            act_call_node(act, i, act->method->name, act_params(act, act->method), &failure);
+        if (!answer && (i == 0 || wire_error_code(failure) == WIRE_ERROR_CANCELLED))
+            return wire_pass_null(error, &failure);
+        if (!answer && !follow_arguments(act->params).follow)
+            act_remark("the drops of a node are missing: %s", failure->message);
+        (void)json_array_extend(all, json_object_get(answer, "drops"));
+    }
+    return g_steal_pointer(&all);
+}
+
+static void print_drop(const Act *act, const json_t *drop)
+{
+    g_autoptr(GString) line = g_string_new(NULL);
+    for (const CommandColumn *column = act->command->columns; column->key; column++) {
+        g_autofree char *cell = output_cell(column, json_object_get(drop, column->key));
+        g_string_append_printf(line, "%s%s", line->len ? "  " : "", cell);
+    }
+    g_autofree char *json = act_is_table(act) ? NULL : json_dumps(drop, WIRE_DUMP);
+    (void)act_line(act, "%s", json ? json : line->str);
+}
+
+/* Prints those that are new or have more packets, the oldest first. Returns the packets by
+ * drop. */
+static json_t *print_news(const Act *act, const json_t *drops, const json_t *before)
+{
+    json_t *packets = json_object();
+    for (size_t i = json_array_size(drops); i-- > 0;) {
+        const json_t *drop = json_array_get(drops, i);
+        g_autoptr(json_t) same = json_deep_copy(drop);
+        (void)json_object_del(same, "time");
+        (void)json_object_del(same, "packets");
+        g_autofree char *key = json_dumps(same, JSON_SORT_KEYS);
+        json_object_set(packets, key, json_object_get(drop, "packets"));
+        if (!json_equal(json_object_get(before, key), json_object_get(packets, key)))
+            print_drop(act, drop);
+    }
+    return packets;
+}
+
+gboolean act_firewall_drops(const Act *act, GError **error)
+{
+    g_autoptr(json_t) seen = NULL;
+    g_autoptr(GError) failure = NULL;
+    if (!client_add_peers(act->client, act->options, error))
+        return FALSE;
+    do {
+        g_autoptr(json_t) drops = gather_drops(act, &failure), before = g_steal_pointer(&seen);
+        if (!drops)
+            break;
+        if (!follow_arguments(act->params).follow)
+            return act_print(act, drops);
+        seen = print_news(act, drops, before);
+    } while (*act->status == 0 && client_pause(act->client, FOLLOW_EVERY, &failure));
+    return !failure || wire_error_code(failure) == WIRE_ERROR_CANCELLED ||
+           wire_pass(error, &failure);
+}

@@ -1,0 +1,74 @@
+#include "tui/command/network/network.h"
+
+#include "backend/base/each.h"
+
+#include <arpa/inet.h>
+#include <string.h>
+
+typedef struct {
+    int family;
+    guint8 bytes[16];
+    guint prefix;
+} Network;
+
+/* "192.0.2.5/24", or without a prefix length. */
+static gboolean read_network(const char *text, Network *out)
+{
+    g_auto(GStrv) halves = g_strsplit(text ? text : "", "/", 2);
+    if (!halves[0])
+        return FALSE;
+    out->family = strchr(halves[0], ':') ? AF_INET6 : AF_INET;
+    out->prefix = halves[1] ? (guint)g_ascii_strtoull(halves[1], NULL, 10) : 0;
+    return inet_pton(out->family, halves[0], out->bytes) == 1 &&
+           out->prefix <= (out->family == AF_INET ? 32u : 128u);
+}
+
+/* same_length: the address has a prefix length, which must be the network's. */
+static gboolean contains(const Network *network, const char *address, gboolean same_length)
+{
+    Network other;
+    if (!read_network(address, &other) || other.family != network->family ||
+        (same_length && other.prefix != network->prefix))
+        return FALSE;
+    for (guint i = 0; i < network->prefix; i++)
+        if ((network->bytes[i / 8] ^ other.bytes[i / 8]) & (0x80u >> i % 8))
+            return FALSE;
+    return TRUE;
+}
+
+/* That address of a node's, with its prefix length; NULL when the node does not have it. */
+static const char *find_own(const json_t *links, const char *own)
+{
+    g_autofree char *start = g_strconcat(own, "/", NULL);
+    JSON_EACH (link, json_object_get(links, "links"))
+        JSON_EACH (address, json_object_get(link, "addresses"))
+            if (json_is_string(address) && g_str_has_prefix(json_string_value(address), start))
+                return json_string_value(address);
+    return NULL;
+}
+
+gboolean network_reaches(const json_t *links, const char *own, const char *address)
+{
+    Network network;
+    return read_network(find_own(links, own), &network) && contains(&network, address, FALSE);
+}
+
+char *network_choose(const json_t *links, const char *own, const json_t *theirs)
+{
+    Network network;
+    if (!read_network(find_own(links, own), &network))
+        return NULL;
+    JSON_EACH (link, json_object_get(theirs, "links")) {
+        JSON_EACH (address, json_object_get(link, "addresses")) {
+            const char *text = json_string_value(address);
+            if (text && contains(&network, text, TRUE))
+                return g_strndup(text, strcspn(text, "/"));
+        }
+    }
+    return NULL;
+}
+
+gboolean network_has(const json_t *links, const char *address)
+{
+    return find_own(links, address) != NULL;
+}

@@ -1,0 +1,209 @@
+/* network set, add, bridge, remove and restore: the difference first, then the change, then the
+ * node is reached anew, over the new network, and the person says whether it stays. Without
+ * that the node undoes it. */
+#include "backend/wire/params/network.h"
+#include "tui/command/act.h"
+#include "tui/command/own.h"
+#include "tui/command/steps.h"
+#include "tui/prompt/ask.h"
+
+#include <string.h>
+
+enum {
+    TRIAL_DEADLINE = 5000, /* ms, over a network that may be gone */
+    LOOK_EVERY = 300,      /* ms */
+    GIVE_UP = 180,         /* seconds: in force, on trial and undone by then */
+};
+
+typedef struct {
+    const Act *act;
+    Connection *connection; /* the last that worked */
+    const char *network, *task;
+    GPtrArray *addresses; /* char *: where the node may be found; NULL: where it was */
+    guint next;
+    int left; /* seconds to confirm it, when it was last asked */
+} Trial;
+
+static json_t *plan_params(const Act *act)
+{
+    NetworkPlanParams params = network_plan_params(act->params);
+    params.act = act->command->verb;
+    return network_plan_params_json(&params);
+}
+
+/* A new bridge gets its name from the node. */
+static const char *network_of(const Act *act, const json_t *plan)
+{
+    return wire_get_string(plan, "network", network_plan_params(act->params).network);
+}
+
+static void show_plan(const Act *act, Connection *connection, const json_t *plan)
+{
+    g_autoptr(GString) text = g_string_new(NULL);
+    g_autoptr(GDateTime) kept =
+        g_date_time_new_from_unix_local(wire_get_integer(plan, "kept", 0));
+    g_autofree char *when = kept && json_object_get(plan, "kept")
+                                ? g_date_time_format(kept, ", as it worked on %F at %R")
+                                : NULL;
+    g_string_append_printf(
+        text, "%s on %s%s:\n\n%s\n", when ? "The network" : network_of(act, plan),
+        connection_name(connection), when ? when : "", wire_get_string(plan, "difference", ""));
+    JSON_EACH (warning, json_object_get(plan, "warnings"))
+        g_string_append_printf(text, "Warning: %s\n", json_string_value(warning));
+    const int seconds = (int)wire_get_integer(plan, "seconds", 0);
+    if (!confirm_arguments(act->params).yes)
+        g_string_append_printf(text,
+                               "It is undone after %d s unless you confirm it over the new "
+                               "network.\n",
+                               seconds);
+    else if (connection_target(connection)->host)
+        g_string_append_printf(text,
+                               "It is undone after %d s unless the node answers over the new "
+                               "network: then --yes confirms it.\n",
+                               seconds);
+    else
+        g_string_append(text, "--yes also confirms it. Whether others still reach this node "
+                              "can't be seen from here.\n");
+    steps_say(act, "%s", text->str);
+}
+
+/* Where it was, and each address that the change gives it. */
+static GPtrArray *find_addresses(const Act *act, const json_t *plan)
+{
+    GPtrArray *addresses = g_ptr_array_new_with_free_func(g_free);
+    const char *text;
+    g_ptr_array_add(addresses, NULL);
+    for (gsize i = 0;
+         (text = wire_strings_at(wire_strings(json_object_get(plan, "addresses")), i)); i++)
+        g_ptr_array_add(addresses, g_strndup(text, strcspn(text, "/")));
+    for (gsize i = 0; (text = wire_strings_at(network_plan_params(act->params).options, i));
+         i++) {
+        if (!g_str_has_prefix(text, "address="))
+            continue;
+        text += strlen("address=");
+        if (*text)
+            g_ptr_array_add(addresses, g_strndup(text, strcspn(text, "/")));
+    }
+    return addresses;
+}
+
+/* A session that began after the change: only that shows that others can come in, too. */
+static gboolean reach_anew(Trial *trial)
+{
+    const char *address = trial->addresses->pdata[trial->next++ % trial->addresses->len];
+    const ClientNode *node = client_add_again(trial->act->client, trial->connection, address,
+                                              trial->act->options, NULL);
+    if (node)
+        trial->connection = node->connection;
+    return node != NULL;
+}
+
+typedef enum { TRIAL_BEGINS, TRIAL_OPEN, TRIAL_OVER, TRIAL_UNKNOWN } TrialState;
+
+static TrialState look(Trial *trial)
+{
+    g_autoptr(json_t) networks =
+        client_call(trial->act->client, trial->connection, "network.list", json_object(),
+                    TRIAL_DEADLINE, NULL);
+    const json_t *found = json_object_get(networks, "trial");
+    if (!networks)
+        return TRIAL_UNKNOWN;
+    trial->left = (int)wire_get_integer(found, "left", 0);
+    if (wire_get_boolean(found, "in_force", FALSE))
+        return TRIAL_OPEN;
+    g_autoptr(json_t) task = client_call(trial->act->client, trial->connection, "task.show",
+                                         act_task_params(trial->task), TRIAL_DEADLINE, NULL);
+    return json_is_number(json_object_get(task, "ended")) ? TRIAL_OVER : TRIAL_BEGINS;
+}
+
+/* Until the change is in force and the node answers over it, or is over. */
+static gboolean wait_in_force(Trial *trial, gboolean *open, GError **error)
+{
+    gint64 end = g_get_monotonic_time() + (gint64)GIVE_UP * G_USEC_PER_SEC;
+    gboolean fresh = FALSE;
+    while (g_get_monotonic_time() < end) {
+        TrialState state = look(trial);
+        *open = state == TRIAL_OPEN && fresh;
+        if (*open || state == TRIAL_OVER)
+            return TRUE;
+        if (state == TRIAL_OPEN || state == TRIAL_UNKNOWN)
+            fresh = reach_anew(trial) && state == TRIAL_OPEN;
+        if (!fresh && !client_pause(trial->act->client, LOOK_EVERY, error))
+            return FALSE;
+    }
+    return wire_fail(
+        error, WIRE_ERROR_UNREACHABLE,
+        "%s is not reached, neither over the new network nor over the earlier one, "
+        "which it has put back by itself by now: look at it from another machine",
+        connection_name(trial->connection));
+}
+
+static gboolean is_kept(const Trial *trial)
+{
+    const char *name = connection_name(trial->connection);
+    gboolean remote = connection_target(trial->connection)->host != NULL;
+    g_autofree char *question = g_strdup_printf(
+        "\n%s%s.\nKeep it? [y/N] (undone in %d s) ", name,
+        remote ? " answers over the new network"
+               : " has the new network; whether others reach it can't be seen from here",
+        trial->left);
+    g_autofree char *answer = confirm_arguments(trial->act->params).yes
+                                  ? g_strdup("y")
+                                  : ask_yes_or_no(question, trial->left);
+    return answer && g_ascii_tolower(*answer) == 'y';
+}
+
+static gboolean decide(const Trial *trial, GError **error)
+{
+    g_autoptr(json_t) done = steps_ask(trial->act, trial->connection,
+                                       is_kept(trial) ? "network.confirm" : "task.cancel",
+                                       act_task_params(trial->task), error);
+    return done != NULL;
+}
+
+static gboolean follow(Trial *trial, GError **error)
+{
+    gboolean open = FALSE;
+    g_autoptr(GError) failure = NULL;
+    if (!wait_in_force(trial, &open, error))
+        return FALSE;
+    /* When it was too late, the task says so better. */
+    if (open && !decide(trial, &failure) && wire_error_code(failure) != WIRE_ERROR_STATE)
+        return wire_pass(error, &failure);
+    if (!steps_finish(trial->act, trial->connection, trial->task, error))
+        return FALSE;
+    return steps_end(trial->act,
+                     json_pack("{s:s,s:s}", "node", connection_name(trial->connection),
+                               "network", trial->network),
+                     "%s is changed, and stays so\n", trial->network);
+}
+
+/* planner: the method that tells the plan; its params are stolen. */
+static gboolean change(const Act *act, const char *planner, json_t *params, GError **error)
+{
+    Connection *connection = act_find_connection(act, error);
+    g_autoptr(json_t) plan = steps_ask(act, connection, planner, params, error);
+    if (!plan)
+        return FALSE;
+    show_plan(act, connection, plan);
+    if (!steps_confirm(act, "changed", error))
+        return FALSE;
+    g_autoptr(json_t) begun =
+        steps_ask(act, connection, act->method->name, act_params(act, act->method), error);
+    if (!begun)
+        return FALSE;
+    g_autoptr(GPtrArray) addresses = find_addresses(act, plan);
+    Trial trial = {act, connection, network_of(act, plan), wire_get_string(begun, "task", ""),
+                   addresses};
+    return follow(&trial, error);
+}
+
+gboolean act_network_set(const Act *act, GError **error)
+{
+    return change(act, "network.plan", plan_params(act), error);
+}
+
+gboolean act_network_restore(const Act *act, GError **error)
+{
+    return change(act, "network.restore_plan", NULL, error);
+}

@@ -1,0 +1,141 @@
+/* node drain and undrain: the node's own task makes the plan, which is shown and asked about,
+ * and a second one does it, whether this command waits for it or not. guest recover is one
+ * task, without a plan. cluster balance, rule mend and rule move go as a drain does. */
+#include "backend/placement/answer.h"
+#include "backend/wire/params/node.h"
+#include "tui/command/guest/migrate.h"
+#include "tui/command/steps.h"
+
+static json_t *start(const Act *act, Connection *connection, gboolean plan, GError **error)
+{
+    NodeDrainParams params = node_drain_params(act->params);
+    params.plan = params.given.plan = plan;
+    return act_call(act, connection, act->method->name, node_drain_params_json(&params), error);
+}
+
+/* "web is on node2", "db stays on node1: ..."; returns how many stay. */
+static guint print_rows(const Act *act, const json_t *rows)
+{
+    guint stay = 0;
+    JSON_EACH (row, rows) {
+        gboolean moved = wire_get_boolean(row, "moved", FALSE);
+        stay += moved ? 0 : 1;
+        act_line(act, "%s %s on %s%s%s", wire_get_string(row, "name", "?"),
+                 moved ? "is" : "stays", wire_get_string(row, "node", "?"), moved ? "" : ": ",
+                 wire_get_string(row, "error", ""));
+    }
+    return stay;
+}
+
+/* Waits for the task and says where each guest is; or, with --no-wait, the task's identifier.
+ */
+static gboolean follow(const Act *act, Connection *connection, const json_t *begun, guint *stay,
+                       GError **error)
+{
+    g_autoptr(json_t) ended = NULL;
+    if (!begun || act->no_wait)
+        return act_finish(act, connection, begun, error);
+    gboolean good =
+        act_follow_task(act, connection, wire_get_string(begun, "task", ""), &ended, error);
+    const json_t *rows = json_object_get(json_object_get(ended, "result"), "guests");
+    if (ended && !act_is_table(act))
+        return act_print(act, ended) && good;
+    *stay = print_rows(act, rows);
+    return good;
+}
+
+gboolean act_guest_recover(const Act *act, GError **error)
+{
+    guint stay = 0;
+    Connection *connection = NULL;
+    g_autoptr(json_t) begun =
+        act_confirm(act, error) ? act_call_method(act, &connection, error) : NULL;
+    if (!follow(act, connection, begun, &stay, error))
+        return FALSE;
+    *act->status = stay > 0 ? 1 : *act->status;
+    return TRUE;
+}
+
+gboolean act_node_drain(const Act *act, GError **error)
+{
+    NodeDrainParams given = node_drain_params(act->params);
+    Connection *connection = act_find_connection(act, error);
+    g_autoptr(json_t) begun = start(act, connection, TRUE, error);
+    g_autoptr(json_t) ended = NULL;
+    if (!begun ||
+        !act_follow_task(act, connection, wire_get_string(begun, "task", ""), &ended, error))
+        return FALSE;
+    const json_t *plans = json_object_get(json_object_get(ended, "result"), "guests");
+    guint obstacles = move_print_plans(act, plans, given.plan);
+    if (given.plan)
+        return TRUE;
+    if (obstacles && !given.skip)
+        return move_refuse(obstacles, error);
+    /* Without guests the node is in maintenance from now on, or no more, all the same. */
+    gboolean empty = json_array_size(plans) == 0;
+    if (!empty && !steps_confirm(act, "moved", error))
+        return FALSE;
+    guint stay = 0;
+    g_autoptr(json_t) moving = start(act, connection, FALSE, error);
+    return follow(act, connection, moving, &stay, error) &&
+           (!empty || !act_is_table(act) || act_line(act, "there is no guest to move"));
+}
+
+/* ---- cluster balance, rule mend and rule move ---- */
+
+static json_t *start_arranging(const Act *act, Connection *connection, gboolean plan,
+                               GError **error)
+{
+    json_t *params = act_params(act, act->method);
+    json_object_update_new(
+        params, node_drain_params_json(&(NodeDrainParams){.plan = plan, .given.plan = true}));
+    return act_call(act, connection, act->method->name, params, error);
+}
+
+static void print_loads(const Act *act, const json_t *plan)
+{
+    JSON_EACH (row, json_object_get(plan, "nodes")) {
+        const PlacementLoadRow load = placement_load_row(row);
+        if (load.absence)
+            act_line(act, "%-12s %s", load.node, load.absence);
+        else
+            act_line(act, "%-12s %3d%% -> %3d%%", load.node, (int)load.before, (int)load.after);
+    }
+    if (json_is_false(json_object_get(plan, "even")))
+        act_line(act, "That is not within the tolerance: rules, local disks, the limit or the "
+                      "guests' sizes allow no better.");
+}
+
+gboolean act_arrange(const Act *act, GError **error)
+{
+    gboolean only = node_drain_params(act->params).plan;
+    Connection *connection = act_find_connection(act, error);
+    g_autoptr(json_t) begun = start_arranging(act, connection, TRUE, error);
+    g_autoptr(json_t) ended = NULL;
+    if (!begun ||
+        !act_follow_task(act, connection, wire_get_string(begun, "task", ""), &ended, error))
+        return FALSE;
+    const json_t *plan = json_object_get(ended, "result");
+    const json_t *plans = json_object_get(plan, "guests");
+    guint stay = (guint)wire_get_integer(plan, "blocked", 0);
+    gboolean is_idle = json_array_size(plans) == stay;
+    if (act_is_table(act)) {
+        (void)move_print_plans(act, plans, FALSE);
+        print_loads(act, plan);
+        if (json_array_size(plans) == 0)
+            act_line(act, "there is no guest to move");
+    } else if (only || is_idle) {
+        act_print(act, plan);
+    }
+    if (!only && !is_idle) {
+        g_autoptr(json_t) moving = steps_confirm(act, "moved", error)
+                                       ? start_arranging(act, connection, FALSE, error)
+                                       : NULL;
+        if (!follow(act, connection, moving, &stay, error))
+            return FALSE;
+    }
+    /* A balance has planned around those that stay. */
+    if (stay > 0 && !json_object_get(plan, "nodes"))
+        *act->status = 1;
+    return TRUE;
+}

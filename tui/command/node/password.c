@@ -1,0 +1,42 @@
+/* node password. It takes no option for the password: every user of a machine can read the
+ * arguments of its processes, and the shell's history keeps them. */
+#include "backend/wire/params/node.h"
+#include "tui/command/act.h"
+#include "tui/prompt/ask.h"
+
+#include <string.h>
+#include <unistd.h>
+
+static void forget(char *secret)
+{
+    if (secret)
+        explicit_bzero(secret, strlen(secret));
+    g_free(secret);
+}
+
+gboolean act_node_password(const Act *act, GError **error)
+{
+    Connection *connection = act_find_connection(act, error);
+    if (!connection)
+        return FALSE;
+    const gboolean typed = isatty(STDIN_FILENO);
+    g_autofree char *label =
+        g_strconcat("New password of root on ", connection_name(connection), NULL);
+    char *password = ask_secret(label),
+         *again = password && typed ? ask_secret("Once more") : NULL;
+    const NodePasswordParams params = {.password = password, .again = again};
+    g_autoptr(json_t) answer = NULL;
+    if (!password || (typed && !again))
+        wire_error_set(error, typed ? WIRE_ERROR_CANCELLED : WIRE_ERROR_PARAMS,
+                       "no password was given: type it, or write it to standard input");
+    else if (!g_utf8_validate(password, -1, NULL) ||
+             (again && !g_utf8_validate(again, -1, NULL)))
+        wire_error_set(error, WIRE_ERROR_PARAMS,
+                       "the password is not UTF-8: see the terminal's character set");
+    else
+        answer = act_call(act, connection, "node.password", node_password_params_json(&params),
+                          error);
+    forget(password);
+    forget(again);
+    return act_finish(act, connection, answer, error);
+}

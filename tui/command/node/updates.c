@@ -1,0 +1,266 @@
+/* node updates, and node upgrade of one node: a first task makes the plan, which is shown and
+ * asked about, and a second one installs, whether this command stays connected or not. */
+#include "tui/command/node/updates.h"
+
+#include "backend/wire/params/node.h"
+#include "backend/wire/params/task.h"
+#include "tui/command/output.h"
+#include "tui/command/own.h"
+#include "tui/command/steps.h"
+#include "tui/prompt/ask.h"
+#include "tui/screen/text.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum {
+    LOG_INTERVAL = 250,
+    AGAIN_INTERVAL = 1000,
+    SURVEY_DEADLINE = 250000 /* ms */,
+    AGENT_PATIENCE = 600 /* s */
+};
+
+/* ---- asking ---- */
+
+json_t *updates_ask_task(const Act *act, Connection *connection, const char *method,
+                         json_t *params, GError **error)
+{
+    g_autoptr(json_t) begun = steps_ask(act, connection, method, params, error);
+    g_autoptr(json_t) ended =
+        begun ? steps_result(act, connection, wire_get_string(begun, "task", ""),
+                             connection_name(connection), error)
+              : NULL;
+    json_t *result = json_object_get(ended, "result");
+    return !ended ? NULL : json_is_object(result) ? json_incref(result) : json_object();
+}
+
+json_t *updates_ask_patiently(const Act *act, Connection *connection, const char *method,
+                              json_t *params, guint seconds, GError **error)
+{
+    g_autoptr(json_t) given = params;
+    const gint64 end = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC;
+    for (;;) {
+        g_autoptr(GError) failure = NULL;
+        json_t *answer = client_call(act->client, connection, method, json_incref(given),
+                                     SURVEY_DEADLINE, &failure);
+        if (answer)
+            return answer;
+        WireErrorCode code = wire_error_code(failure);
+        if (code == WIRE_ERROR_NOT_ALLOWED || code == WIRE_ERROR_METHOD ||
+            code == WIRE_ERROR_NOT_FOUND || (seconds && g_get_monotonic_time() > end))
+            return wire_pass_null(error, &failure);
+        /* What another try can't mend, a refused key for one, is not tried again. */
+        ConnectionState state = connection_state(connection);
+        if (state == CONNECTION_REFUSED && connection_error(connection) &&
+            wire_error_code(connection_error(connection)) == WIRE_ERROR_AUTH)
+            return wire_fail_null(error, WIRE_ERROR_AUTH, "%s",
+                                  connection_error(connection)->message);
+        if (state == CONNECTION_WAITING || state == CONNECTION_REFUSED)
+            connection_retry(connection);
+        if (!client_pause(act->client, AGAIN_INTERVAL, error))
+            return NULL;
+    }
+}
+
+/* ---- showing ---- */
+
+void updates_progress(const Act *act, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    g_autofree char *raw = g_strdup_vprintf(format, arguments);
+    va_end(arguments);
+    g_autofree char *text = text_clean(g_strchomp(raw));
+    const char *last = strrchr(text, '\n');
+    FILE *out = act_is_table(act) && !ask_is_dialog() ? stdout : stderr;
+    if (ask_is_dialog())
+        (void)fprintf(out, "\r%s\n", last ? last + 1 : text);
+    else
+        (void)fprintf(out, "%s\n", text);
+    (void)fflush(out);
+}
+
+void updates_print_each(const Act *act, const char *before, const json_t *texts)
+{
+    JSON_EACH (text, act_is_table(act) ? texts : NULL)
+        act_line(act, "%s%s", before, json_is_string(text) ? json_string_value(text) : "");
+}
+
+char *updates_summary(const json_t *survey)
+{
+    GString *text = g_string_new(NULL);
+    int count = (int)wire_get_integer(survey, "count", 0);
+    int security = (int)wire_get_integer(survey, "security", 0);
+    int removals = (int)json_array_size(json_object_get(survey, "packages")) - count;
+    if (count)
+        g_string_append_printf(text, "%d update%s", count, count == 1 ? "" : "s");
+    else
+        g_string_append(text, "no updates");
+    if (security)
+        g_string_append_printf(text, ", %d for security", security);
+    if (removals > 0)
+        g_string_append_printf(text, ", %d to remove", removals);
+    if (wire_get_integer(survey, "new_release", 0))
+        g_string_append_printf(text, "; they lead to another release, Debian %d",
+                               (int)wire_get_integer(survey, "new_release", 0));
+    const WireStrings reasons = wire_strings(json_object_get(survey, "reboot_reasons"));
+    for (gsize i = 0; i < reasons.count; i++)
+        g_string_append_printf(
+            text, "%s%s", i ? "; " : "; a reboot is needed: ", wire_strings_at(reasons, i));
+    if (!reasons.count && wire_get_boolean(survey, "reboot_expected", FALSE))
+        g_string_append(text, "; the new kernel will need a reboot");
+    return g_string_free(text, FALSE);
+}
+
+static void print_survey(const Act *act, const char *node, const json_t *survey)
+{
+    static const CommandColumn columns[] = {{"package", "PACKAGE"},
+                                            {"old", "INSTALLED"},
+                                            {"new", "NEW"},
+                                            {"security", "SECURITY", AS_YES},
+                                            {NULL}};
+    g_autoptr(json_t) rows = json_deep_copy(json_object_get(survey, "packages"));
+    g_autofree char *summary = updates_summary(survey);
+    JSON_EACH (row, rows)
+        if (!wire_get_string(row, "new", NULL))
+            json_object_set_new(row, "new", json_string("(is removed)"));
+    act_line(act, "%s: %s", node, summary);
+    g_autofree char *table = json_array_size(rows) ? output_table(columns, rows) : NULL;
+    if (table)
+        act_write(act, table);
+}
+
+/* ---- node updates ---- */
+
+static json_t *survey_node(const Act *act, guint index, GError **error)
+{
+    const ClientNode *node = client_node(act->client, index);
+    if (node->error) {
+        g_propagate_error(error, g_error_copy(node->error));
+        return NULL;
+    }
+    if (updates_arguments(act->params).refresh &&
+        !steps_do(act, node->connection, "node.refresh", NULL, error))
+        return NULL;
+    return steps_ask(act, node->connection, "node.updates", NULL, error);
+}
+
+gboolean act_node_updates(const Act *act, GError **error)
+{
+    g_autoptr(json_t) all = json_array();
+    if (!node_arguments(act->params).node &&
+        !client_add_peers(act->client, act->options, error))
+        return FALSE;
+    for (guint i = 0; i < client_count(act->client); i++) {
+        g_autoptr(GError) failure = NULL;
+        json_t *survey = survey_node(act, i, &failure);
+        if (!survey && wire_error_code(failure) == WIRE_ERROR_CANCELLED)
+            return wire_pass(error, &failure);
+        if (!survey) {
+            *act->status = act_complain(failure);
+            continue;
+        }
+        json_array_append_new(all, survey);
+        if (!act_is_table(act))
+            continue;
+        const char *node = wire_get_string(survey, "node", "?");
+        print_survey(act, node, survey);
+        updates_print_each(act, "held back: ", json_object_get(survey, "held"));
+        if (wire_get_boolean(survey, "interrupted", FALSE))
+            act_line(act, "dpkg was interrupted: run 'gantry node upgrade %s --repair'", node);
+    }
+    if (act_is_table(act) && json_array_size(all) && !updates_arguments(act->params).refresh)
+        act_line(act, "By the package lists as last fetched; --refresh fetches them now.");
+    return act_is_table(act) || act_print(act, all);
+}
+
+/* ---- node upgrade ---- */
+
+/* The upgrade may restart the agent and sshd, so a lost session is waited for. */
+static gboolean follow_log(const Act *act, Connection *connection, const char *task,
+                           GError **error)
+{
+    TaskLogParams params = {.task = task};
+    for (;;) {
+        g_autoptr(json_t) piece = updates_ask_patiently(
+            act, connection, "task.log", task_log_params_json(&params), AGENT_PATIENCE, error);
+        const char *text = wire_get_string(piece, "text", "");
+        if (*text)
+            updates_progress(act, "%s", text);
+        params.offset = wire_get_integer(piece, "offset", params.offset);
+        if (wire_get_boolean(piece, "end", FALSE))
+            return TRUE;
+        if (!piece || (!*text && !client_pause(act->client, LOG_INTERVAL, error)))
+            return wire_fail_prefix(
+                error, "the upgrade goes on, see 'gantry task log %s --follow': ", task);
+    }
+}
+
+static gboolean install(const Act *act, Connection *connection, GError **error)
+{
+    NodeUpgradeParams params = node_upgrade_params(act->params);
+    params.no_refresh = true; /* the plan has fetched them */
+    g_autoptr(json_t) begun =
+        steps_ask(act, connection, "node.upgrade", node_upgrade_params_json(&params), error);
+    if (!begun || act->no_wait)
+        return act_finish(act, connection, begun, error);
+    const char *task = wire_get_string(begun, "task", ""), *node = connection_name(connection);
+    g_autoptr(json_t) ended = NULL;
+    gboolean good = follow_log(act, connection, task, error) &&
+                    act_follow_task(act, connection, task, &ended, error);
+    if (ended && !act_is_table(act))
+        return act_print(act, ended) && good;
+    if (!good)
+        return FALSE;
+    const json_t *result = json_object_get(ended, "result");
+    int count = (int)wire_get_integer(result, "count", 0);
+    act_line(act, "%s: %d package%s upgraded", node, count, count == 1 ? "" : "s");
+    updates_print_each(act, "a reboot is needed: ", json_object_get(result, "reboot_reasons"));
+    return !wire_get_boolean(result, "reboot_needed", FALSE) ||
+           act_line(act, "'gantry node reboot %s' shows what that does to the guests", node);
+}
+
+static gboolean check_options(const Act *act, GError **error)
+{
+    static const char *const rolling[] = {"status",  "resume",     "abandon",
+                                          "reboot",  "with_disks", "skip",
+                                          "timeout", "no_ceph",    NULL};
+    for (const char *const *name = rolling; *name; name++) {
+        g_autofree char *option = g_strdelimit(g_strdup(*name), "_", '-');
+        if (json_object_get(act->params, *name))
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, *name,
+                                   "--%s is for a rolling upgrade: add --all", option);
+    }
+    return TRUE;
+}
+
+gboolean act_node_upgrade(const Act *act, GError **error)
+{
+    if (upgrade_arguments(act->params).all)
+        return act_node_upgrade_all(act, error);
+    NodeUpgradeParams params = node_upgrade_params(act->params);
+    const gboolean only = params.plan;
+    params.plan = true;
+    Connection *connection = check_options(act, error) ? act_find_connection(act, error) : NULL;
+    g_autoptr(json_t) plan = updates_ask_task(act, connection, "node.upgrade",
+                                              node_upgrade_params_json(&params), error);
+    if (!plan)
+        return FALSE;
+    const json_t *obstacles = json_object_get(plan, "obstacles");
+    const gboolean idle = json_array_size(json_object_get(plan, "packages")) == 0 &&
+                          !wire_get_boolean(plan, "interrupted", FALSE);
+    if (act_is_table(act))
+        print_survey(act, connection_name(connection), plan);
+    else if (only || idle)
+        act_print(act, plan);
+    updates_print_each(act, "Note: ", json_object_get(plan, "notices"));
+    if (only) {
+        updates_print_each(act, "can't: ", obstacles);
+        *act->status = json_array_size(obstacles) ? 1 : *act->status;
+        return TRUE;
+    }
+    if (json_array_size(obstacles))
+        return wire_fail(error, WIRE_ERROR_STATE, "nothing was installed: %s",
+                         json_string_value(json_array_get(obstacles, 0)));
+    return idle || (steps_confirm(act, "installed", error) && install(act, connection, error));
+}

@@ -1,0 +1,43 @@
+/* node/updates - node updates, upgrade, reboot and shutdown, and what their files share. */
+#pragma once
+
+#include "backend/wire/struct.h"
+#include "tui/command/act.h"
+
+/* clang-format off */
+#define UPDATES(X) X(BOOLEAN, refresh, .help = "fetch the package lists first")
+WIRE_STRUCT(UpdatesArguments, updates_arguments, UPDATES)
+
+#define UPGRADE(X) \
+    X(BOOLEAN, all, .help = "a rolling upgrade: all nodes, one after the other") \
+    X(BOOLEAN, status, .help = "with --all: show the one that runs, or the last one") \
+    X(BOOLEAN, resume, .help = "with --all: go on after a failure, or follow it again") \
+    X(BOOLEAN, abandon, .help = "with --all: end it after the step that it is at")
+WIRE_STRUCT(UpgradeArguments, upgrade_arguments, UPGRADE)
+/* clang-format on */
+
+ActFunction act_node_updates, act_node_upgrade; /* updates.c */
+ActFunction act_node_reboot, act_node_shutdown; /* power.c */
+ActFunction act_node_upgrade_all;               /* rolling.c */
+
+/* ---- updates.c ---- */
+
+/* Runs a task to its end; its result. Steals params. */
+json_t *updates_ask_task(const Act *act, Connection *connection, const char *method,
+                         json_t *params, GError **error);
+/* Calls a method that only reads, until it is answered: the agent restarts, or the machine.
+ * seconds: for how long; 0: for ever. Steals params. */
+json_t *updates_ask_patiently(const Act *act, Connection *connection, const char *method,
+                              json_t *params, guint seconds, GError **error);
+/* "3 updates, 1 of them for security; ...", of node.updates or a plan. The caller frees it. */
+char *updates_summary(const json_t *survey);
+/* Lines on how far it is. A dialog of the console shows only the last, and they are no part of
+ * the outcome. */
+void updates_progress(const Act *act, const char *format, ...) G_GNUC_PRINTF(2, 3);
+/* A line for each text of an array, for a person. */
+void updates_print_each(const Act *act, const char *before, const json_t *texts);
+
+/* ---- power.c ---- */
+
+/* A line for a guest of a plan of node.reboot; text may stand for the plan's own. */
+void power_print_guest(const Act *act, const json_t *guest, const char *text);

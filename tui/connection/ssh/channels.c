@@ -1,0 +1,111 @@
+/* A connection's channels other than RPC: streams and shells, each with its own descriptor. */
+#include "backend/base/error.h"
+#include "backend/base/text.h"
+#include "tui/connection/local.h"
+#include "tui/connection/private.h"
+
+#include <string.h>
+#include <unistd.h>
+
+struct ConnectionShell {
+    Connection *connection; /* holds a reference; for resizing over SSH */
+    guint session; /* which of the connection's SSH sessions it runs in; 0: a local shell */
+    guint channel;
+    int descriptor;
+    GPid pid; /* of a local shell, or 0 */
+};
+
+static gboolean require_connection(const Connection *connection, GError **error)
+{
+    if (connection->state == CONNECTION_CONNECTED && !connection->lost)
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_UNREACHABLE, "%s is not connected",
+                     connection_name(connection));
+}
+
+/* Identifiers come from the agent, which is not trusted. */
+static gboolean is_stream_id(const char *stream)
+{
+    size_t length = strlen(stream);
+    for (const char *c = stream; *c; c++)
+        if (!g_ascii_isalnum(*c) && !strchr("-_.", *c))
+            return FALSE;
+    return length >= 1 && length <= 64 && wire_text_is_argument(stream, NULL);
+}
+
+int connection_open_stream(Connection *connection, const char *stream, GError **error)
+{
+    if (!require_connection(connection, error))
+        return -1;
+    if (!is_stream_id(stream))
+        return wire_fail_negative(error, WIRE_ERROR_PARSE,
+                                  "%s: the agent gave a stream no proper name",
+                                  connection_name(connection));
+    int agent =
+        connection->tunnel
+            ? tunnel_open_command(connection->tunnel, CONNECTION_BRIDGE, NULL)
+            : local_connect(connection->target->path, connection_name(connection), error);
+    if (agent >= 0)
+        return local_join_stream(agent, connection_name(connection), connection->target->relay,
+                                 stream, error);
+    if (connection->tunnel)
+        wire_error_set(error, WIRE_ERROR_FAILED, "%s: no more descriptors",
+                       connection_name(connection));
+    return -1;
+}
+
+/* ---- shells ---- */
+
+ConnectionShell *connection_open_shell(Connection *connection, const char *term, int rows,
+                                       int columns, GError **error)
+{
+    if (!require_connection(connection, error))
+        return NULL;
+    GPid pid = 0;
+    guint channel = 0;
+    int descriptor;
+    if (connection->tunnel)
+        descriptor = tunnel_open_shell(connection->tunnel, term, rows, columns, &channel);
+    else
+        descriptor = local_open_shell(term, rows, columns, &pid, error);
+    if (descriptor < 0) {
+        if (error && !*error)
+            wire_error_set(error, WIRE_ERROR_FAILED, "%s: no more descriptors",
+                           connection_name(connection));
+        return NULL;
+    }
+    ConnectionShell *shell = g_new0(ConnectionShell, 1);
+    shell->connection = connection;
+    connection->references++;
+    shell->session = connection->tunnel ? connection->session : 0;
+    shell->channel = channel;
+    shell->descriptor = descriptor;
+    shell->pid = pid;
+    return shell;
+}
+
+int connection_shell_descriptor(const ConnectionShell *shell)
+{
+    return shell->descriptor;
+}
+
+void connection_shell_resize(ConnectionShell *shell, int rows, int columns)
+{
+    const Connection *connection = shell->connection;
+    if (!shell->session)
+        local_shell_resize(shell->descriptor, rows, columns);
+    else if (connection->tunnel && shell->session == connection->session)
+        tunnel_resize(connection->tunnel, shell->channel, rows, columns);
+}
+
+void connection_shell_close(ConnectionShell *shell)
+{
+    if (!shell)
+        return;
+    if (shell->pid)
+        local_shell_close(shell->descriptor, shell->pid);
+    else
+        close(shell->descriptor);
+    connection_release(shell->connection);
+    g_free(shell);
+}

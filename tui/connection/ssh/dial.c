@@ -1,0 +1,305 @@
+/* Opens a stream to the SSH server: TCP to each of the host's addresses, or the proxy given in
+ * ssh_config.
+ *
+ * ProxyJump hosts are traversed with OpenSSH's own client (`ssh -W`), so that they behave as in
+ * ssh. It is configured to share one connection per jump host, however many nodes are behind
+ * it, so the user is asked for that host's password or code only once. */
+#include "tui/connection/ssh/helper.h"
+#include "tui/connection/ssh/tunnel_private.h"
+
+#include "backend/base/error.h"
+
+#include <errno.h>
+#include <net/if.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+enum { JUMPS_MAX = 8, TURN_CHECK = 100 /* ms */ };
+
+/* Sleeps for `seconds`, or until the tunnel is closed. */
+static void sit_out(const Tunnel *tunnel, int seconds)
+{
+    struct pollfd wake = {.fd = tunnel->wake, .events = POLLIN};
+    (void)poll(&wake, 1, seconds * 1000);
+}
+
+/* ---- TCP ---- */
+
+/* Applies BindAddress and BindInterface. Returns 0 or an errno value. */
+static int bind_own(const Tunnel *tunnel, int fd, int family)
+{
+    const char *interface = ssh_config_get(tunnel->config, "bindinterface");
+    const char *own = ssh_config_get(tunnel->config, "bindaddress");
+    struct addrinfo hints = {.ai_family = family, .ai_socktype = SOCK_STREAM};
+    struct addrinfo *address = NULL;
+    if (interface && setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, interface,
+                                (socklen_t)strlen(interface) + 1) != 0)
+        return errno;
+    if (!own)
+        return 0;
+    if (getaddrinfo(own, NULL, &hints, &address) != 0)
+        return EADDRNOTAVAIL;
+    int result = bind(fd, address->ai_addr, address->ai_addrlen) == 0 ? 0 : errno;
+    freeaddrinfo(address);
+    return result;
+}
+
+/* Returns 0 or an errno value. */
+static int connect_one(Tunnel *tunnel, const struct addrinfo *address, int *descriptor)
+{
+    int fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0)
+        return errno;
+    int result = bind_own(tunnel, fd, address->ai_family);
+    gint64 deadline = g_get_monotonic_time() + (gint64)tunnel->patience * G_USEC_PER_SEC;
+    if (!tunnel_set_cancel(tunnel, fd)) {
+        result = ECANCELED;
+    } else if (!result && connect(fd, address->ai_addr, address->ai_addrlen) != 0) {
+        result = errno;
+        while (result == EINPROGRESS || result == EINTR) {
+            gint64 left = (deadline - g_get_monotonic_time()) / 1000;
+            struct pollfd wait = {.fd = fd, .events = POLLOUT};
+            int ready = left > 0 ? poll(&wait, 1, (int)left) : 0;
+            socklen_t size = sizeof result;
+            if (ready == 0)
+                result = ETIMEDOUT;
+            else if (ready > 0)
+                (void)getsockopt(fd, SOL_SOCKET, SO_ERROR, &result, &size);
+        }
+    }
+    if (tunnel_stopping(tunnel))
+        result = ECANCELED;
+    if (result) {
+        close(fd);
+        return result;
+    }
+    int on = 1;
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    *descriptor = fd;
+    return 0;
+}
+
+/* Returns the address to dial. The host key is still looked up under the host's name. */
+static const char *place_of(const Tunnel *tunnel)
+{
+    return tunnel->target->address ? tunnel->target->address : tunnel->host;
+}
+
+static void tell_unreached(const Tunnel *tunnel, int reason, GError **error)
+{
+    const char *name = tunnel->target->name;
+    if (reason == ECONNREFUSED)
+        wire_error_set(error, WIRE_ERROR_UNREACHABLE,
+                       "%s: %s port %d refuses the connection: is sshd running there, and on "
+                       "that port?",
+                       name, tunnel->host, tunnel->port);
+    else if (reason == ETIMEDOUT)
+        wire_error_set(error, WIRE_ERROR_UNREACHABLE,
+                       "%s: %s port %d did not answer within %d s: is the machine up, and does "
+                       "a firewall let SSH through?",
+                       name, tunnel->host, tunnel->port, tunnel->patience);
+    else if (reason != ECANCELED)
+        wire_error_set(error, WIRE_ERROR_UNREACHABLE, "%s: %s port %d can't be reached: %s",
+                       name, tunnel->host, tunnel->port, g_strerror(reason));
+}
+
+static int dial_tcp(Tunnel *tunnel, GError **error)
+{
+    const char *family = ssh_config_get(tunnel->config, "addressfamily");
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
+                             .ai_family = g_strcmp0(family, "inet") == 0    ? AF_INET
+                                          : g_strcmp0(family, "inet6") == 0 ? AF_INET6
+                                                                            : AF_UNSPEC};
+    struct addrinfo *addresses = NULL;
+    char service[16];
+    g_snprintf(service, sizeof service, "%d", tunnel->port);
+    int failure = getaddrinfo(place_of(tunnel), service, &hints, &addresses);
+    if (failure != 0)
+        return wire_fail_negative(
+            error, WIRE_ERROR_UNREACHABLE,
+            "%s: no address is known for the host %s (%s): check the name, or add a "
+            "Host entry to ~/.ssh/config",
+            tunnel->target->name, tunnel->host, gai_strerror(failure));
+    int attempts = ssh_config_number(tunnel->config, "connectionattempts", 1);
+    int descriptor = -1, reason = 0;
+    for (int i = 0; i < attempts && descriptor < 0 && reason != ECANCELED; i++) {
+        if (i > 0)
+            sit_out(tunnel, 1);
+        for (struct addrinfo *a = addresses; a && descriptor < 0 && reason != ECANCELED;
+             a = a->ai_next)
+            reason = connect_one(tunnel, a, &descriptor);
+    }
+    freeaddrinfo(addresses);
+    if (descriptor < 0)
+        tell_unreached(tunnel, reason, error);
+    return descriptor;
+}
+
+/* ---- jump hosts ---- */
+
+/* The jump hosts that a tunnel is connecting to. */
+static GMutex turns_mutex;
+static GCond turns_changed;
+static GHashTable *turns;
+
+/* Waits until no other tunnel is connecting to these jump hosts. Returns FALSE if this tunnel
+ * was closed. */
+static gboolean take_turn(Tunnel *tunnel, const char *jumps)
+{
+    g_mutex_lock(&turns_mutex);
+    if (!turns)
+        turns = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    while (g_hash_table_contains(turns, jumps) && !tunnel_stopping(tunnel))
+        (void)g_cond_wait_until(&turns_changed, &turns_mutex,
+                                g_get_monotonic_time() + (gint64)TURN_CHECK * 1000);
+    gboolean taken = !tunnel_stopping(tunnel);
+    if (taken)
+        g_hash_table_add(turns, g_strdup(jumps));
+    g_mutex_unlock(&turns_mutex);
+    return taken;
+}
+
+static void end_turn(const char *jumps)
+{
+    g_mutex_lock(&turns_mutex);
+    g_hash_table_remove(turns, jumps);
+    g_cond_broadcast(&turns_changed);
+    g_mutex_unlock(&turns_mutex);
+}
+
+/* Writes a configuration that enables connection sharing for jump hosts and then includes the
+ * user's. ssh passes it on to the ssh that it starts for a jump host's own jump host. */
+static char *make_jump_config(const Tunnel *tunnel)
+{
+    const char *directory = helper_directory();
+    g_autofree char *file =
+        tunnel->config_file ? g_canonicalize_filename(tunnel->config_file, NULL) : NULL;
+    g_autofree char *text = g_strdup_printf(
+        "ControlMaster auto\nControlPersist 10\nControlPath \"%s/%%C\"\nInclude \"%s\"%s\n"
+        "Host *\nConnectTimeout %d\nServerAliveInterval 5\n",
+        directory, file ? file : "~/.ssh/config", file ? "" : " /etc/ssh/ssh_config",
+        TUNNEL_CONNECT_TIMEOUT);
+    char *path = directory ? g_build_filename(directory, "config", NULL) : NULL;
+    if (path && g_file_set_contents(path, text, -1, NULL))
+        return path;
+    g_free(path);
+    return NULL;
+}
+
+/* Returns the ssh command that connects to the last of the jump hosts ("user@host:port,...")
+ * through the preceding ones. */
+static GPtrArray *jump_command(const char *config, const char *jumps)
+{
+    static const char *const common[] = {"-T",
+                                         "-a",
+                                         "-x",
+                                         "-o",
+                                         "ClearAllForwardings=yes",
+                                         "-o",
+                                         "RemoteCommand=none",
+                                         "-o",
+                                         "PermitLocalCommand=no"};
+    GPtrArray *words = g_ptr_array_new_with_free_func(g_free);
+    const char *last = strrchr(jumps, ',');
+    g_ptr_array_add(words, g_strdup("ssh"));
+    g_ptr_array_add(words, g_strdup("-F"));
+    g_ptr_array_add(words, g_strdup(config));
+    for (size_t i = 0; i < G_N_ELEMENTS(common); i++)
+        g_ptr_array_add(words, g_strdup(common[i]));
+    if (last) {
+        g_ptr_array_add(words, g_strdup("-J"));
+        g_ptr_array_add(words, g_strndup(jumps, (gsize)(last - jumps)));
+    }
+    const char *host = last ? last + 1 : jumps;
+    g_ptr_array_add(words, g_strconcat(strstr(host, "://") ? "" : "ssh://", host, NULL));
+    return words;
+}
+
+/* Inserts one or two arguments before the host in a jump_command() and returns its argv. */
+static const char *const *with_words(GPtrArray *command, const char *first, const char *second)
+{
+    guint at = 1;
+    g_ptr_array_insert(command, (gint)at++, g_strdup(first));
+    if (second)
+        g_ptr_array_insert(command, (gint)at, g_strdup(second));
+    g_ptr_array_add(command, NULL);
+    return (const char *const *)command->pdata;
+}
+
+/* Connects to the jump hosts in order, unless already connected. Only one tunnel does so at a
+ * time, so that only one prompts. */
+static gboolean open_jumps(Tunnel *tunnel, const char *config, const char *jumps, int depth,
+                           GError **error)
+{
+    const char *last = strrchr(jumps, ',');
+    g_autofree char *before = last ? g_strndup(jumps, (gsize)(last - jumps)) : NULL;
+    g_autofree char *what = g_strdup_printf("on the way there, %s", last ? last + 1 : jumps);
+    if (depth > JUMPS_MAX)
+        return wire_fail(
+            error, WIRE_ERROR_CONFIG,
+            "%s: more than %d jump hosts, or they go in circles: see ProxyJump of %s",
+            tunnel->target->name, JUMPS_MAX, jumps);
+    if (!before) {
+        g_autoptr(Target) target = target_parse(jumps, error);
+        g_autoptr(SshConfig) own =
+            target && target->host ? ssh_config_read(config, target, error) : NULL;
+        if (!own)
+            return FALSE;
+        before = ssh_config_expand(own, "proxyjump");
+    }
+    if (before && !open_jumps(tunnel, config, before, depth + 1, error))
+        return FALSE;
+    if (!take_turn(tunnel, jumps))
+        return FALSE;
+    g_autoptr(GPtrArray) check = jump_command(config, jumps);
+    g_autoptr(GPtrArray) begin = jump_command(config, jumps);
+    gboolean good = helper_run(tunnel, with_words(check, "-O", "check"), what, NULL) ||
+                    helper_run(tunnel, with_words(begin, "-fN", NULL), what, error);
+    end_turn(jumps);
+    return good;
+}
+
+static int dial_jumps(Tunnel *tunnel, const char *jumps, GError **error)
+{
+    g_autofree char *config = make_jump_config(tunnel);
+    if (!config)
+        return wire_fail_negative(error, WIRE_ERROR_STORAGE, "%s: %s can't be written to: %s",
+                                  tunnel->target->name, "/tmp", g_strerror(errno));
+    if (!open_jumps(tunnel, config, jumps, 1, error))
+        return -1;
+    g_autofree char *place = g_strdup_printf(
+        strchr(place_of(tunnel), ':') ? "[%s]:%d" : "%s:%d", place_of(tunnel), tunnel->port);
+    g_autofree char *what = g_strdup_printf("%s by way of %s", place, jumps);
+    g_autoptr(GPtrArray) command = jump_command(config, jumps);
+    return helper_open(tunnel, with_words(command, "-W", place), what, tunnel->patience,
+                       &tunnel->proxy, error);
+}
+
+/* The user's ProxyCommand runs in a shell, as ssh_config(5) specifies. */
+static int dial_command(Tunnel *tunnel, const char *text, GError **error)
+{
+    g_autofree char *command = g_strconcat("exec ", text, NULL);
+    const char *shell = g_getenv("SHELL");
+    const char *const arguments[] = {shell && *shell ? shell : "/bin/sh", "-c", command, NULL};
+    return helper_open(tunnel, arguments, "the ProxyCommand",
+                       ssh_config_number(tunnel->config, "connecttimeout", 0), &tunnel->proxy,
+                       error);
+}
+
+int tunnel_dial(Tunnel *tunnel, GError **error)
+{
+    g_autofree char *jumps = ssh_config_expand(tunnel->config, "proxyjump");
+    g_autofree char *command = ssh_config_expand(tunnel->config, "proxycommand");
+    const Target *target = tunnel->target;
+    if (tunnel->via)
+        return tunnel_open_host(tunnel->via, target->host, target->port ? target->port : 22,
+                                NULL);
+    if (jumps)
+        return dial_jumps(tunnel, jumps, error);
+    return command ? dial_command(tunnel, command, error) : dial_tcp(tunnel, error);
+}

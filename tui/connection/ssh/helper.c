@@ -1,0 +1,336 @@
+#include "tui/connection/ssh/helper.h"
+#include "tui/connection/connection.h"
+
+#include "backend/base/error.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glib/gstdio.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/pidfd.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define SOCKET_VARIABLE "GANTRY_ASK"
+
+enum {
+    QUESTION_MAX = 8192,
+    LABEL_MAX = 40,
+    DIRECTORY_MAX = 40 /* a control socket's path has 107 bytes */
+};
+
+typedef struct {
+    Tunnel *tunnel;
+    const char *what;
+    GPid pid;
+    int process;  /* pidfd: signals its exit */
+    int stream;   /* to its stdin and stdout, or -1 */
+    int words;    /* memory file that captures its stderr */
+    int listener; /* socket for its prompts */
+    char *path;   /* of the listener */
+    char *asked;  /* the last prompt */
+    gboolean cancelled;
+} Helper;
+
+/* ---- the directory ---- */
+
+static GMutex directory_mutex;
+static char *directory;
+
+const char *helper_directory(void)
+{
+    g_mutex_lock(&directory_mutex);
+    if (!directory) {
+        const char *base = g_getenv("XDG_RUNTIME_DIR");
+        base = base && strlen(base) < DIRECTORY_MAX && access(base, W_OK) == 0 ? base : "/tmp";
+        char *name = g_build_filename(base, "gantry-XXXXXX", NULL);
+        directory = g_mkdtemp(name);
+        if (!directory)
+            g_free(name);
+    }
+    g_mutex_unlock(&directory_mutex);
+    return directory;
+}
+
+/* Removes the remaining files: the configuration, and the control sockets of jump host
+ * connections, which are told to exit. */
+void helper_finish(void)
+{
+    g_autoptr(GDir) entries = directory ? g_dir_open(directory, 0, NULL) : NULL;
+    for (const char *name; entries && (name = g_dir_read_name(entries));) {
+        g_autofree char *path = g_build_filename(directory, name, NULL);
+        const char *const end[] = {"ssh", "-F", "/dev/null", "-O", "exit",
+                                   "-S",  path, "-",         NULL};
+        struct stat status;
+        if (lstat(path, &status) == 0 && S_ISSOCK(status.st_mode))
+            (void)g_spawn_sync(NULL, (char **)(gintptr)end, NULL,
+                               G_SPAWN_SEARCH_PATH | G_SPAWN_STDOUT_TO_DEV_NULL |
+                                   G_SPAWN_STDERR_TO_DEV_NULL,
+                               NULL, NULL, NULL, NULL, NULL, NULL);
+        (void)g_unlink(path);
+    }
+    if (directory)
+        (void)g_rmdir(directory);
+    g_clear_pointer(&directory, g_free);
+}
+
+/* ---- prompts: the askpass program ---- */
+
+static gboolean set_address(struct sockaddr_un *address, const char *path)
+{
+    *address = (struct sockaddr_un){.sun_family = AF_UNIX};
+    return g_strlcpy(address->sun_path, path, sizeof address->sun_path) <
+           sizeof address->sun_path;
+}
+
+/* Forwards the prompt to the waiting gantry, and its answer to ssh. */
+gboolean connection_is_question(int argc, char *const *argv, int *status)
+{
+    const char *path = g_getenv(SOCKET_VARIABLE);
+    struct sockaddr_un address;
+    if (!path || argc != 2)
+        return FALSE;
+    *status = 1;
+    int descriptor = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (!set_address(&address, path) ||
+        connect(descriptor, (const struct sockaddr *)&address, sizeof address) != 0 ||
+        write(descriptor, argv[1], strlen(argv[1])) < 0 || shutdown(descriptor, SHUT_WR) != 0)
+        return TRUE;
+    char answer[QUESTION_MAX];
+    ssize_t got = read(descriptor, answer, sizeof answer);
+    if (got > 0 && fwrite(answer, 1, (size_t)got, stdout) == (size_t)got)
+        *status = 0;
+    explicit_bzero(answer, sizeof answer);
+    return TRUE;
+}
+
+/* ---- prompts: asking the user ---- */
+
+/* Converts ssh's prompt. Its last line becomes the field's label, unless it is too long for
+ * that. */
+static Prompt *make_prompt(const Helper *helper, char *text)
+{
+    gboolean again = g_strcmp0(helper->asked, text) == 0;
+    g_strchomp(text);
+    char *last = strrchr(text, '\n');
+    gboolean host_key = strstr(last ? last : text, "yes/no") != NULL;
+    const char *label = host_key ? "yes, no or the fingerprint" : "Answer";
+    if (strlen(last ? last + 1 : text) <= LABEL_MAX) {
+        label = last ? last + 1 : text;
+        if (last)
+            *last = '\0';
+    }
+    const char *above = label == text ? "" : text;
+    g_autofree char *title =
+        g_strdup_printf("%s: %s on the way there", helper->tunnel->target->name,
+                        host_key ? "unknown host key" : "a question");
+    g_autofree char *instruction = g_strconcat(again ? "That was not it; once more." : "",
+                                               again && *above ? "\n" : "", above, NULL);
+    Prompt *prompt =
+        prompt_new(host_key ? PROMPT_HOST_KEY : PROMPT_QUESTIONS, title, instruction);
+    prompt_add(prompt, label, host_key);
+    return prompt;
+}
+
+static void take_question(Helper *helper)
+{
+    int descriptor = accept4(helper->listener, NULL, NULL, SOCK_CLOEXEC);
+    char text[QUESTION_MAX];
+    gsize length = 0;
+    for (ssize_t got = 1; descriptor >= 0 && got > 0 && length < sizeof text - 1;) {
+        got = read(descriptor, text + length, sizeof text - 1 - length);
+        length += got > 0 ? (gsize)got : 0;
+    }
+    text[length] = '\0';
+    g_autofree char *question = g_strdup(text);
+    char **answers = length ? tunnel_ask(helper->tunnel, make_prompt(helper, text)) : NULL;
+    g_free(helper->asked);
+    helper->asked = g_steal_pointer(&question);
+    helper->cancelled |= !answers && !helper->tunnel->unattended;
+    if (answers) {
+        (void)!write(descriptor, answers[0], strlen(answers[0]));
+        (void)!write(descriptor, "\n", 1);
+    }
+    prompt_answers_free(answers);
+    if (descriptor >= 0)
+        close(descriptor);
+}
+
+/* ---- running ---- */
+
+static int listen_for_questions(Helper *helper)
+{
+    static gint count;
+    struct sockaddr_un address;
+    if (!helper_directory())
+        return -1;
+    helper->path = g_strdup_printf("%s/ask%d", directory, g_atomic_int_add(&count, 1));
+    int descriptor = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (set_address(&address, helper->path) &&
+        bind(descriptor, (const struct sockaddr *)&address, sizeof address) == 0 &&
+        listen(descriptor, 4) == 0)
+        return descriptor;
+    close(descriptor);
+    return -1;
+}
+
+static gboolean start(Helper *helper, const char *const *arguments, int stream, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autofree char *self = g_strdup_printf("/proc/%d/exe", getpid());
+    helper->listener = listen_for_questions(helper);
+    /* Sealed against growth, so that excess output is harmlessly dropped. */
+    helper->words = memfd_create("words", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+    if (ftruncate(helper->words, HELPER_WORDS_MAX) == 0)
+        (void)fcntl(helper->words, F_ADD_SEALS, F_SEAL_GROW);
+    char **environment = g_get_environ();
+    environment = g_environ_setenv(environment, "SSH_ASKPASS", self, TRUE);
+    environment = g_environ_setenv(environment, "SSH_ASKPASS_REQUIRE", "force", TRUE);
+    environment =
+        g_environ_setenv(environment, SOCKET_VARIABLE, helper->path ? helper->path : "", TRUE);
+    GSpawnFlags flags = G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD;
+    gboolean started =
+        g_spawn_async_with_fds(NULL, (char **)(gintptr)arguments, environment,
+                               flags | (stream < 0 ? G_SPAWN_STDOUT_TO_DEV_NULL : 0), NULL,
+                               NULL, &helper->pid, stream, stream, helper->words, &failure);
+    g_strfreev(environment);
+    if (!started)
+        wire_error_set(error, WIRE_ERROR_UNREACHABLE, "%s: %s can't be run: %s",
+                       helper->tunnel->target->name, helper->what, failure->message);
+    else
+        helper->process = pidfd_open(helper->pid, 0);
+    return started;
+}
+
+typedef enum { HELPER_SPEAKS, HELPER_ENDED, HELPER_LATE, HELPER_STOPPED } HelperEvent;
+
+/* Serves the program's prompts until it writes to stdout, exits or times out, or the tunnel is
+ * closed. */
+static HelperEvent attend(Helper *helper, int limit)
+{
+    for (;;) {
+        struct pollfd set[] = {{.fd = helper->stream, .events = POLLIN},
+                               {.fd = helper->process, .events = POLLIN},
+                               {.fd = helper->listener, .events = POLLIN},
+                               {.fd = helper->tunnel->wake, .events = POLLIN}};
+        char byte;
+        int ready = poll(set, G_N_ELEMENTS(set), limit ? limit * 1000 : -1);
+        if (tunnel_stopping(helper->tunnel))
+            return HELPER_STOPPED;
+        if (ready == 0)
+            return HELPER_LATE;
+        if (set[0].revents && recv(helper->stream, &byte, 1, MSG_PEEK) > 0)
+            return HELPER_SPEAKS;
+        if (set[1].revents)
+            return HELPER_ENDED;
+        if (set[2].revents)
+            take_question(helper);
+        else if (set[0].revents)
+            helper->stream = -1; /* it closed its stdout, and is about to end */
+    }
+}
+
+/* Sets the error from the program's stderr or exit status. */
+static void tell_failure(const Helper *helper, int status, GError **error)
+{
+    static const char *const refusals[] = {"Permission denied", "Host key verification failed",
+                                           "Too many authentication failures", NULL};
+    char words[HELPER_WORDS_MAX + 1] = "";
+    (void)!pread(helper->words, words, HELPER_WORDS_MAX, 0);
+    g_autofree char *said = g_utf8_make_valid(g_strstrip(words), -1);
+    WireErrorCode code = WIRE_ERROR_UNREACHABLE;
+    for (const char *const *refusal = refusals; *refusal; refusal++)
+        if (strstr(said, *refusal))
+            code = WIRE_ERROR_AUTH;
+    if (helper->cancelled)
+        code = WIRE_ERROR_CANCELLED;
+    if (*said)
+        wire_error_set(error, code, "%s: %s: %s", helper->tunnel->target->name, helper->what,
+                       said);
+    else
+        wire_error_set(error, code, "%s: %s ended with status %d", helper->tunnel->target->name,
+                       helper->what, WIFEXITED(status) ? WEXITSTATUS(status) : -1);
+}
+
+static void clear(Helper *helper)
+{
+    for (int *descriptor = (int[]){helper->process, helper->words, helper->listener, -2};
+         *descriptor != -2; descriptor++)
+        if (*descriptor >= 0)
+            close(*descriptor);
+    if (helper->path)
+        (void)g_unlink(helper->path);
+    g_free(helper->path);
+    g_free(helper->asked);
+}
+
+/* Waits for the process to exit and returns its status. */
+static int reap(GPid pid)
+{
+    int status = 0;
+    while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
+        ;
+    return status;
+}
+
+int helper_open(Tunnel *tunnel, const char *const *arguments, const char *what, int limit,
+                GPid *pid, GError **error)
+{
+    Helper helper = {
+        .tunnel = tunnel, .what = what, .process = -1, .words = -1, .listener = -1};
+    int pair[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0) {
+        wire_error_set(error, WIRE_ERROR_FAILED, "%s: socketpair: %s", tunnel->target->name,
+                       g_strerror(errno));
+        return -1;
+    }
+    helper.stream = pair[0];
+    gboolean started = start(&helper, arguments, pair[1], error);
+    close(pair[1]);
+    HelperEvent event = started ? attend(&helper, limit) : HELPER_STOPPED;
+    if (event == HELPER_SPEAKS) {
+        *pid = helper.pid;
+    } else {
+        close(pair[0]);
+        if (started && event != HELPER_ENDED)
+            (void)kill(helper.pid, SIGTERM);
+        int status = started ? reap(helper.pid) : 0;
+        if (event == HELPER_ENDED)
+            tell_failure(&helper, status, error);
+        else if (event == HELPER_LATE)
+            wire_error_set(error, WIRE_ERROR_UNREACHABLE,
+                           "%s: %s: nobody answered within %d s: is the machine up?",
+                           tunnel->target->name, what, limit);
+    }
+    clear(&helper);
+    return event == HELPER_SPEAKS ? pair[0] : -1;
+}
+
+gboolean helper_run(Tunnel *tunnel, const char *const *arguments, const char *what,
+                    GError **error)
+{
+    Helper helper = {.tunnel = tunnel,
+                     .what = what,
+                     .process = -1,
+                     .stream = -1,
+                     .words = -1,
+                     .listener = -1};
+    gboolean good = start(&helper, arguments, -1, error);
+    if (good) {
+        HelperEvent event = attend(&helper, 0);
+        if (event == HELPER_STOPPED)
+            (void)kill(helper.pid, SIGTERM);
+        int status = reap(helper.pid);
+        good = event == HELPER_ENDED && status == 0;
+        if (event == HELPER_ENDED && !good)
+            tell_failure(&helper, status, error);
+    }
+    clear(&helper);
+    return good;
+}

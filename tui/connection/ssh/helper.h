@@ -1,0 +1,30 @@
+/* ssh/helper - runs the programs that help to make a connection: ssh itself, or a
+ * ProxyCommand.
+ *
+ * Their prompts are forwarded to this process: ssh runs the SSH_ASKPASS program, which is
+ * gantry again, and that passes the prompt to the waiting gantry over a socket in a directory
+ * private to the user. Their stderr is captured, up to HELPER_WORDS_MAX.
+ *
+ * Runs in a tunnel's thread and may block it. Closing the tunnel ends the wait. */
+#pragma once
+
+#include "tui/connection/ssh/tunnel_private.h"
+
+#define HELPER_WORDS_MAX 16384
+
+/* Starts a program, waits for its first byte on stdout (an SSH server speaks first), and
+ * returns a stream to its stdin and stdout. The program keeps running; the caller must
+ * terminate and reap *pid. Returns -1, with the program's stderr as the error, if it exits
+ * first or is silent for `limit` seconds (0: no limit). what: a name for messages, e.g. "the
+ * ProxyCommand". */
+int helper_open(Tunnel *tunnel, const char *const *arguments, const char *what, int limit,
+                GPid *pid, GError **error);
+/* Runs a program to completion. If it fails, returns FALSE with its stderr as the error. */
+gboolean helper_run(Tunnel *tunnel, const char *const *arguments, const char *what,
+                    GError **error);
+
+/* Returns this process's socket directory, created on first use, or NULL if it cannot be
+ * created. */
+const char *helper_directory(void);
+/* Cleans up at exit. */
+void helper_finish(void);

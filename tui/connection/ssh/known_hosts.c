@@ -1,0 +1,215 @@
+#include "tui/connection/ssh/known_hosts.h"
+
+#include "backend/base/error.h"
+#include "backend/base/io.h"
+#include "tui/connection/ssh/host_certificate.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glib/gstdio.h>
+#include <libssh/libssh.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { FILE_MAX = 16 << 20 };
+
+static void known_key_free(gpointer data)
+{
+    KnownKey *known = data;
+    g_free(known->marker);
+    g_free(known->type);
+    g_free(known->key);
+    g_free(known->place);
+    g_free(known);
+}
+
+GPtrArray *known_hosts_new(void)
+{
+    return g_ptr_array_new_with_free_func(known_key_free);
+}
+
+static GStrv split_words(const char *line)
+{
+    return g_regex_split_simple("\\s+", line + strspn(line, " \t\r"), G_REGEX_RAW, 0);
+}
+
+/* "[marker] names type key [comment]", after "# Host NAME found: line NUMBER [what]". */
+static void take_line(GPtrArray *keys, const char *line, const char *file, const char *number)
+{
+    g_auto(GStrv) words = split_words(line);
+    guint first = words[0] && words[0][0] == '@' ? 1 : 0;
+    if (g_strv_length(words) < first + 3)
+        return;
+    KnownKey *known = g_new0(KnownKey, 1);
+    known->marker = first ? g_strdup(words[0]) : NULL;
+    known->type = g_strdup(words[first + 1]);
+    /* Revoking a certificate here revokes its key. */
+    if (g_strcmp0(known->marker, KNOWN_MARK_REVOKED) == 0)
+        known->key = host_certificate_plain_key(known->type, words[first + 2]);
+    if (!known->key)
+        known->key = g_strdup(words[first + 2]);
+    known->place = g_strdup_printf("%s:%s", file, number);
+    g_ptr_array_add(keys, known);
+}
+
+/* The fallback for when ssh-keygen is missing. */
+static void read_plainly(GPtrArray *keys, const char *file, const char *host)
+{
+    g_autofree char *text = NULL;
+    gsize length;
+    if (!g_file_get_contents(file, &text, &length, NULL) || length > FILE_MAX)
+        return;
+    g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
+    for (guint i = 0; lines[i]; i++) {
+        struct ssh_knownhosts_entry *entry = NULL;
+        const char *names = lines[i][0] == '@' ? strchr(lines[i], ' ') : lines[i];
+        g_autofree char *number = g_strdup_printf("%u", i + 1);
+        while (names && *names == ' ')
+            names++;
+        if (!names || !*names || ssh_known_hosts_parse_line(host, names, &entry) != SSH_OK)
+            continue;
+        ssh_knownhosts_entry_free(entry);
+        take_line(keys, lines[i], file, number);
+    }
+}
+
+char *keygen_run(const char *const *argv, const char *text)
+{
+    g_autofree char *path = NULL, *output = NULL;
+    int file = g_file_open_tmp("gantry-key-XXXXXX", &path, NULL), status = -1;
+    if (file < 0)
+        return NULL;
+    g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+    for (; *argv; argv++)
+        g_strv_builder_add(builder, g_str_equal(*argv, KEYGEN_INPUT) ? path : *argv);
+    g_auto(GStrv) command = g_strv_builder_end(builder);
+    gboolean ran =
+        io_write_text(file, text) && io_write_text(file, "\n") &&
+        g_spawn_sync(NULL, command, NULL, G_SPAWN_SEARCH_PATH | G_SPAWN_STDERR_TO_DEV_NULL,
+                     NULL, NULL, &output, NULL, &status, NULL);
+    close(file);
+    (void)g_unlink(path);
+    return ran && status == 0 ? g_steal_pointer(&output) : NULL;
+}
+
+/* Parses the output of ssh-keygen -F. */
+static void take_found(GPtrArray *keys, const char *output, const char *file)
+{
+    g_auto(GStrv) lines = g_strsplit(output, "\n", -1);
+    g_autofree char *number = g_strdup("?");
+    for (char **line = lines; *line; line++) {
+        const char *found = g_str_has_prefix(*line, "# Host ") ? strstr(*line, " line ") : NULL;
+        if (found) {
+            g_free(number);
+            found += strlen(" line ");
+            number = g_strndup(found, strspn(found, "0123456789"));
+        } else {
+            take_line(keys, *line, file, number);
+        }
+    }
+}
+
+void known_hosts_find(GPtrArray *keys, const char *file, const char *host)
+{
+    const char *arguments[] = {"ssh-keygen", "-F", host, "-f", file, NULL};
+    g_autofree char *output = NULL;
+    if (access(file, R_OK) != 0)
+        return;
+    if (g_spawn_sync(NULL, (char **)(gintptr)arguments, NULL,
+                     G_SPAWN_SEARCH_PATH | G_SPAWN_STDERR_TO_DEV_NULL, NULL, NULL, &output,
+                     NULL, NULL, NULL))
+        take_found(keys, output, file);
+    else
+        read_plainly(keys, file, host);
+}
+
+void known_hosts_find_in(GPtrArray *keys, const char *text, const char *source,
+                         const char *host)
+{
+    const char *const find[] = {"ssh-keygen", "-F", host, "-f", KEYGEN_INPUT, NULL};
+    g_autofree char *output = keygen_run(find, text);
+    take_found(keys, output ? output : "", source);
+}
+
+const KnownKey *known_hosts_search(const GPtrArray *keys, const char *marker, const char *type,
+                                   const char *key)
+{
+    for (guint i = 0; i < keys->len; i++) {
+        const KnownKey *known = keys->pdata[i];
+        if (g_strcmp0(known->marker, marker) == 0 &&
+            (!type || g_str_equal(known->type, type)) && (!key || g_str_equal(known->key, key)))
+            return known;
+    }
+    return NULL;
+}
+
+/* Returns NULL if the line is neither a key nor a certificate. */
+static char *plain_key_of(const char *line)
+{
+    g_auto(GStrv) words = split_words(line);
+    return words[0] && words[1] ? host_certificate_plain_key(words[0], words[1]) : NULL;
+}
+
+static gboolean is_revoked_by_list(const char *text, const char *line)
+{
+    g_autofree char *key = plain_key_of(line);
+    g_auto(GStrv) entries = g_strsplit(text, "\n", -1);
+    for (char **entry = entries; *entry; entry++) {
+        if (!*g_strstrip(*entry) || **entry == '#')
+            continue;
+        g_autofree char *revoked = plain_key_of(*entry);
+        if (!revoked || g_strcmp0(revoked, key) == 0)
+            return TRUE;
+    }
+    return FALSE;
+}
+
+gboolean known_hosts_is_revoked_by(const char *file, const char *line)
+{
+    const char *const query[] = {"ssh-keygen", "-Q", "-f", file, KEYGEN_INPUT, NULL};
+    g_autofree char *text = NULL;
+    if (!g_file_get_contents(file, &text, NULL, NULL))
+        return TRUE;
+    if (!g_str_has_prefix(text, "SSHKRL\n"))
+        return is_revoked_by_list(text, line);
+    g_autofree char *good = keygen_run(query, line);
+    return good == NULL;
+}
+
+/* "|1|salt|HMAC-SHA1 of the name", as ssh-keygen -H writes it. */
+static char *hash_name(const char *host)
+{
+    guchar salt[20], digest[20];
+    gsize length = sizeof digest;
+    for (size_t i = 0; i < sizeof salt; i++)
+        salt[i] = (guchar)g_random_int_range(0, 256);
+    g_autoptr(GHmac) hmac = g_hmac_new(G_CHECKSUM_SHA1, salt, sizeof salt);
+    g_hmac_update(hmac, (const guchar *)host, -1);
+    g_hmac_get_digest(hmac, digest, &length);
+    g_autofree char *first = g_base64_encode(salt, sizeof salt);
+    g_autofree char *second = g_base64_encode(digest, length);
+    return g_strdup_printf("|1|%s|%s", first, second);
+}
+
+gboolean known_hosts_add(const char *file, const char *host, gboolean hashed, const char *type,
+                         const char *key, GError **error)
+{
+    g_autofree char *directory = g_path_get_dirname(file);
+    g_autofree char *name = hashed ? hash_name(host) : g_strdup(host);
+    g_autofree char *line = g_strdup_printf("%s %s %s\n", name, type, key);
+    (void)g_mkdir_with_parents(directory, 0700);
+    int descriptor = open(file, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
+    /* An edited file may lack its final newline. */
+    char last = '\n';
+    gboolean good = descriptor >= 0;
+    off_t end = good ? lseek(descriptor, 0, SEEK_END) : 0;
+    if (end > 0 && pread(descriptor, &last, 1, end - 1) == 1 && last != '\n')
+        good = write(descriptor, "\n", 1) == 1;
+    good = good && write(descriptor, line, strlen(line)) == (ssize_t)strlen(line);
+    if (!good)
+        wire_error_set(error, WIRE_ERROR_STORAGE, "the host key can't be written to %s: %s",
+                       file, g_strerror(errno));
+    if (descriptor >= 0)
+        close(descriptor);
+    return good;
+}

@@ -1,0 +1,308 @@
+#include "tui/connection/ssh/ssh_config.h"
+
+#include "backend/base/error.h"
+
+#include <pwd.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+struct SshConfig {
+    GHashTable *values; /* keyword -> GPtrArray of char * */
+    gboolean real;
+};
+
+static gboolean check_tokens(const SshConfig *config, const Target *target, GError **error);
+
+/* Like ssh, takes the home directory from the password database, not from $HOME. user: "" is
+ * the current user. */
+static char *home_directory(const char *user)
+{
+    struct passwd entry, *found = NULL;
+    char buffer[4096];
+    (void)(*user ? getpwnam_r(user, &entry, buffer, sizeof buffer, &found)
+                 : getpwuid_r(getuid(), &entry, buffer, sizeof buffer, &found));
+    return g_strdup(found ? found->pw_dir : g_get_home_dir());
+}
+
+static void take_lines(SshConfig *config, const char *text)
+{
+    g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
+    for (char **line = lines; *line; line++) {
+        char *value = strchr(*line, ' ');
+        if (!value)
+            continue;
+        *value++ = '\0';
+        g_autofree char *keyword = g_ascii_strdown(*line, -1);
+        GPtrArray *values = g_hash_table_lookup(config->values, keyword);
+        if (!values) {
+            values = g_ptr_array_new_with_free_func(g_free);
+            g_hash_table_insert(config->values, g_steal_pointer(&keyword), values);
+        }
+        g_ptr_array_add(values, g_strdup(value));
+    }
+}
+
+/* Applies the defaults of ssh_config(5) for a host without configuration. */
+static void take_defaults(SshConfig *config, const Target *target)
+{
+    g_autofree char *text = g_strdup_printf(
+        "host %s\nhostname %s\nuser %s\nport %d\nidentityfile ~/.ssh/id_rsa\n"
+        "identityfile ~/.ssh/id_ecdsa\nidentityfile ~/.ssh/id_ed25519\n"
+        "userknownhostsfile ~/.ssh/known_hosts\nglobalknownhostsfile /etc/ssh/ssh_known_hosts\n"
+        "pubkeyauthentication yes\npasswordauthentication yes\nkbdinteractiveauthentication "
+        "yes\n"
+        "stricthostkeychecking ask\n",
+        target->host, target->host, target->user ? target->user : g_get_user_name(),
+        target->port ? target->port : 22);
+    take_lines(config, text);
+}
+
+SshConfig *ssh_config_read(const char *file, const Target *target, GError **error)
+{
+    g_autoptr(SshConfig) config = g_new0(SshConfig, 1);
+    config->values = g_hash_table_new_full(g_str_hash, g_str_equal, g_free,
+                                           (GDestroyNotify)g_ptr_array_unref);
+    g_autoptr(GPtrArray) words = g_ptr_array_new();
+    g_autofree char *port = g_strdup_printf("%d", target->port);
+    g_ptr_array_add(words, (gpointer) "ssh");
+    g_ptr_array_add(words, (gpointer) "-TG");
+    const struct {
+        const char *option, *value;
+    } options[] = {{"-F", file},
+                   /* %C depends on ssh's version, so let ssh expand it. */
+                   {"-o", "ControlPath=%C"},
+                   {"-l", target->user},
+                   {"-p", target->port ? port : NULL},
+                   {"--", target->host}};
+    for (size_t i = 0; i < G_N_ELEMENTS(options); i++) {
+        if (!options[i].value)
+            continue;
+        g_ptr_array_add(words, (gpointer)options[i].option);
+        g_ptr_array_add(words, (gpointer)options[i].value);
+    }
+    g_ptr_array_add(words, NULL);
+    g_autofree char *output = NULL, *complaint = NULL;
+    g_autoptr(GError) failure = NULL;
+    int status;
+    config->real = g_spawn_sync(NULL, (char **)words->pdata, NULL, G_SPAWN_SEARCH_PATH, NULL,
+                                NULL, &output, &complaint, &status, &failure);
+    if (!config->real) {
+        take_defaults(config, target);
+        return g_steal_pointer(&config);
+    }
+    if (status != 0) {
+        g_autofree char *said = g_utf8_make_valid(g_strstrip(complaint), -1);
+        return wire_fail_null(error, WIRE_ERROR_CONFIG, "%s: ssh refuses its configuration: %s",
+                              target->name, said);
+    }
+    take_lines(config, output);
+    return check_tokens(config, target, error) ? g_steal_pointer(&config) : NULL;
+}
+
+void ssh_config_free(SshConfig *config)
+{
+    if (!config)
+        return;
+    g_hash_table_unref(config->values);
+    g_free(config);
+}
+
+gboolean ssh_config_is_real(const SshConfig *config)
+{
+    return config->real;
+}
+
+const char *ssh_config_get(const SshConfig *config, const char *keyword)
+{
+    const GPtrArray *values = g_hash_table_lookup(config->values, keyword);
+    return values && !g_str_equal(values->pdata[0], "none") ? values->pdata[0] : NULL;
+}
+
+gboolean ssh_config_is_on(const SshConfig *config, const char *keyword)
+{
+    const char *value = ssh_config_get(config, keyword);
+    return value && !g_str_equal(value, "no") && !g_str_equal(value, "false");
+}
+
+gboolean ssh_config_is_none(const SshConfig *config, const char *keyword)
+{
+    return g_hash_table_contains(config->values, keyword) && !ssh_config_get(config, keyword);
+}
+
+int ssh_config_number(const SshConfig *config, const char *keyword, int otherwise)
+{
+    const char *value = ssh_config_get(config, keyword);
+    guint64 number;
+    return value && g_ascii_string_to_unsigned(value, 10, 1, G_MAXINT, &number, NULL)
+               ? (int)number
+               : otherwise;
+}
+
+/* ---- tokens ---- */
+
+/* The keywords that `ssh -G` leaves unexpanded, and the tokens each accepts; $ means
+ * ${NAME}. */
+static const struct {
+    const char *keyword, *tokens;
+} expanded[] = {
+    {"proxycommand", "%hknpr"},
+    {"proxyjump", "%hknpr"},
+    {"identityfile", "%$CdhijkLlnpru"},
+    {"certificatefile", "%$CdhijkLlnpru"},
+    {"knownhostscommand", "%$CdhijkLlnpruHItKf"},
+};
+
+static const char *tokens_of(const char *keyword)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(expanded); i++)
+        if (g_str_equal(expanded[i].keyword, keyword))
+            return expanded[i].tokens;
+    return "";
+}
+
+/* Returns the last jump host, without its user and port. */
+static char *jump_host(const SshConfig *config)
+{
+    const char *jumps = ssh_config_get(config, "proxyjump");
+    const char *comma = jumps ? strrchr(jumps, ',') : NULL;
+    g_autoptr(Target) last = jumps ? target_parse(comma ? comma + 1 : jumps, NULL) : NULL;
+    return g_strdup(last ? last->host : NULL);
+}
+
+/* A NULL result expands to the empty string. */
+static char *token_value(const SshConfig *config, char token, const SshHostQuery *query)
+{
+    const char *alias = ssh_config_get(config, "hostkeyalias"), *machine = g_get_host_name();
+    const struct {
+        char token;
+        const char *value;
+    } values[] = {{'%', "%"},
+                  {'C', ssh_config_get(config, "controlpath")},
+                  {'h', ssh_config_get(config, "hostname")},
+                  {'k', alias ? alias : ssh_config_get(config, "host")},
+                  {'l', machine},
+                  {'n', ssh_config_get(config, "host")},
+                  {'p', ssh_config_get(config, "port")},
+                  {'r', ssh_config_get(config, "user")},
+                  {'u', g_get_user_name()},
+                  {'H', query->name},
+                  {'I', query->reason},
+                  {'t', query->type},
+                  {'K', query->key},
+                  {'f', query->fingerprint}};
+    for (size_t i = 0; i < G_N_ELEMENTS(values); i++)
+        if (values[i].token == token)
+            return g_strdup(values[i].value);
+    switch (token) {
+    case 'd':
+        return home_directory("");
+    case 'i':
+        return g_strdup_printf("%u", getuid());
+    case 'L':
+        return g_strndup(machine, strcspn(machine, "."));
+    default:
+        return jump_host(config);
+    }
+}
+
+/* Expands in a single pass: substituted text is not rescanned. query may be NULL. */
+static char *expand(const SshConfig *config, const char *keyword, const char *text,
+                    const SshHostQuery *query, GError **error)
+{
+    static const SshHostQuery none;
+    const char *tokens = tokens_of(keyword);
+    g_autoptr(GString) out = g_string_new(NULL);
+    for (const char *c = text; *c; c++) {
+        if (*c == '%' && *tokens) {
+            if (!*++c || *c == '$' || !strchr(tokens, *c))
+                return wire_fail_null(error, WIRE_ERROR_CONFIG, "%s has no token %%%.1s",
+                                      keyword, c);
+            g_autofree char *value = token_value(config, *c, query ? query : &none);
+            g_string_append(out, value ? value : "");
+        } else if (g_str_has_prefix(c, "${") && strchr(tokens, '$')) {
+            g_autofree char *name = g_strndup(c + 2, strcspn(c + 2, "}"));
+            const char *value = g_getenv(name);
+            c += 2 + strlen(name);
+            if (!*c || !value)
+                return wire_fail_null(error, WIRE_ERROR_CONFIG,
+                                      "%s names the variable %s, which is not set", keyword,
+                                      name);
+            g_string_append(out, value);
+        } else {
+            g_string_append_c(out, *c);
+        }
+    }
+    return g_string_free(g_steal_pointer(&out), FALSE);
+}
+
+static gboolean check_tokens(const SshConfig *config, const Target *target, GError **error)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(expanded); i++) {
+        const GPtrArray *values = g_hash_table_lookup(config->values, expanded[i].keyword);
+        for (guint j = 0; values && j < values->len; j++) {
+            g_autofree char *text =
+                expand(config, expanded[i].keyword, values->pdata[j], NULL, error);
+            if (!text)
+                return wire_fail_prefix(error,
+                                        "%s: ssh's configuration is wrong: ", target->name);
+        }
+    }
+    return TRUE;
+}
+
+char *ssh_config_expand(const SshConfig *config, const char *keyword)
+{
+    const char *text = ssh_config_get(config, keyword);
+    return text ? expand(config, keyword, text, NULL, NULL) : NULL;
+}
+
+char **ssh_config_known_hosts_command(const SshConfig *config, const SshHostQuery *query)
+{
+    const char *text = ssh_config_get(config, "knownhostscommand");
+    char **argv = NULL;
+    if (!text || !g_shell_parse_argv(text, NULL, &argv, NULL))
+        return NULL;
+    for (char **word = argv + 1; *word; word++) {
+        g_autofree char *raw = *word;
+        char *value = expand(config, "knownhostscommand", raw, query, NULL);
+        *word = value ? value : g_steal_pointer(&raw);
+    }
+    return argv;
+}
+
+/* Also expands a leading ~/ or ~USER/. */
+static char *expand_path(const SshConfig *config, const char *keyword, const char *text)
+{
+    size_t tilde = *text == '~' ? strcspn(text, "/") : 0;
+    g_autofree char *user = tilde ? g_strndup(text + 1, tilde - 1) : NULL;
+    g_autofree char *home = user ? home_directory(user) : g_strdup("");
+    g_autofree char *rest = expand(config, keyword, text + tilde, NULL, NULL);
+    return g_strconcat(home, rest, NULL);
+}
+
+/* `ssh -G` prints a line's files without quotes, so split at " /" and " ~". */
+static void add_files(const SshConfig *config, const char *keyword, const char *line,
+                      GPtrArray *paths)
+{
+    for (const char *begin = line, *c = line;; c++) {
+        if (*c && !(*c == ' ' && (c[1] == '/' || c[1] == '~')))
+            continue;
+        g_autofree char *one = g_strndup(begin, (gsize)(c - begin));
+        if (!g_str_equal(one, "none"))
+            g_ptr_array_add(paths, expand_path(config, keyword, one));
+        if (!*c)
+            return;
+        begin = c + 1;
+    }
+}
+
+char **ssh_config_paths(const SshConfig *config, const char *keyword)
+{
+    GPtrArray *paths = g_ptr_array_new();
+    const GPtrArray *values = g_hash_table_lookup(config->values, keyword);
+    for (guint i = 0; values && i < values->len; i++)
+        add_files(config, keyword, values->pdata[i], paths);
+    g_ptr_array_add(paths, NULL);
+    return (char **)g_ptr_array_free(paths, FALSE);
+}

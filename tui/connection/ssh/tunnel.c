@@ -1,0 +1,485 @@
+#include "tui/connection/ssh/helper.h"
+#include "tui/connection/ssh/known_hosts.h"
+#include "tui/connection/ssh/tunnel_private.h"
+
+#include "backend/base/error.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+enum { CONNECTIONS_MAX = 5 /* per login, to offer a server all keys */ };
+
+/* The number of running threads, for tunnel_finish(). */
+static GMutex living_mutex;
+static GCond living_changed;
+static guint living;
+static GSList *finished; /* finished GThreads, to be joined */
+
+Tunnel *tunnel_ref(Tunnel *tunnel)
+{
+    g_atomic_int_inc(&tunnel->references);
+    return tunnel;
+}
+
+void tunnel_request_free(TunnelRequest *request)
+{
+    if (request->descriptor >= 0)
+        close(request->descriptor);
+    g_free(request->text);
+    g_free(request);
+}
+
+static void request_free(gpointer request)
+{
+    tunnel_request_free(request);
+}
+
+void tunnel_unref(Tunnel *tunnel)
+{
+    if (!g_atomic_int_dec_and_test(&tunnel->references))
+        return;
+    if (tunnel->given >= 0)
+        close(tunnel->given);
+    if (tunnel->cancel >= 0)
+        close(tunnel->cancel);
+    close(tunnel->wake);
+    g_queue_clear_full(&tunnel->requests, request_free);
+    g_mutex_clear(&tunnel->mutex);
+    g_main_context_unref(tunnel->context);
+    prompt_box_free(tunnel->box);
+    target_free(tunnel->target);
+    ssh_config_free(tunnel->config);
+    g_free(tunnel->config_file);
+    g_clear_pointer(&tunnel->known, g_ptr_array_unref);
+    g_clear_pointer(&tunnel->known_bare, g_ptr_array_unref);
+    g_free(tunnel->known_name);
+    host_certificate_free(tunnel->certificate);
+    g_clear_pointer(&tunnel->via, tunnel_unref);
+    g_hash_table_unref(tunnel->offered);
+    g_free(tunnel);
+}
+
+/* ---- events, from the thread to the owner's main context ---- */
+
+typedef enum { EVENT_ASKED, EVENT_READY, EVENT_WARNED, EVENT_CHANNEL, EVENT_ENDED } EventKind;
+
+typedef struct {
+    Tunnel *tunnel;
+    EventKind kind;
+    guint channel;
+    int exit_status;
+    char *reason;
+    GError *error;
+} Event;
+
+static void event_free(gpointer data)
+{
+    Event *event = data;
+    tunnel_unref(event->tunnel);
+    g_free(event->reason);
+    g_clear_error(&event->error);
+    g_free(event);
+}
+
+static gboolean deliver(gpointer data)
+{
+    const Event *event = data;
+    const Tunnel *tunnel = event->tunnel;
+    const TunnelEvents *events = &tunnel->events;
+    if (tunnel->closed)
+        return G_SOURCE_REMOVE;
+    if (event->kind == EVENT_ASKED && events->asked)
+        events->asked(tunnel->user);
+    else if (event->kind == EVENT_READY && events->ready)
+        events->ready(tunnel->user);
+    else if (event->kind == EVENT_WARNED && events->warned)
+        events->warned(event->reason, tunnel->user);
+    else if (event->kind == EVENT_CHANNEL && events->channel_ended)
+        events->channel_ended(event->channel, event->exit_status, event->reason, tunnel->user);
+    else if (event->kind == EVENT_ENDED && events->ended)
+        events->ended(event->error, tunnel->user);
+    return G_SOURCE_REMOVE;
+}
+
+static void post(const Event *event)
+{
+    GSource *source = g_idle_source_new();
+    g_source_set_priority(source, G_PRIORITY_DEFAULT);
+    Event *copy = g_memdup2(event, sizeof *event);
+    tunnel_ref(copy->tunnel);
+    copy->reason = g_strdup(event->reason);
+    copy->error = event->error ? g_error_copy(event->error) : NULL;
+    g_source_set_callback(source, deliver, copy, event_free);
+    g_source_attach(source, event->tunnel->context);
+    g_source_unref(source);
+}
+
+void tunnel_post_channel(Tunnel *tunnel, guint channel, int exit_status, const char *reason)
+{
+    post(&(Event){.tunnel = tunnel,
+                  .kind = EVENT_CHANNEL,
+                  .channel = channel,
+                  .exit_status = exit_status,
+                  .reason = (char *)reason});
+}
+
+static void post_asked(gpointer user)
+{
+    post(&(Event){.tunnel = user, .kind = EVENT_ASKED});
+}
+
+char **tunnel_ask(Tunnel *tunnel, Prompt *prompt)
+{
+    if (!tunnel->unattended)
+        return prompt_box_ask(tunnel->box, prompt, post_asked, tunnel);
+    prompt_free(prompt);
+    return NULL;
+}
+
+void tunnel_warn(Tunnel *tunnel, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    g_autofree char *text = g_strdup_vprintf(format, arguments);
+    va_end(arguments);
+    post(&(Event){.tunnel = tunnel, .kind = EVENT_WARNED, .reason = text});
+}
+
+/* ---- the thread ---- */
+
+gboolean tunnel_stopping(Tunnel *tunnel)
+{
+    return g_atomic_int_get(&tunnel->stop);
+}
+
+static gboolean read_config(Tunnel *tunnel, GError **error)
+{
+    tunnel->config = ssh_config_read(tunnel->config_file, tunnel->target, error);
+    if (!tunnel->config)
+        return FALSE;
+    if (!ssh_config_is_real(tunnel->config))
+        tunnel_warn(tunnel,
+                    "%s: OpenSSH's client is not installed here: ~/.ssh/config does not hold; "
+                    "install openssh-client",
+                    tunnel->target->name);
+    tunnel->host = ssh_config_get(tunnel->config, "hostname");
+    tunnel->login = ssh_config_get(tunnel->config, "user");
+    tunnel->port = ssh_config_number(tunnel->config, "port", 22);
+    tunnel->patience =
+        ssh_config_number(tunnel->config, "connecttimeout", TUNNEL_CONNECT_TIMEOUT);
+    tunnel->unattended |= ssh_config_is_on(tunnel->config, "batchmode");
+    return tunnel_recall_host_keys(tunnel, error);
+}
+
+/* Creates a session with the options of ssh_config. libssh keeps only the algorithms that it
+ * supports. */
+static void prepare_session(Tunnel *tunnel)
+{
+    static const struct {
+        const char *keyword;
+        enum ssh_options_e options[2];
+    } lists[] = {
+        {"ciphers", {SSH_OPTIONS_CIPHERS_C_S, SSH_OPTIONS_CIPHERS_S_C}},
+        {"macs", {SSH_OPTIONS_HMAC_C_S, SSH_OPTIONS_HMAC_S_C}},
+        {"kexalgorithms", {SSH_OPTIONS_KEY_EXCHANGE, SSH_OPTIONS_KEY_EXCHANGE}},
+        {"pubkeyacceptedalgorithms",
+         {SSH_OPTIONS_PUBLICKEY_ACCEPTED_TYPES, SSH_OPTIONS_PUBLICKEY_ACCEPTED_TYPES}},
+    };
+    int no = 0, yes = 1, rsa_bits = ssh_config_number(tunnel->config, "requiredrsasize", 0);
+    long timeout = tunnel->patience;
+    ssh_session session = tunnel->session = ssh_new();
+    const struct {
+        enum ssh_options_e option;
+        const void *value;
+    } options[] = {{SSH_OPTIONS_HOST, tunnel->host},
+                   {SSH_OPTIONS_USER, tunnel->login},
+                   {SSH_OPTIONS_PROCESS_CONFIG, &no},
+                   {SSH_OPTIONS_NODELAY, &yes},
+                   {SSH_OPTIONS_TIMEOUT, &timeout},
+                   {SSH_OPTIONS_RSA_MIN_SIZE, &rsa_bits},
+                   /* tunnel_hostkey.c decides. */
+                   {SSH_OPTIONS_KNOWNHOSTS, "/dev/null"},
+                   {SSH_OPTIONS_GLOBAL_KNOWNHOSTS, "/dev/null"}};
+    for (size_t i = 0; i < G_N_ELEMENTS(options); i++)
+        (void)ssh_options_set(session, options[i].option, options[i].value);
+    for (size_t i = 0; i < G_N_ELEMENTS(lists); i++)
+        for (int way = 0; way < 2 && ssh_config_get(tunnel->config, lists[i].keyword); way++)
+            (void)ssh_options_set(session, lists[i].options[way],
+                                  ssh_config_get(tunnel->config, lists[i].keyword));
+    tunnel_prefer_host_keys(tunnel);
+}
+
+static gboolean connect_session(Tunnel *tunnel, GError **error)
+{
+    int descriptor = tunnel->given >= 0 ? tunnel->given : tunnel_dial(tunnel, error);
+    tunnel->given = -1;
+    if (descriptor < 0)
+        return FALSE;
+    if (!tunnel_set_cancel(tunnel, descriptor)) {
+        close(descriptor);
+        return FALSE;
+    }
+    (void)ssh_options_set(tunnel->session, SSH_OPTIONS_FD, &descriptor);
+    if (ssh_connect(tunnel->session) == SSH_OK)
+        return TRUE;
+    return wire_fail(
+        error, WIRE_ERROR_UNREACHABLE, "%s: %s port %d does not answer as an SSH server: %s",
+        tunnel->target->name, tunnel->host, tunnel->port, ssh_get_error(tunnel->session));
+}
+
+static void announce_ready(Tunnel *tunnel)
+{
+    g_mutex_lock(&tunnel->mutex);
+    tunnel->ready = TRUE;
+    g_mutex_unlock(&tunnel->mutex);
+    post(&(Event){.tunnel = tunnel, .kind = EVENT_READY});
+}
+
+static void announce_end(Tunnel *tunnel, GError *error)
+{
+    g_mutex_lock(&tunnel->mutex);
+    tunnel->over = TRUE;
+    g_queue_clear_full(&tunnel->requests, request_free);
+    g_mutex_unlock(&tunnel->mutex);
+    if (error)
+        post(&(Event){.tunnel = tunnel, .kind = EVENT_ENDED, .error = error});
+}
+
+static void disconnect(Tunnel *tunnel)
+{
+    if (tunnel->session) {
+        if (ssh_is_connected(tunnel->session))
+            ssh_disconnect(tunnel->session);
+        ssh_free(tunnel->session);
+        tunnel->session = NULL;
+    }
+    if (tunnel->proxy) {
+        kill(tunnel->proxy, SIGTERM);
+        while (waitpid(tunnel->proxy, NULL, 0) < 0 && errno == EINTR)
+            ;
+        tunnel->proxy = 0;
+    }
+}
+
+static gboolean fetch_certificate(Tunnel *tunnel, GError **error)
+{
+    int descriptor = tunnel_dial(tunnel, error);
+    if (descriptor < 0)
+        return FALSE;
+    gboolean goes_on = tunnel_set_cancel(tunnel, descriptor);
+    if (goes_on)
+        tunnel_fetch_certificate(tunnel, descriptor);
+    (void)shutdown(descriptor, SHUT_RDWR);
+    close(descriptor);
+    disconnect(tunnel);
+    return goes_on;
+}
+
+/* Connects and authenticates. If the server limits the keys per connection, reconnects to offer
+ * the rest. */
+static gboolean open_session(Tunnel *tunnel, GError **error)
+{
+    for (int left = CONNECTIONS_MAX;; left--) {
+        gboolean redial = tunnel->given < 0 && left > 1, again = FALSE;
+        g_autoptr(GError) failure = NULL;
+        if (redial && tunnel->certificate_state == CERTIFICATE_WANTED &&
+            !fetch_certificate(tunnel, error))
+            return FALSE;
+        prepare_session(tunnel);
+        if (connect_session(tunnel, &failure) && tunnel_check_host_key(tunnel, &failure) &&
+            tunnel_authenticate(tunnel, &again, &failure))
+            return TRUE;
+        again |= tunnel->certificate_state == CERTIFICATE_WANTED;
+        if (!again || !redial || tunnel_stopping(tunnel))
+            return wire_pass(error, &failure);
+        disconnect(tunnel);
+    }
+}
+
+static gpointer run(gpointer user)
+{
+    Tunnel *tunnel = user;
+    g_autoptr(GError) error = NULL;
+    if (read_config(tunnel, &error) && open_session(tunnel, &error)) {
+        announce_ready(tunnel);
+        tunnel_pump(tunnel, &error);
+    }
+    if (!error)
+        wire_error_set(&error, WIRE_ERROR_CANCELLED, "%s: cancelled", tunnel->target->name);
+    announce_end(tunnel, error);
+    disconnect(tunnel);
+    tunnel_unref(tunnel);
+
+    g_mutex_lock(&living_mutex);
+    living--;
+    finished = g_slist_prepend(finished, g_thread_self());
+    g_cond_broadcast(&living_changed);
+    g_mutex_unlock(&living_mutex);
+    return NULL;
+}
+
+gboolean tunnel_set_cancel(Tunnel *tunnel, int descriptor)
+{
+    g_mutex_lock(&tunnel->mutex);
+    if (tunnel->cancel >= 0)
+        close(tunnel->cancel);
+    tunnel->cancel = fcntl(descriptor, F_DUPFD_CLOEXEC, 3);
+    gboolean go_on = !tunnel->stop && tunnel->cancel >= 0;
+    g_mutex_unlock(&tunnel->mutex);
+    return go_on;
+}
+
+/* ---- the owner's side ---- */
+
+/* OpenSSL frees its per-thread state only at the very end of a thread. A process that exits
+ * before then would run OpenSSL's cleanup while the thread still uses it. */
+static void join_finished(void)
+{
+    g_mutex_lock(&living_mutex);
+    GSList *threads = g_steal_pointer(&finished);
+    g_mutex_unlock(&living_mutex);
+    for (GSList *node = threads; node; node = node->next)
+        (void)g_thread_join(node->data);
+    g_slist_free(threads);
+}
+
+Tunnel *tunnel_new(const Target *target, const char *ssh_config, int descriptor, Tunnel *via,
+                   gboolean unattended, const TunnelEvents *events, gpointer user)
+{
+    Tunnel *tunnel = g_new0(Tunnel, 1);
+    tunnel->references = 2;
+    tunnel->target = target_copy(target);
+    tunnel->config_file = g_strdup(ssh_config);
+    tunnel->given = descriptor;
+    tunnel->via = via ? tunnel_ref(via) : NULL;
+    tunnel->unattended = unattended;
+    tunnel->cancel = -1;
+    tunnel->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    g_mutex_init(&tunnel->mutex);
+    g_queue_init(&tunnel->requests);
+    tunnel->offered = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    tunnel->context = g_main_context_ref_thread_default();
+    tunnel->events = *events;
+    tunnel->user = user;
+    tunnel->box = prompt_box_new();
+    g_mutex_lock(&living_mutex);
+    living++;
+    g_mutex_unlock(&living_mutex);
+    join_finished();
+    (void)g_thread_new("ssh", run, tunnel); /* the reference is kept until the join */
+    return tunnel;
+}
+
+static void wake(Tunnel *tunnel)
+{
+    guint64 one = 1;
+    (void)!write(tunnel->wake, &one, sizeof one);
+}
+
+static void stop(Tunnel *tunnel)
+{
+    g_mutex_lock(&tunnel->mutex);
+    g_atomic_int_set(&tunnel->stop, TRUE);
+    if (tunnel->cancel >= 0 && !tunnel->ready)
+        (void)shutdown(tunnel->cancel, SHUT_RDWR);
+    g_mutex_unlock(&tunnel->mutex);
+    wake(tunnel);
+}
+
+void tunnel_close(Tunnel *tunnel)
+{
+    if (!tunnel)
+        return;
+    tunnel->closed = TRUE;
+    prompt_box_shut(tunnel->box);
+    stop(tunnel);
+    tunnel_unref(tunnel);
+}
+
+const Prompt *tunnel_prompt(Tunnel *tunnel)
+{
+    return prompt_box_peek(tunnel->box);
+}
+
+void tunnel_answer(Tunnel *tunnel, const char *const *answers)
+{
+    prompt_box_answer(tunnel->box, answers);
+}
+
+static int request_channel(Tunnel *tunnel, TunnelRequest *request, guint *channel)
+{
+    int pair[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, pair) != 0) {
+        tunnel_request_free(request);
+        return -1;
+    }
+    request->descriptor = pair[1];
+    g_mutex_lock(&tunnel->mutex);
+    request->channel = ++tunnel->last_channel;
+    if (channel)
+        *channel = request->channel;
+    if (tunnel->over)
+        tunnel_request_free(request);
+    else
+        g_queue_push_tail(&tunnel->requests, request);
+    g_mutex_unlock(&tunnel->mutex);
+    wake(tunnel);
+    return pair[0];
+}
+
+static TunnelRequest *request_new(RequestKind kind, const char *text, int a, int b)
+{
+    TunnelRequest *request = g_new0(TunnelRequest, 1);
+    request->kind = kind;
+    request->descriptor = -1;
+    request->text = g_strdup(text);
+    request->a = a;
+    request->b = b;
+    return request;
+}
+
+int tunnel_open_command(Tunnel *tunnel, const char *command, guint *channel)
+{
+    return request_channel(tunnel, request_new(REQUEST_COMMAND, command, 0, 0), channel);
+}
+
+int tunnel_open_shell(Tunnel *tunnel, const char *term, int rows, int columns, guint *channel)
+{
+    return request_channel(tunnel, request_new(REQUEST_SHELL, term, rows, columns), channel);
+}
+
+int tunnel_open_host(Tunnel *tunnel, const char *host, int port, guint *channel)
+{
+    return request_channel(tunnel, request_new(REQUEST_HOST, host, port, 0), channel);
+}
+
+void tunnel_resize(Tunnel *tunnel, guint channel, int rows, int columns)
+{
+    TunnelRequest *request = request_new(REQUEST_RESIZE, NULL, rows, columns);
+    request->channel = channel;
+    g_mutex_lock(&tunnel->mutex);
+    if (tunnel->over)
+        tunnel_request_free(request);
+    else
+        g_queue_push_tail(&tunnel->requests, request);
+    g_mutex_unlock(&tunnel->mutex);
+    wake(tunnel);
+}
+
+void tunnel_finish(guint milliseconds)
+{
+    gint64 end = g_get_monotonic_time() + (gint64)milliseconds * 1000;
+    g_mutex_lock(&living_mutex);
+    while (living > 0 && g_cond_wait_until(&living_changed, &living_mutex, end))
+        ;
+    gboolean alone = living == 0;
+    g_mutex_unlock(&living_mutex);
+    join_finished();
+    if (alone)
+        helper_finish();
+}

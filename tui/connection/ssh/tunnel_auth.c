@@ -1,0 +1,515 @@
+/* Authentication, in OpenSSH's order: certificates, the agent's keys that ssh_config names, its
+ * other keys, key files, then the server's prompts. A key is offered before its passphrase is
+ * requested. */
+#include "tui/connection/ssh/agent.h"
+#include "tui/connection/ssh/tunnel_private.h"
+
+#include "backend/base/error.h"
+
+#include <string.h>
+#include <unistd.h>
+
+enum { ROUNDS_MAX = 16 };
+
+typedef enum {
+    AUTH_NO,      /* this method failed */
+    AUTH_YES,     /* authenticated */
+    AUTH_PARTIAL, /* accepted, but another method is required */
+    AUTH_STOP,    /* cancelled or the session broke: try nothing else */
+} AuthResult;
+
+typedef struct {
+    char *name;     /* the file name, or the agent's comment */
+    char *text;     /* the public key, base64 */
+    ssh_key public; /* the same, or NULL when it is not known */
+    char *file;     /* the private key file; NULL: only in the agent */
+    int held;       /* its index in the agent, or -1 */
+} Identity;
+
+typedef struct {
+    Tunnel *tunnel;
+    int tries;
+    Agent *agent;          /* or NULL */
+    GPtrArray *identities; /* of Identity, in the order in which they are tried */
+    GString *tried;
+    gboolean cancelled;
+    gboolean left; /* the server disconnected before all keys were offered */
+    /* State for libssh's passphrase callback. */
+    const char *file;
+    guint asked;
+} Auth;
+
+static AuthResult verdict(Auth *auth, int result)
+{
+    switch (result) {
+    case SSH_AUTH_SUCCESS:
+        return AUTH_YES;
+    case SSH_AUTH_PARTIAL:
+        return AUTH_PARTIAL;
+    case SSH_AUTH_DENIED:
+        return AUTH_NO;
+    default:
+        return ssh_is_connected(auth->tunnel->session) && !tunnel_stopping(auth->tunnel)
+                   ? AUTH_NO
+                   : AUTH_STOP;
+    }
+}
+
+static void note(Auth *auth, const char *what)
+{
+    g_string_append_printf(auth->tried, "%s%s", auth->tried->len ? ", " : "", what);
+}
+
+static char *title(const Auth *auth, const char *what)
+{
+    return g_strdup_printf("%s: %s for %s", auth->tunnel->target->name, what,
+                           auth->tunnel->login);
+}
+
+/* ---- finding the keys ---- */
+
+static void identity_free(gpointer data)
+{
+    Identity *identity = data;
+    g_free(identity->name);
+    g_free(identity->text);
+    g_free(identity->file);
+    ssh_key_free(identity->public);
+    g_free(identity);
+}
+
+/* Returns the public key from a private key, public key or certificate file, which OpenSSH
+ * reads without a passphrase. Returns NULL on failure. */
+static char *read_public(const char *file)
+{
+    const char *const arguments[] = {"ssh-keygen", "-e", "-m", "RFC4716", "-f", file, NULL};
+    g_autofree char *output = NULL;
+    if (!g_spawn_sync(NULL, (char **)(gintptr)arguments, NULL,
+                      G_SPAWN_SEARCH_PATH | G_SPAWN_STDERR_TO_DEV_NULL, NULL, NULL, &output,
+                      NULL, NULL, NULL))
+        return NULL;
+    GString *text = g_string_new(NULL);
+    g_auto(GStrv) lines = g_strsplit(output, "\n", -1);
+    gboolean header = FALSE;
+    for (char **line = lines; *line; line++) {
+        /* "Comment: ..." may continue on the next line, after a backslash. */
+        gboolean goes_on = header && g_str_has_suffix(*line, "\\");
+        if (!header && strchr(*line, ':'))
+            header = g_str_has_suffix(*line, "\\");
+        else if (!header && !g_str_has_prefix(*line, "----"))
+            g_string_append(text, *line);
+        else
+            header = goes_on;
+    }
+    return g_string_free(text, text->len == 0);
+}
+
+/* The key blob begins with the key's type. */
+static ssh_key import_public(const char *text)
+{
+    ssh_key key = NULL;
+    gsize length;
+    g_autofree guchar *blob = g_base64_decode(text, &length);
+    gsize name = length > 4 ? (gsize)blob[2] << 8 | blob[3] : 0;
+    if (name == 0 || name + 4 > length)
+        return NULL;
+    g_autofree char *type = g_strndup((const char *)blob + 4, name);
+    (void)ssh_pki_import_pubkey_base64(text, ssh_key_type_from_name(type), &key);
+    return key;
+}
+
+static int find_held(const Auth *auth, const char *text)
+{
+    for (guint i = 0; text && i < agent_count(auth->agent); i++)
+        if (g_str_equal(agent_key(auth->agent, i), text))
+            return (int)i;
+    return -1;
+}
+
+static void add_identity(GPtrArray *identities, const char *name, char *text, const char *file,
+                         int held)
+{
+    Identity *identity = g_new0(Identity, 1);
+    identity->name = g_strdup(name);
+    identity->text = text;
+    identity->public = text ? import_public(text) : NULL;
+    identity->file = g_strdup(file);
+    identity->held = held;
+    g_ptr_array_add(identities, identity);
+}
+
+static Agent *find_agent(const SshConfig *config)
+{
+    const char *path = ssh_config_get(config, "identityagent");
+    if (!path || g_str_equal(path, "SSH_AUTH_SOCK"))
+        path = ssh_config_is_none(config, "identityagent") ? NULL : g_getenv("SSH_AUTH_SOCK");
+    else if (*path == '$')
+        path = g_getenv(path + 1);
+    return path ? agent_new(path) : NULL;
+}
+
+static void find_identities(Auth *auth)
+{
+    const SshConfig *config = auth->tunnel->config;
+    g_autoptr(GPtrArray) files = g_ptr_array_new();
+    g_auto(GStrv) names = ssh_config_paths(config, "identityfile");
+    auth->agent = find_agent(config);
+    auth->identities = g_ptr_array_new_with_free_func(identity_free);
+    /* Configured files come first. For a key in the agent, the public key is enough. */
+    for (char **name = names; *name; name++) {
+        g_autofree char *beside = g_strconcat(*name, ".pub", NULL);
+        const char *file = access(*name, R_OK) == 0 ? *name : NULL;
+        char *text =
+            file || access(beside, R_OK) == 0 ? read_public(file ? file : beside) : NULL;
+        int held = find_held(auth, text);
+        if (file || held >= 0)
+            add_identity(held >= 0 ? auth->identities : files, *name, text, file, held);
+        else
+            g_free(text);
+    }
+    guint named = auth->identities->len;
+    for (guint i = 0;
+         i < agent_count(auth->agent) && !ssh_config_is_on(config, "identitiesonly"); i++) {
+        gboolean known = FALSE;
+        for (guint j = 0; j < named; j++)
+            known |= ((Identity *)auth->identities->pdata[j])->held == (int)i;
+        if (!known)
+            add_identity(auth->identities, agent_comment(auth->agent, i),
+                         g_strdup(agent_key(auth->agent, i)), NULL, (int)i);
+    }
+    g_ptr_array_extend_and_steal(auth->identities, g_steal_pointer(&files));
+}
+
+/* ---- keys ---- */
+
+/* libssh calls this when a key's file is encrypted. */
+static int on_passphrase(const char *prompt, char *buffer, size_t size, int echo, int verify,
+                         void *user)
+{
+    Auth *auth = user;
+    g_autofree char *heading = title(auth, "passphrase of a key");
+    g_autofree char *text = g_strconcat(
+        auth->asked ? "That was not the passphrase; once more.\n" : "", auth->file, NULL);
+    Prompt *question = prompt_new(PROMPT_PASSPHRASE, heading, text);
+    prompt_add(question, "Passphrase", FALSE);
+    char **answers = tunnel_ask(auth->tunnel, question);
+    /* An empty passphrase skips this key, as in ssh. */
+    gboolean given = answers && answers[0][0] && strlen(answers[0]) < size;
+    auth->asked += given ? 1 : 0;
+    auth->cancelled = !answers && !auth->tunnel->unattended;
+    if (given)
+        g_strlcpy(buffer, answers[0], size);
+    prompt_answers_free(answers);
+    return given ? 0 : -1;
+}
+
+static ssh_key load_private(Auth *auth, const char *file)
+{
+    auth->file = file;
+    auth->asked = 0;
+    for (int i = 0; i < auth->tries && !auth->cancelled; i++) {
+        ssh_key key = NULL;
+        guint before = auth->asked;
+        if (ssh_pki_import_privkey_file(file, NULL, on_passphrase, auth, &key) == SSH_OK)
+            return key;
+        if (auth->asked == before)
+            break; /* no key, broken, or no passphrase: asking again would not help */
+    }
+    g_string_append(auth->tried, " (it could not be unlocked)");
+    return NULL;
+}
+
+/* Authenticates with the private key file, if the server accepts its public key. */
+static AuthResult try_file(Auth *auth, const Identity *identity, ssh_key certificate)
+{
+    ssh_session session = auth->tunnel->session;
+    ssh_key public = certificate ? certificate : identity->public;
+    AuthResult result =
+        public ? verdict(auth, ssh_userauth_try_publickey(session, NULL, public)) : AUTH_YES;
+    if (result != AUTH_YES)
+        return result;
+    ssh_key private = load_private(auth, identity->file);
+    result = auth->cancelled ? AUTH_STOP : AUTH_NO;
+    if (private &&
+        (!certificate || ssh_pki_copy_cert_to_privkey(certificate, private) == SSH_OK))
+        result = verdict(auth, ssh_userauth_publickey(session, NULL, private));
+    ssh_key_free(private);
+    return result;
+}
+
+/* text: the key or certificate offered. Nothing is offered twice, even across connections. */
+static AuthResult try_identity(Auth *auth, const Identity *identity, const char *name,
+                               const char *text, ssh_key certificate)
+{
+    GHashTable *offered = auth->tunnel->offered;
+    if (g_hash_table_contains(offered, text))
+        return AUTH_NO;
+    g_hash_table_add(offered, g_strdup(text));
+    note(auth, name);
+    AuthResult result;
+    if (identity->held >= 0) {
+        g_string_append(auth->tried, " (SSH agent)");
+        agent_choose(auth->agent, auth->tunnel->session, (guint)identity->held,
+                     certificate ? text : NULL);
+        result = verdict(auth, ssh_userauth_agent(auth->tunnel->session, NULL));
+    } else {
+        result = try_file(auth, identity, certificate);
+    }
+    if (result == AUTH_YES || result == AUTH_PARTIAL)
+        g_hash_table_remove(offered, text);
+    return result;
+}
+
+/* Returns the offset after `count` length-prefixed strings of a blob, at most `length`. */
+static gsize skip_strings(const guchar *blob, gsize length, int count)
+{
+    gsize at = 0;
+    for (; count > 0 && at + 4 <= length; count--)
+        at += 4 + ((gsize)blob[at] << 24 | (gsize)blob[at + 1] << 16 |
+                   (gsize)blob[at + 2] << 8 | blob[at + 3]);
+    return MIN(at, length);
+}
+
+/* A key is its type and its numbers; a certificate has a type, a nonce, and then the numbers
+ * (PROTOCOL.certkeys of OpenSSH). */
+static gboolean is_certificate_for(const char *certificate, const char *key)
+{
+    gsize length, key_length;
+    g_autofree guchar *blob = g_base64_decode(certificate, &length);
+    g_autofree guchar *key_blob = g_base64_decode(key, &key_length);
+    gsize at = skip_strings(blob, length, 2), key_at = skip_strings(key_blob, key_length, 1);
+    return key_at < key_length && key_length - key_at <= length - at &&
+           memcmp(blob + at, key_blob + key_at, key_length - key_at) == 0;
+}
+
+/* Tries a certificate together with its matching key. */
+static AuthResult try_certificate(Auth *auth, const char *file)
+{
+    ssh_key certificate = NULL;
+    AuthResult result = AUTH_NO;
+    if (access(file, R_OK) != 0 || ssh_pki_import_cert_file(file, &certificate) != SSH_OK)
+        return AUTH_NO;
+    g_autofree char *text = read_public(file);
+    for (guint i = 0; text && i < auth->identities->len && result == AUTH_NO; i++) {
+        const Identity *identity = auth->identities->pdata[i];
+        if (identity->text && is_certificate_for(text, identity->text))
+            result = try_identity(auth, identity, file, text, certificate);
+    }
+    ssh_key_free(certificate);
+    return result;
+}
+
+static AuthResult try_keys(Auth *auth)
+{
+    AuthResult result = AUTH_NO;
+    if (!auth->identities)
+        find_identities(auth);
+    g_auto(GStrv) named = ssh_config_paths(auth->tunnel->config, "certificatefile");
+    for (char **file = named; *file && result == AUTH_NO; file++)
+        result = try_certificate(auth, *file);
+    for (guint i = 0; i < auth->identities->len && result == AUTH_NO; i++) {
+        const Identity *identity = auth->identities->pdata[i];
+        g_autofree char *beside =
+            identity->file ? g_strconcat(identity->file, "-cert.pub", NULL) : NULL;
+        if (beside)
+            result = try_certificate(auth, beside);
+    }
+    for (guint i = 0; i < auth->identities->len && result == AUTH_NO; i++) {
+        const Identity *identity = auth->identities->pdata[i];
+        result = try_identity(auth, identity, identity->name,
+                              identity->text ? identity->text : identity->name, NULL);
+    }
+    /* If the server disconnected after too many keys, the rest can be offered on a new
+     * connection. */
+    for (guint i = 0; i < auth->identities->len && !ssh_is_connected(auth->tunnel->session);
+         i++) {
+        const Identity *identity = auth->identities->pdata[i];
+        auth->left |= !g_hash_table_contains(auth->tunnel->offered,
+                                             identity->text ? identity->text : identity->name);
+    }
+    return result;
+}
+
+/* ---- prompts ---- */
+
+/* One round of the server's questions. AUTH_YES: answered. */
+static AuthResult answer_questions(Auth *auth, gboolean again)
+{
+    ssh_session session = auth->tunnel->session;
+    int count = ssh_userauth_kbdint_getnprompts(session);
+    if (count <= 0)
+        return AUTH_YES; /* a round without questions is answered with nothing */
+    if (count > PROMPT_FIELDS_MAX)
+        return AUTH_NO;
+    g_autofree char *heading = title(auth, "questions");
+    const char *name = ssh_userauth_kbdint_getname(session);
+    const char *instruction = ssh_userauth_kbdint_getinstruction(session);
+    g_autofree char *asked = g_strjoin(name && *name && instruction && *instruction ? "\n" : "",
+                                       name ? name : "", instruction ? instruction : "", NULL);
+    g_autofree char *text =
+        again ? g_strconcat("That was not it; once more.", *asked ? "\n" : "", asked, NULL)
+              : g_steal_pointer(&asked);
+    Prompt *prompt = prompt_new(PROMPT_QUESTIONS, heading, text);
+    for (int i = 0; i < count; i++) {
+        char echo = 0;
+        const char *label = ssh_userauth_kbdint_getprompt(session, (unsigned)i, &echo);
+        prompt_add(prompt, label, echo != 0);
+    }
+    char **answers = tunnel_ask(auth->tunnel, prompt);
+    auth->cancelled = !answers && !auth->tunnel->unattended;
+    for (int i = 0; answers && i < count; i++)
+        (void)ssh_userauth_kbdint_setanswer(session, (unsigned)i, answers[i]);
+    gboolean given = answers != NULL;
+    prompt_answers_free(answers);
+    return auth->cancelled ? AUTH_STOP : given ? AUTH_YES : AUTH_NO;
+}
+
+static AuthResult try_interactive(Auth *auth)
+{
+    ssh_session session = auth->tunnel->session;
+    note(auth, "keyboard-interactive");
+    for (int i = 0; i < auth->tries; i++) {
+        int result = ssh_userauth_kbdint(session, NULL, NULL);
+        gboolean asked = FALSE;
+        for (int round = 0; result == SSH_AUTH_INFO && round < ROUNDS_MAX; round++) {
+            asked = asked || ssh_userauth_kbdint_getnprompts(session) > 0;
+            AuthResult answered = answer_questions(auth, i > 0 && round == 0);
+            if (answered != AUTH_YES)
+                return answered;
+            result = ssh_userauth_kbdint(session, NULL, NULL);
+        }
+        AuthResult end = verdict(auth, result);
+        if (end != AUTH_NO || !asked)
+            return end;
+    }
+    return AUTH_NO;
+}
+
+static AuthResult try_password(Auth *auth)
+{
+    if (auth->tunnel->unattended)
+        return AUTH_NO;
+    note(auth, "password");
+    for (int i = 0; i < auth->tries; i++) {
+        g_autofree char *heading = title(auth, "password");
+        Prompt *prompt =
+            prompt_new(PROMPT_PASSWORD, heading, i ? "That was not it; once more." : "");
+        prompt_add(prompt, "Password", FALSE);
+        char **answers = tunnel_ask(auth->tunnel, prompt);
+        if (!answers) {
+            auth->cancelled = TRUE;
+            return AUTH_STOP;
+        }
+        int result = ssh_userauth_password(auth->tunnel->session, NULL, answers[0]);
+        prompt_answers_free(answers);
+        AuthResult end = verdict(auth, result);
+        if (end != AUTH_NO)
+            return end;
+    }
+    return AUTH_NO;
+}
+
+/* ---- all methods ---- */
+
+static AuthResult try_gssapi(Auth *auth)
+{
+    note(auth, "gssapi-with-mic");
+    return verdict(auth, ssh_userauth_gssapi(auth->tunnel->session));
+}
+
+static const struct {
+    const char *name, *keyword;
+    int flag;
+    AuthResult (*try)(Auth *auth);
+} methods[] = {
+    {"gssapi-with-mic", "gssapiauthentication", SSH_AUTH_METHOD_GSSAPI_MIC, try_gssapi},
+    {"publickey", "pubkeyauthentication", SSH_AUTH_METHOD_PUBLICKEY, try_keys},
+    {"keyboard-interactive", "kbdinteractiveauthentication", SSH_AUTH_METHOD_INTERACTIVE,
+     try_interactive},
+    {"password", "passwordauthentication", SSH_AUTH_METHOD_PASSWORD, try_password},
+};
+
+/* Tries the methods that the server accepts, in the user's order of preference. */
+static AuthResult try_round(Auth *auth, int accepted)
+{
+    const SshConfig *config = auth->tunnel->config;
+    const char *preferred = ssh_config_get(config, "preferredauthentications");
+    g_auto(GStrv) names = g_strsplit(
+        preferred ? preferred : "gssapi-with-mic,publickey,keyboard-interactive,password", ",",
+        -1);
+    AuthResult result = AUTH_NO;
+    for (char **name = names; *name && result == AUTH_NO; name++)
+        for (size_t i = 0; i < G_N_ELEMENTS(methods); i++)
+            if (g_str_equal(*name, methods[i].name) && accepted & methods[i].flag &&
+                ssh_config_is_on(config, methods[i].keyword))
+                result = methods[i].try(auth);
+    return result;
+}
+
+static AuthResult try_methods(Auth *auth)
+{
+    ssh_session session = auth->tunnel->session;
+    AuthResult result = verdict(auth, ssh_userauth_none(session, NULL));
+    /* Each partial success changes which methods the server accepts next. */
+    for (int round = 0; round < ROUNDS_MAX && (result == AUTH_NO || result == AUTH_PARTIAL);
+         round++) {
+        result = try_round(auth, ssh_userauth_list(session, NULL));
+        if (result == AUTH_NO)
+            break;
+    }
+    return result;
+}
+
+static char *accepted_methods(ssh_session session)
+{
+    int accepted = ssh_userauth_list(session, NULL);
+    g_autoptr(GPtrArray) names = g_ptr_array_new();
+    for (size_t i = 0; i < G_N_ELEMENTS(methods); i++)
+        if (accepted & methods[i].flag)
+            g_ptr_array_add(names, (gpointer)methods[i].name);
+    if (accepted & SSH_AUTH_METHOD_HOSTBASED)
+        g_ptr_array_add(names, (gpointer) "hostbased");
+    g_ptr_array_add(names, NULL);
+    return names->len > 1 ? g_strjoinv(", ", (char **)names->pdata) : g_strdup("nothing known");
+}
+
+static void tell_refusal(const Auth *auth, GError **error)
+{
+    const Tunnel *tunnel = auth->tunnel;
+    const char *name = tunnel->target->name;
+    const char *tried = auth->tried->len ? auth->tried->str : "nothing";
+    if (auth->cancelled) {
+        wire_error_set(error, WIRE_ERROR_CANCELLED, "%s: signing in was cancelled", name);
+    } else if (!ssh_is_connected(tunnel->session)) {
+        wire_error_set(error, WIRE_ERROR_AUTH,
+                       "%s closed the connection while %s signed in (tried: %s): %s", name,
+                       tunnel->login, tried, ssh_get_error(tunnel->session));
+    } else {
+        g_autofree char *accepted = accepted_methods(tunnel->session);
+        wire_error_set(
+            error, WIRE_ERROR_AUTH,
+            "%s does not let %s in; tried: %s; the server takes: %s%s. Add your public "
+            "key to ~%s/.ssh/authorized_keys there, load it with ssh-add, or name it "
+            "with IdentityFile in ~/.ssh/config",
+            name, tunnel->login, tried, accepted,
+            tunnel->unattended ? "; there is no terminal to ask for a password or passphrase"
+                               : "",
+            tunnel->login);
+    }
+}
+
+gboolean tunnel_authenticate(Tunnel *tunnel, gboolean *again, GError **error)
+{
+    Auth auth = {.tunnel = tunnel,
+                 .tries = ssh_config_number(tunnel->config, "numberofpasswordprompts", 3),
+                 .tried = g_string_new(NULL)};
+    gboolean good = try_methods(&auth) == AUTH_YES;
+    if (!good) {
+        *again = auth.left && !auth.cancelled;
+        tell_refusal(&auth, error);
+    }
+    g_string_free(auth.tried, TRUE);
+    g_clear_pointer(&auth.identities, g_ptr_array_unref);
+    agent_free(auth.agent);
+    return good;
+}

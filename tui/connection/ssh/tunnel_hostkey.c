@@ -1,0 +1,381 @@
+/* Host key verification. known_hosts.h provides the known keys, and a certificate from a known
+ * authority vouches for a key. For an unknown key the user is prompted, as in ssh. */
+#include "tui/connection/ssh/known_hosts.h"
+#include "tui/connection/ssh/tunnel_private.h"
+
+#include "backend/base/error.h"
+
+#include <string.h>
+
+typedef enum { KNOWN_NOT, KNOWN_GOOD, KNOWN_CHANGED, KNOWN_REVOKED } KnownVerdict;
+
+typedef struct {
+    char *type;  /* "ssh-ed25519" */
+    char *key;   /* base64 */
+    char *print; /* "SHA256:..." */
+} Shown;
+
+static void shown_clear(Shown *shown)
+{
+    g_free(shown->type);
+    g_free(shown->key);
+    g_free(shown->print);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Shown, shown_clear)
+
+static char *fingerprint(ssh_key key)
+{
+    unsigned char *hash = NULL;
+    size_t length = 0;
+    if (ssh_get_publickey_hash(key, SSH_PUBLICKEY_HASH_SHA256, &hash, &length) != SSH_OK)
+        return g_strdup("?");
+    char *text = ssh_get_fingerprint_hash(SSH_PUBLICKEY_HASH_SHA256, hash, length);
+    char *copy = g_strdup(text ? text : "?");
+    ssh_string_free_char(text);
+    ssh_clean_pubkey_hash(&hash);
+    return copy;
+}
+
+static gboolean take_shown(Tunnel *tunnel, Shown *shown, GError **error)
+{
+    ssh_key key = NULL;
+    char *text = NULL;
+    if (ssh_get_server_publickey(tunnel->session, &key) != SSH_OK ||
+        ssh_pki_export_pubkey_base64(key, &text) != SSH_OK) {
+        ssh_key_free(key);
+        return wire_fail(error, WIRE_ERROR_AUTH, "%s: the server shows no host key",
+                         tunnel->target->name);
+    }
+    shown->type = g_strdup(ssh_key_type_to_char(ssh_key_type(key)));
+    shown->key = g_strdup(text);
+    shown->print = fingerprint(key);
+    ssh_string_free_char(text);
+    ssh_key_free(key);
+    return TRUE;
+}
+
+static gboolean refuse_changed(Tunnel *tunnel, const Shown *shown, const char *place,
+                               GError **error)
+{
+    return wire_fail(
+        error, WIRE_ERROR_AUTH,
+        "%s: THE HOST KEY OF %s HAS CHANGED. Somebody may be listening in, or the "
+        "machine was installed anew. It now shows the %s key %s; known is another "
+        "one, at %s. Ask its administrator; if the new key is right, remove the old one "
+        "with: ssh-keygen -R '%s'",
+        tunnel->target->name, tunnel->known_name, shown->type, shown->print, place,
+        tunnel->known_name);
+}
+
+static gboolean refuse_revoked(Tunnel *tunnel, const Shown *shown, const char *place,
+                               GError **error)
+{
+    return wire_fail(
+        error, WIRE_ERROR_AUTH,
+        "%s: THE HOST KEY OF %s IS REVOKED, by %s. Whoever has this key (%s %s) is "
+        "not to be trusted: somebody may pretend to be that machine. Ask its "
+        "administrator",
+        tunnel->target->name, tunnel->known_name, place, shown->type, shown->print);
+}
+
+/* Accepts the word yes or the fingerprint, as ssh does. */
+static gboolean ask_unknown(Tunnel *tunnel, const Shown *shown, GError **error)
+{
+    const char *name = tunnel->target->name;
+    g_autofree char *title = g_strdup_printf("%s: unknown host key", name);
+    for (const char *again = "";; again = "\nPlease type yes, no or the fingerprint.") {
+        g_autofree char *text =
+            g_strdup_printf("%s port %d has not been seen before. Its %s key has the "
+                            "fingerprint\n%s\nCompare it "
+                            "with what the machine's administrator says.%s",
+                            tunnel->host, tunnel->port, shown->type, shown->print, again);
+        Prompt *prompt = prompt_new(PROMPT_HOST_KEY, title, text);
+        prompt_add(prompt, "Trust this key (yes/no/fingerprint)", TRUE);
+        char **answers = tunnel_ask(tunnel, prompt);
+        g_autofree char *answer = answers ? g_strstrip(g_strdup(answers[0])) : g_strdup("no");
+        prompt_answers_free(answers);
+        if (g_ascii_strcasecmp(answer, "yes") == 0 || g_str_equal(answer, shown->print))
+            return TRUE;
+        if (g_ascii_strcasecmp(answer, "no") == 0)
+            break;
+    }
+    return wire_fail(error, WIRE_ERROR_AUTH, "%s: the unknown host key %s was not accepted",
+                     name, shown->print);
+}
+
+/* Saves the key in the user's first known_hosts file. Failure to write it is only a warning. */
+static void remember(Tunnel *tunnel, const Shown *shown)
+{
+    g_auto(GStrv) files = ssh_config_paths(tunnel->config, "userknownhostsfile");
+    g_autoptr(GError) failure = NULL;
+    if (files[0] && !known_hosts_add(files[0], tunnel->known_name,
+                                     ssh_config_is_on(tunnel->config, "hashknownhosts"),
+                                     shown->type, shown->key, &failure))
+        tunnel_warn(tunnel, "%s: %s; it will be unknown again", tunnel->target->name,
+                    failure->message);
+}
+
+static gboolean accept_unknown(Tunnel *tunnel, const Shown *shown, GError **error)
+{
+    const char *strict = ssh_config_get(tunnel->config, "stricthostkeychecking");
+    gboolean asks = !strict || g_str_equal(strict, "ask");
+    gboolean refuses = g_strcmp0(strict, "yes") == 0 || g_strcmp0(strict, "true") == 0;
+    if (refuses || (asks && tunnel->unattended))
+        return wire_fail(error, WIRE_ERROR_AUTH,
+                         "%s: the host key of %s is not known (%s %s), and %s",
+                         tunnel->target->name, tunnel->known_name, shown->type, shown->print,
+                         refuses ? "StrictHostKeyChecking is yes: add it to known_hosts"
+                                 : "there is no terminal to ask on: it was not accepted");
+    if (asks && !ask_unknown(tunnel, shown, error))
+        return FALSE;
+    remember(tunnel, shown);
+    return TRUE;
+}
+
+/* ---- known keys ---- */
+
+/* Adds the entries from KnownHostsCommand. shown is NULL before the server has presented a
+ * key. */
+static gboolean ask_command(Tunnel *tunnel, const Shown *shown, GError **error)
+{
+    const SshHostQuery query =
+        shown ? (SshHostQuery){tunnel->known_name, "HOSTNAME", shown->type, shown->key,
+                               shown->print}
+              : (SshHostQuery){tunnel->known_name, "ORDER", "NONE", "NONE", "NONE"};
+    g_auto(GStrv) argv = ssh_config_known_hosts_command(tunnel->config, &query);
+    g_autofree char *output = NULL;
+    int status = -1;
+    if (!argv)
+        return TRUE;
+    if (!g_spawn_sync(NULL, argv, NULL, G_SPAWN_SEARCH_PATH | G_SPAWN_STDERR_TO_DEV_NULL, NULL,
+                      NULL, &output, NULL, &status, NULL) ||
+        status != 0)
+        return wire_fail(error, WIRE_ERROR_AUTH, "%s: the KnownHostsCommand %s failed",
+                         tunnel->target->name, argv[0]);
+    known_hosts_find_in(tunnel->known, output, "KnownHostsCommand", tunnel->known_name);
+    return TRUE;
+}
+
+/* Returns the entries for a name from all known_hosts files. */
+static GPtrArray *recall(const Tunnel *tunnel, const char *name)
+{
+    static const char *const keywords[] = {"userknownhostsfile", "globalknownhostsfile"};
+    GPtrArray *known = known_hosts_new();
+    for (size_t i = 0; i < G_N_ELEMENTS(keywords); i++) {
+        g_auto(GStrv) files = ssh_config_paths(tunnel->config, keywords[i]);
+        for (char **file = files; *file; file++)
+            known_hosts_find(known, *file, name);
+    }
+    return known;
+}
+
+/* Returns the host's name as used in certificates, and in known_hosts for port 22. */
+static char *bare_name(const Tunnel *tunnel)
+{
+    const char *alias = ssh_config_get(tunnel->config, "hostkeyalias");
+    return g_ascii_strdown(alias ? alias : tunnel->host, -1);
+}
+
+/* Finds an entry with this marker, for the host's port or for port 22. */
+static const KnownKey *find_marked(const Tunnel *tunnel, const char *marker, const char *key)
+{
+    const KnownKey *line = known_hosts_search(tunnel->known, marker, NULL, key);
+    return line ? line : known_hosts_search(tunnel->known_bare, marker, NULL, key);
+}
+
+/* Returns the certificate algorithms in HostKeyAlgorithms, or NULL if there are none. */
+static char *certificate_algorithms(const Tunnel *tunnel)
+{
+    const char *algorithms = ssh_config_get(tunnel->config, "hostkeyalgorithms");
+    g_auto(GStrv) all = g_strsplit(algorithms ? algorithms : "", ",", -1);
+    GString *list = g_string_new(NULL);
+    for (char **one = all; *one; one++)
+        if (strstr(*one, "-cert-"))
+            g_string_append_printf(list, "%s%s", list->len ? "," : "", *one);
+    return g_string_free(list, list->len == 0);
+}
+
+/* Fetching a certificate costs a connection that never authenticates, which sshd penalizes. So
+ * fetch it only once, and only if it could change the verdict. */
+static void consider_certificate(Tunnel *tunnel, gboolean key_is_good)
+{
+    gboolean trusts = find_marked(tunnel, KNOWN_MARK_AUTHORITY, NULL) != NULL;
+    gboolean revokes = find_marked(tunnel, KNOWN_MARK_REVOKED, NULL) ||
+                       ssh_config_get(tunnel->config, "revokedhostkeys");
+    g_autofree char *algorithms = certificate_algorithms(tunnel);
+    if (tunnel->certificate_state != CERTIFICATE_UNASKED || !algorithms)
+        return;
+    if (key_is_good ? trusts && revokes && !tunnel->certificate : trusts || revokes)
+        tunnel->certificate_state = CERTIFICATE_WANTED;
+}
+
+gboolean tunnel_recall_host_keys(Tunnel *tunnel, GError **error)
+{
+    g_autofree char *name = bare_name(tunnel);
+    gboolean bare = tunnel->port == 22 || ssh_config_get(tunnel->config, "hostkeyalias");
+    tunnel->known_name = bare ? g_strdup(name) : g_strdup_printf("[%s]:%d", name, tunnel->port);
+    tunnel->known = recall(tunnel, tunnel->known_name);
+    tunnel->known_bare = bare ? known_hosts_new() : recall(tunnel, name);
+    if (!ask_command(tunnel, NULL, error))
+        return FALSE;
+    g_autofree char *algorithms = certificate_algorithms(tunnel);
+    if (algorithms)
+        tunnel->certificate = host_certificate_load(tunnel->known_name);
+    consider_certificate(tunnel, tunnel->certificate || find_marked(tunnel, NULL, NULL));
+    return TRUE;
+}
+
+void tunnel_fetch_certificate(Tunnel *tunnel, int descriptor)
+{
+    g_autofree char *algorithms = certificate_algorithms(tunnel);
+    host_certificate_free(tunnel->certificate);
+    tunnel->certificate = host_certificate_fetch(descriptor, algorithms, tunnel->patience);
+    tunnel->certificate_state = CERTIFICATE_ASKED;
+    host_certificate_store(tunnel->known_name, tunnel->certificate);
+}
+
+/* 0 for the type of a trusted certificate's key, 1 for that of a known key, else 2. */
+static int rank_type(const Tunnel *tunnel, const char *type)
+{
+    const HostCertificate *certificate = tunnel->certificate;
+    if (certificate && g_str_equal(certificate->type, type) &&
+        find_marked(tunnel, KNOWN_MARK_AUTHORITY, certificate->authority))
+        return 0;
+    return known_hosts_search(tunnel->known, NULL, type, NULL) ? 1 : 2;
+}
+
+/* libssh negotiates the plain key in place of a certificate. That key is valid only together
+ * with the certificate. */
+static char *plain_algorithm(const char *algorithm)
+{
+    const char *suffix = strstr(algorithm, "-cert-");
+    return suffix ? g_strndup(algorithm, (gsize)(suffix - algorithm)) : g_strdup(algorithm);
+}
+
+static const char *key_type_of(const char *plain)
+{
+    return g_str_has_prefix(plain, "rsa-") ? "ssh-rsa" : plain;
+}
+
+void tunnel_prefer_host_keys(Tunnel *tunnel)
+{
+    const char *algorithms = ssh_config_get(tunnel->config, "hostkeyalgorithms");
+    g_auto(GStrv) all = g_strsplit(algorithms ? algorithms : "", ",", -1);
+    g_autoptr(GString) list = g_string_new(NULL);
+    for (int rank = 0; rank <= 2; rank++)
+        for (char **one = all; *one; one++) {
+            g_autofree char *plain = plain_algorithm(*one);
+            if (rank_type(tunnel, key_type_of(plain)) == rank &&
+                (g_str_equal(plain, *one) || rank == 0))
+                g_string_append_printf(list, "%s%s", list->len ? "," : "", plain);
+        }
+    if (list->len)
+        (void)ssh_options_set(tunnel->session, SSH_OPTIONS_HOSTKEYS, list->str);
+}
+
+/* ---- the verdict ---- */
+
+/* Checks the RevokedHostKeys files. */
+static gboolean is_revoked(const Tunnel *tunnel, const Shown *shown,
+                           const HostCertificate *certificate)
+{
+    g_auto(GStrv) files = ssh_config_paths(tunnel->config, "revokedhostkeys");
+    for (char **file = files; *file; file++) {
+        g_autofree char *key = g_strjoin(" ", shown->type, shown->key, NULL);
+        g_autofree char *authority = certificate ? g_strjoin(" ", certificate->authority_type,
+                                                             certificate->authority, NULL)
+                                                 : NULL;
+        if (known_hosts_is_revoked_by(*file, key) ||
+            (certificate && (known_hosts_is_revoked_by(*file, certificate->text) ||
+                             known_hosts_is_revoked_by(*file, authority))))
+            return TRUE;
+    }
+    return FALSE;
+}
+
+/* Returns whether HostKeyAlgorithms allows the key, alone or with its certificate. libssh falls
+ * back to its own list if it supports nothing in ours, e.g. if ours has only certificates. */
+static gboolean is_allowed(const Tunnel *tunnel, const Shown *shown)
+{
+    const char *algorithms = ssh_config_get(tunnel->config, "hostkeyalgorithms");
+    gboolean certified =
+        tunnel->certificate && g_str_equal(tunnel->certificate->key, shown->key);
+    g_auto(GStrv) all = g_strsplit(algorithms ? algorithms : "", ",", -1);
+    for (char **one = all; *one; one++) {
+        g_autofree char *plain = plain_algorithm(*one);
+        if (g_str_equal(key_type_of(plain), shown->type) &&
+            (certified || g_str_equal(plain, *one)))
+            return TRUE;
+    }
+    return !algorithms;
+}
+
+/* As in ssh, an invalid certificate falls back to checking the plain key. *fault: why a
+ * certificate from a trusted authority is invalid. */
+static KnownVerdict judge(const Tunnel *tunnel, const Shown *shown, const char **place,
+                          char **fault)
+{
+    const HostCertificate *certificate = tunnel->certificate;
+    if (certificate && !g_str_equal(certificate->key, shown->key))
+        certificate = NULL;
+    const KnownKey *revoked = find_marked(tunnel, KNOWN_MARK_REVOKED, shown->key);
+    if (!revoked && certificate)
+        revoked = find_marked(tunnel, KNOWN_MARK_REVOKED, certificate->authority);
+    *place = revoked ? revoked->place : "RevokedHostKeys";
+    if (revoked || is_revoked(tunnel, shown, certificate))
+        return KNOWN_REVOKED;
+    if (certificate && find_marked(tunnel, KNOWN_MARK_AUTHORITY, certificate->authority)) {
+        g_autofree char *name = bare_name(tunnel);
+        const char *algorithms = ssh_config_get(tunnel->config, "casignaturealgorithms");
+        *fault = host_certificate_find_fault(certificate, name, algorithms ? algorithms : "",
+                                             g_get_real_time() / G_USEC_PER_SEC);
+        if (!*fault)
+            return KNOWN_GOOD;
+    }
+    if (known_hosts_search(tunnel->known, NULL, NULL, shown->key))
+        return KNOWN_GOOD;
+    const KnownKey *other = known_hosts_search(tunnel->known, NULL, shown->type, NULL);
+    if (!other)
+        other = known_hosts_search(tunnel->known, NULL, NULL, NULL);
+    if (other) {
+        *place = other->place;
+        return KNOWN_CHANGED;
+    }
+    /* A key known for port 22 is accepted on other ports. */
+    return known_hosts_search(tunnel->known_bare, NULL, NULL, shown->key) ? KNOWN_GOOD
+                                                                          : KNOWN_NOT;
+}
+
+gboolean tunnel_check_host_key(Tunnel *tunnel, GError **error)
+{
+    g_auto(Shown) shown = {0};
+    g_autofree char *fault = NULL;
+    const char *place;
+    if (!take_shown(tunnel, &shown, error) || !ask_command(tunnel, &shown, error))
+        return FALSE;
+    KnownVerdict verdict = judge(tunnel, &shown, &place, &fault);
+    gboolean allowed = is_allowed(tunnel, &shown);
+    if (verdict != KNOWN_GOOD || fault || !allowed)
+        consider_certificate(tunnel, FALSE);
+    if (tunnel->certificate_state == CERTIFICATE_WANTED)
+        return wire_fail(error, WIRE_ERROR_AUTH,
+                         "%s: its host certificate could not be fetched", tunnel->target->name);
+    if (fault)
+        tunnel_warn(tunnel, "%s: its host certificate is not accepted: %s",
+                    tunnel->target->name, fault);
+    if (!allowed && verdict != KNOWN_REVOKED)
+        return wire_fail(error, WIRE_ERROR_AUTH,
+                         "%s: HostKeyAlgorithms does not allow its %s key, and it shows no "
+                         "certificate of a known authority for that key",
+                         tunnel->target->name, shown.type);
+    switch (verdict) {
+    case KNOWN_GOOD:
+        return TRUE;
+    case KNOWN_REVOKED:
+        return refuse_revoked(tunnel, &shown, place, error);
+    case KNOWN_CHANGED:
+        return refuse_changed(tunnel, &shown, place, error);
+    default:
+        return accept_unknown(tunnel, &shown, error);
+    }
+}

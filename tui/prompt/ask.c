@@ -1,0 +1,219 @@
+#include "tui/prompt/ask.h"
+
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+#include "tui/screen/edit.h"
+#include "tui/screen/stop.h"
+#include "tui/screen/text.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <termios.h>
+#include <unistd.h>
+
+enum { LINE_MAX_LENGTH = 4096, INTERRUPT = 3, SUSPEND = 26 /* Ctrl-C and Ctrl-Z */ };
+
+static void say(int terminal, const char *text)
+{
+    g_autofree char *clean = text_clean(text);
+    (void)!write(terminal, clean, strlen(clean));
+}
+
+/* Puts a question and reads one line; NULL at end of file or Ctrl-C. Keys that would
+ * send a signal are off and end the line, so that the terminal is always put back here; after
+ * Ctrl-Z and fg the question comes again. Setting it up
+ * throws away what was typed blind, as ssh does; it comes before the question, so that
+ * an answer to what is seen is never thrown away. */
+static char *ask(int terminal, const char *question, gboolean echo)
+{
+    struct termios before, now;
+    if (tcgetattr(terminal, &before) != 0)
+        return NULL;
+    now = before;
+    now.c_lflag &= ~(tcflag_t)ISIG;
+    now.c_lflag |= ICANON | IEXTEN;
+    now.c_cc[VEOL] = INTERRUPT;
+    now.c_cc[VEOL2] = SUSPEND;
+    if (!echo)
+        now.c_lflag &= ~(tcflag_t)(ECHO | ECHONL);
+    char line[LINE_MAX_LENGTH];
+    ssize_t got;
+    for (;;) {
+        (void)tcsetattr(terminal, TCSAFLUSH, &now);
+        say(terminal, question);
+        got = read(terminal, line, sizeof line - 1);
+        (void)tcsetattr(terminal, TCSAFLUSH, &before);
+        if (got <= 0 || line[got - 1] != SUSPEND)
+            break;
+        (void)!write(terminal, "\n", 1);
+        stop_now();
+    }
+    if (!echo || got <= 0 || line[got - 1] != '\n')
+        (void)!write(terminal, "\n", 1);
+    char *answer = NULL;
+    if (got > 0 && !memchr(line, INTERRUPT, (size_t)got)) {
+        line[got] = '\0';
+        line[strcspn(line, "\r\n")] = '\0';
+        answer = g_strdup(line);
+    }
+    explicit_bzero(line, sizeof line);
+    return answer;
+}
+
+static char *make_question(const char *label)
+{
+    if (g_str_has_suffix(label, " "))
+        return g_strdup(label);
+    return g_strconcat(label, g_str_has_suffix(label, ":") ? " " : ": ", NULL);
+}
+
+gboolean ask_is_dialog(void)
+{
+    return g_getenv(ASK_DIALOG_VARIABLE) != NULL;
+}
+
+/* Steals the question. A new array, or NULL for no. */
+static json_t *ask_console(json_t *question)
+{
+    g_autofree char *text = json_dumps(question, JSON_COMPACT);
+    g_autofree char *line = NULL;
+    size_t room = 0;
+    json_decref(question);
+    /* What was said before may have left a line open. */
+    (void)printf("\n%c%s\n", ASK_DIALOG_MARK, text);
+    (void)fflush(stdout);
+    if (getline(&line, &room, stdin) <= 0)
+        return NULL;
+    json_t *answers = json_loads(line, 0, NULL);
+    explicit_bzero(line, room);
+    return answers;
+}
+
+static char **prompt_console(const Prompt *prompt)
+{
+    json_t *fields = json_array();
+    for (guint i = 0; i < prompt->count; i++)
+        json_array_append_new(fields, json_pack("{s:o,s:b}", "label",
+                                                wire_string(prompt->fields[i].label), "echo",
+                                                prompt->fields[i].echo));
+    g_autoptr(json_t) given =
+        ask_console(json_pack("{s:o,s:o,s:o}", "title", wire_string(prompt->title), "text",
+                              wire_string(prompt->instruction), "fields", fields));
+    if (!given || json_array_size(given) != prompt->count)
+        return NULL;
+    char **answers = g_new0(char *, prompt->count + 1);
+    for (guint i = 0; i < prompt->count; i++)
+        answers[i] = g_strdup(json_string_value(json_array_get(given, i)));
+    return answers;
+}
+
+char *ask_yes_or_no(const char *question, int seconds)
+{
+    if (!ask_is_dialog())
+        return ask_line(question);
+    g_autofree char *words = g_strdup(question);
+    char *keys = strstr(words, "[y/N]");
+    if (keys)
+        *keys = '\0';
+    g_autoptr(json_t) agreed = ask_console(
+        json_pack("{s:o,s:i}", "text", wire_string(g_strstrip(words)), "seconds", seconds));
+    return g_strdup(agreed ? "y" : "n");
+}
+
+AskAnswer ask_yes_no_change(const char *question, gboolean changeable)
+{
+    if (ask_is_dialog()) {
+        g_autoptr(json_t) answer = ask_console(
+            json_pack("{s:o,s:b}", "text", wire_string(question + strspn(question, "\n")),
+                      "change", changeable));
+        return !answer ? ASK_NO : json_array_size(answer) ? ASK_CHANGE : ASK_YES;
+    }
+    g_autofree char *whole = g_strconcat(
+        question, changeable ? " [y/N, or c to change the plan] " : " [y/N] ", NULL);
+    g_autofree char *line = ask_line(whole);
+    const char letter = line ? g_ascii_tolower(*g_strstrip(line)) : 'n';
+    return letter == 'y' ? ASK_YES : letter == 'c' && changeable ? ASK_CHANGE : ASK_NO;
+}
+
+json_t *ask_marks(const char *title, json_t *items)
+{
+    return ask_console(json_pack("{s:o,s:O}", "title", wire_string(title), "marks", items));
+}
+
+char *ask_edit(const char *text, const char *name, gsize max, GError **error)
+{
+    if (!ask_is_dialog())
+        return edit_text(text, name, max, error);
+    g_autoptr(json_t) answer = ask_console(json_pack("{s:o,s:s,s:I}", "edit", wire_string(text),
+                                                     "name", name, "max", (json_int_t)max));
+    const char *edited = json_string_value(json_array_get(answer, 0));
+    const char *why = json_string_value(json_array_get(answer, 1));
+    return edited ? g_strdup(edited)
+                  : wire_fail_null(error, WIRE_ERROR_CANCELLED, "%s",
+                                   why ? why : "nothing was changed");
+}
+
+static int open_terminal(void)
+{
+    return open("/dev/tty", O_RDWR | O_NOCTTY | O_CLOEXEC);
+}
+
+static char *ask_once(const char *question, gboolean echo)
+{
+    int terminal = open_terminal();
+    if (terminal < 0)
+        return NULL;
+    char *answer = ask(terminal, question, echo);
+    close(terminal);
+    return answer;
+}
+
+gboolean ask_is_possible(void)
+{
+    if (ask_is_dialog())
+        return TRUE;
+    int terminal = open_terminal();
+    if (terminal >= 0)
+        close(terminal);
+    return terminal >= 0;
+}
+
+char **ask_on_terminal(const Prompt *prompt)
+{
+    if (ask_is_dialog())
+        return prompt_console(prompt);
+    int terminal = open_terminal();
+    if (terminal < 0)
+        return NULL;
+    g_autofree char *head = g_strconcat(prompt->title, "\n", prompt->instruction,
+                                        *prompt->instruction ? "\n" : "", NULL);
+    say(terminal, head);
+    char **answers = g_new0(char *, prompt->count + 1);
+    for (guint i = 0; i < prompt->count; i++) {
+        g_autofree char *question = make_question(prompt->fields[i].label);
+        answers[i] = ask(terminal, question, prompt->fields[i].echo);
+        if (!answers[i]) {
+            prompt_answers_free(answers);
+            answers = NULL;
+            break;
+        }
+    }
+    close(terminal);
+    return answers;
+}
+
+char *ask_line(const char *question)
+{
+    return ask_once(question, TRUE);
+}
+
+char *ask_secret(const char *label)
+{
+    char line[LINE_MAX_LENGTH];
+    if (!isatty(STDIN_FILENO))
+        return fgets(line, sizeof line, stdin) ? g_strndup(line, strcspn(line, "\r\n")) : NULL;
+    g_autofree char *question = make_question(label);
+    return ask_once(question, FALSE);
+}

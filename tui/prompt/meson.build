@@ -1,0 +1,2 @@
+# A part of the command line's library.
+command_sources = files('ask.c')

@@ -1,0 +1,94 @@
+/* The backups on all storages, also those of guests that are gone. */
+#include "tui/view/storage/storage.h"
+
+#include "backend/wire/message.h"
+
+static void shape(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    size_t index;
+    const json_t *backup;
+    json_array_foreach(json_object_get(answer, "backups"), index, backup)
+    {
+        json_t *row = storage_row(page, backup, wire_get_string(backup, "storage", ""));
+        if (!*wire_get_string(backup, "name", ""))
+            json_object_set(row, "name", json_object_get(backup, "guest"));
+        if (wire_get_boolean(backup, "protected", FALSE))
+            json_object_set_new(row, "kept", json_true());
+        json_array_append_new(rows, row);
+    }
+}
+
+static char *say_loss(const ListPage *page, const json_t *row)
+{
+    g_autofree char *when = page_when(row, "time");
+    const json_t *other;
+    size_t index, others = 0;
+    json_array_foreach(list_page_rows(page), index, other) others +=
+        json_equal(json_object_get(other, "guest"), json_object_get(row, "guest")) &&
+        !json_equal(json_object_get(other, "id"), json_object_get(row, "id"));
+    return g_strdup_printf("It was made at %s, on %s.%s", when ? when : "an unknown time",
+                           wire_get_string(row, "storage", ""),
+                           others ? "" : " It is the only backup of this guest.");
+}
+
+/* On the node and storage of the selected backup, and at first only for its guest. */
+static void prune(ListPage *page, const json_t *row)
+{
+    const char *storage = wire_get_string(row, "storage", "");
+    bool is_archive = g_str_has_prefix(wire_get_string(row, "id", ""), "vzdump-");
+    console_call(
+        list_page_console(page), action_find("backup.prune"),
+        &(ActionCall){.node = list_page_node(page, row),
+                      .name = storage,
+                      .given = json_pack("{s:s}", "storage", storage),
+                      .preset = json_pack("{s:O*,s:s*}", "of", json_object_get(row, "guest"),
+                                          "format", is_archive ? "vzdump" : NULL)});
+}
+
+static const ListSource sources[] = {
+    {.method = "backup.list", .ask = LIST_ASK_ALL, .shape = shape}, {0}};
+
+static const ListColumn columns[] = {{"name", "Name"},
+                                     {"guest", "Guest"},
+                                     {"time", "Made", LIST_WHEN},
+                                     {"size", "Size", LIST_BYTES},
+                                     {"state", "State", LIST_STATE},
+                                     {"tested", "Boot test"},
+                                     {"storage", "Storage"},
+                                     {"kept", "Protected"},
+                                     {"node", "Node"},
+                                     {"notes", "Notes"},
+                                     {"problem", "Problem", LIST_PROBLEM, .detail = true},
+                                     {"job", "Job", .detail = true},
+                                     {"checked", "Verified", .detail = true},
+                                     {"test", "Last test", .detail = true},
+                                     {"key", "Encrypted by", .detail = true},
+                                     {"id", "Backup", .detail = true},
+                                     {0}};
+
+static const ListAction actions_of_backups[] = {
+    {"Enter", "restore", "backup.restore.this", "backup=id storage"},
+    {"+", "back up", "backup.all"},
+    {"-", "delete", "backup.delete", "backup=id storage", .loss = say_loss},
+    {"e", "protect", "backup.set", "backup=id storage", .now = ""},
+    {"x", NULL, "backup.export", "backup=id storage"},
+    {"f", "files", "backup.files", "backup=id storage", .run = backup_files_open},
+    {"t", NULL, "backup.test", "backup=id storage"},
+    {"v", NULL, "backup.verify"},
+    {NULL, NULL, "backup.prune", "storage", .run = prune},
+    {NULL, NULL, "backup.clean"},
+    {NULL, NULL, "backup.restore.all"},
+    {NULL, NULL, "backup.restore.settings"},
+    {0}};
+
+static const ListSetup backups = {
+    .sources = sources,
+    .columns = columns,
+    .actions = actions_of_backups,
+    .identity = "id storage " STORAGE_COPY,
+    .sort = "-time name",
+    .empty = "No backups yet. Press + to back up all guests of a node, or B on a guest. To see "
+             "the backups on a disk or share, add it as a storage.",
+    .again = 15};
+
+LIST_VIEW(view_backup_list, backups, .name = "backup-list", .title = "Backups", .top = true);

@@ -1,0 +1,157 @@
+/* The files in one backup, a directory at a time. */
+#include "tui/view/storage/storage.h"
+
+#include "backend/wire/message.h"
+#include "tui/app/console_private.h"
+
+#include <string.h>
+
+static const char *text_of(const ListPage *page, const char *parameter)
+{
+    return wire_get_string(list_page_params(page), parameter, "");
+}
+
+static bool is_of_vm(const ListPage *page)
+{
+    return g_regex_match_simple("(^|/)vm/[^/]+/[^/]+$", text_of(page, "backup"), 0, 0);
+}
+
+/* "@" is above a VM's file systems, and "/" above that. */
+static char *parent_of(const char *path)
+{
+    return g_str_equal(path, "@") ? g_strdup("/")
+           : strchr(path, '/')    ? g_path_get_dirname(path)
+                                  : g_strdup("@");
+}
+
+static void go_to(ListPage *page, const char *path)
+{
+    json_t *params = json_deep_copy(list_page_params(page));
+    json_object_set_new(params, "path", wire_string(path));
+    list_page_set_params(page, params);
+}
+
+static void shape(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    const char *path = text_of(page, "path");
+    const bool directory = wire_get_boolean(answer, "directory", FALSE);
+    g_autofree char *parent = parent_of(path);
+    if (!g_str_equal(path, "/") && !wire_get_boolean(answer, "waiting", FALSE))
+        json_array_append_new(
+            rows, json_pack("{s:s,s:s,s:b}", "shown", "..", "path", parent, "opens", 1));
+    JSON_EACH (file, json_object_get(answer, "files")) {
+        const char *name = wire_get_string(file, "name", ""),
+                   *type = wire_get_string(file, "type", "");
+        const bool system = g_str_equal(type, "filesystem");
+        const bool folder = system || g_str_equal(type, "directory");
+        const bool link = g_str_equal(type, "link"), regular = g_str_equal(type, "file");
+        g_autofree char *whole = system      ? g_strdup(name)
+                                 : directory ? g_build_filename(path, name, NULL)
+                                             : g_strdup(path);
+        json_t *row = json_copy(file);
+        (void)json_object_update_new(
+            row, json_pack("{s:o,s:s,s:i,s:b,s:b,s:b}", "shown",
+                           json_sprintf("%s%s", name, folder ? "/" : ""), "path", whole,
+                           "order", folder ? 1 : 2, "folder", folder, "opens", folder || link,
+                           "saves", folder || link || regular));
+        json_array_append_new(rows, row);
+    }
+}
+
+static void put_head(const ListPage *page, const json_t *answer, Page *out)
+{
+    const gint64 total = wire_get_integer(answer, "total", 0);
+    const size_t shown = json_array_size(json_object_get(answer, "files"));
+    g_autofree char *place =
+        g_strdup_printf("%s  %s", text_of(page, "backup"), text_of(page, "path"));
+    page_line(out, ROLE_ACCENT, place);
+    if (is_of_vm(page) && !answer)
+        page_line(out, ROLE_DIM, "Opening a VM's disks takes a while at first.");
+    if (wire_get_boolean(answer, "waiting", FALSE))
+        page_line(out, ROLE_DIM, "libguestfs is still opening the VM's disks.");
+    if (total > (gint64)shown) {
+        g_autofree char *more = g_strdup_printf(
+            "The first %zu of %d entries: 'gantry backup files' lists all.", shown, (int)total);
+        page_line(out, ROLE_WARNING, more);
+    }
+    JSON_EACH (warning, json_object_get(answer, "warnings"))
+        page_line(out, ROLE_WARNING,
+                  json_is_string(warning) ? json_string_value(warning) : "?");
+}
+
+static void open_row(ListPage *page, const json_t *row)
+{
+    go_to(page, wire_get_string(row, "path", "/"));
+}
+
+static void go_up(ListPage *page, const json_t *row)
+{
+    g_autofree char *parent = parent_of(text_of(page, "path"));
+    go_to(page, parent);
+}
+
+static void show_filesystems(ListPage *page, const json_t *row)
+{
+    if (is_of_vm(page))
+        go_to(page, "@");
+    else
+        console_say(list_page_console(page), ROLE_TEXT,
+                    "A container's volumes are at their mount points.");
+}
+
+/* A guest must not choose a hidden file, or an option, for whoever just presses Enter. */
+static void save_row(ListPage *page, const json_t *row)
+{
+    const char *name = wire_get_string(row, "name", "");
+    g_autofree char *file = g_strconcat(
+        name + strspn(name, ".-@"), wire_get_boolean(row, "folder", FALSE) ? ".tar" : "", NULL);
+    g_autofree char *here = g_get_current_dir(), *to = g_build_filename(here, file, NULL);
+    json_t *given = json_deep_copy(list_page_params(page));
+    json_object_set(given, "path", json_object_get(row, "path"));
+    console_call(list_page_console(page), action_find("backup.get"),
+                 &(ActionCall){.node = list_page_subject(page)->node,
+                               .name = name,
+                               .given = given,
+                               .preset = json_pack("{s:o}", "to", wire_string(to))});
+}
+
+static const ListSource sources[] = {
+    {.method = "backup.files", .ask = LIST_ASK_SUBJECT, .shape = shape}, {0}};
+
+static const ListColumn columns[] = {{"shown", "Name"},
+                                     {"size", "Size", LIST_BYTES},
+                                     {"modified", "Changed", LIST_WHEN},
+                                     {"mode", "Mode"},
+                                     {"uid", "User", LIST_NUMBER},
+                                     {"gid", "Group", LIST_NUMBER},
+                                     {"target", "Target"},
+                                     {0}};
+
+static const ListAction actions_of_files[] = {
+    {"Enter", "open", .when = "opens", .run = open_row},
+    {"Enter", "save", "backup.get", .when = "saves !opens", .run = save_row},
+    {"s", "save", "backup.get", .when = "saves", .run = save_row},
+    {"Backspace", "up", .run = go_up},
+    {"@", "file systems", .run = show_filesystems},
+    {0}};
+
+/* Nothing changes in a backup, but a question keeps a VM's appliance. */
+static const ListSetup files = {.sources = sources,
+                                .columns = columns,
+                                .actions = actions_of_files,
+                                .identity = "path",
+                                .sort = "order name",
+                                .head = put_head,
+                                .plain = true,
+                                .again = 20};
+
+LIST_VIEW(view_backup_files, files, .name = "backup files", .title = "Files");
+
+void backup_files_open(ListPage *from, const json_t *row)
+{
+    Console *console = list_page_console(from);
+    json_t *params = json_pack("{s:O*,s:O*,s:s}", "backup", json_object_get(row, "id"),
+                               "storage", json_object_get(row, "storage"), "path", "/");
+    console_open(console, &view_backup_files, &(Subject){.node = list_page_node(from, row)});
+    list_page_set_params(console_view(console)->self, params);
+}

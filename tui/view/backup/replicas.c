@@ -1,0 +1,70 @@
+/* The replicas of all guests: where each is, how old, and what keeps it from being younger. */
+#include "tui/app/page/list_page.h"
+
+#include "backend/wire/message.h"
+#include "tui/model/units.h"
+
+#include <string.h>
+
+static void put_duration(json_t *row, const char *member, const char *shown)
+{
+    char text[32];
+    if (!json_is_number(json_object_get(row, member)))
+        return;
+    units_duration(wire_get_number(row, member, 0), text, sizeof text);
+    json_object_set_new(row, shown, json_string(text));
+}
+
+static void shape(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    size_t index;
+    json_t *entry;
+    json_array_foreach(json_object_get(answer, "replicas"), index, entry)
+    {
+        json_t *row = json_copy(entry);
+        put_duration(row, "age", "old");
+        put_duration(row, "every", "interval");
+        put_duration(row, "max_loss", "loss");
+        if (strcmp(wire_get_string(row, "state", ""), "ready") != 0)
+            json_object_set_new(row, LIST_ROLE, json_string("warning"));
+        json_array_append_new(rows, row);
+    }
+}
+
+static const ListSource sources[] = {{.method = "replica.list", .shape = shape}, {0}};
+
+static const ListColumn columns[] = {
+    {"guest", "Guest"},
+    {"name", "Name"},
+    {"source", "From"},
+    {"node", "Replica on"},
+    {"state", "State", LIST_STATE},
+    {"old", "Age", LIST_NUMBER},
+    {"interval", "Every", LIST_NUMBER},
+    {"loss", "Most lost", LIST_NUMBER},
+    {"bytes", "Last sent", LIST_BYTES},
+    {"volumes", "Volumes", .detail = true},
+    {"kept_since", "Keeps all since", LIST_WHEN, .detail = true},
+    {"reason", "Why", LIST_PROBLEM, .detail = true},
+    {0}};
+
+static const ListAction actions_of_replicas[] = {
+    {"Enter", "change", "replica.set", "guest node", .now = ""},
+    {"+", "add", "replica.add"},
+    {"-", "remove", "replica.remove", "guest node", .when = "state=new|ready|late"},
+    {"-", "drop", "replica.drop", "guest node", .when = "state=kept"},
+    {"R", "run now", "replica.run", "guest node", .when = "state=new|ready|late"},
+    {0}};
+
+static const ListSetup replicas = {
+    .sources = sources,
+    .columns = columns,
+    .actions = actions_of_replicas,
+    .identity = "guest node",
+    .name = "name",
+    .guest = "guest",
+    .empty =
+        "No guest has a replica. Press + to keep a copy of a guest's local disks on another "
+        "node: it can then start there when its own is lost."};
+
+LIST_VIEW(view_replicas, replicas, .name = "replicas", .title = "Replicas", .top = true);

@@ -1,0 +1,107 @@
+/* What is set for the whole cluster, and whether its nodes serve Proxmox VE's API. */
+#include "tui/app/page/list_page.h"
+
+#include "backend/wire/message.h"
+#include "tui/app/console_private.h"
+
+/* The method's row has each setting's label and help. */
+static void shape_settings(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    const json_t *settings = json_object_get(answer, "settings");
+    for (const WireParameter *one = wire_method_find("cluster.settings_set")->parameters;
+         one->name; one++) {
+        json_t *value = json_object_get(settings, one->name);
+        g_autofree char *text = wire_parameter_to_text(one, value);
+        g_autofree char *with_unit =
+            text && one->unit ? g_strjoin(" ", text, one->unit, NULL) : NULL;
+        bool unset = one->unit && json_integer_value(value) == 0;
+        if (value)
+            json_array_append_new(rows, json_pack("{s:s,s:o,s:s,s:s,s:O}", "setting",
+                                                  one->label ? one->label : one->name, "value",
+                                                  wire_string(unset           ? "not set"
+                                                              : with_unit     ? with_unit
+                                                              : text && *text ? text
+                                                                              : "none"),
+                                                  "about", one->help, "field", one->name,
+                                                  one->name, value));
+    }
+}
+
+static void shape_api(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    const char *url = wire_get_string(answer, "url", NULL);
+    json_array_append_new(
+        rows,
+        json_pack(
+            "{s:o,s:o,s:s,s:s,s:O?}", "setting",
+            json_sprintf("API on %s", wire_get_string(answer, "node", "")), "value",
+            url ? json_sprintf("on: %s", url) : json_string("off"), "api", url ? "on" : "off",
+            "about",
+            "Proxmox VE's API over HTTPS, for Ansible and other tools; tokens are under Users",
+            "fingerprint", json_object_get(answer, "fingerprint")));
+}
+
+static void shape_console(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    json_array_append_new(rows, json_pack("{s:s,s:s,s:b}", "setting", "This console", "value",
+                                          "colours, columns and keys", "own", TRUE));
+}
+
+static void change_setting(ListPage *page, const json_t *row)
+{
+    console_call(list_page_console(page), action_find("cluster.settings"),
+                 &(ActionCall){.node = CALL_ANY_NODE,
+                               .name = wire_get_string(row, "setting", NULL),
+                               .now = json_deep_copy(row),
+                               .only = wire_get_string(row, "field", NULL)});
+}
+
+static void switch_api(ListPage *page, const char *action)
+{
+    Console *console = list_page_console(page);
+    const GPtrArray *all = model_objects(console_model(console), OBJECT_NODE);
+    g_autoptr(GPtrArray) nodes = g_ptr_array_new();
+    for (guint i = 0; i < all->len; i++)
+        g_ptr_array_add(nodes, all->pdata[i]);
+    console_act(console, action_find(action), nodes);
+}
+
+static void enable_api(ListPage *page, const json_t *row)
+{
+    switch_api(page, "api.enable");
+}
+
+static void disable_api(ListPage *page, const json_t *row)
+{
+    switch_api(page, "api.disable");
+}
+
+static void open_own(ListPage *page, const json_t *row)
+{
+    console_open(list_page_console(page), &view_settings, NULL);
+}
+
+static const ListSource sources[] = {
+    {.method = "api.status", .ask = LIST_ASK_ALL, .shape = shape_api, .optional = true},
+    {.method = "cluster.settings", .shape = shape_settings},
+    {.shape = shape_console},
+    {0}};
+
+static const ListColumn columns[] = {{"setting", "Setting"},
+                                     {"value", "Value"},
+                                     {"about", "About", .detail = true},
+                                     {"fingerprint", "Fingerprint", .detail = true},
+                                     {0}};
+
+static const ListAction actions_of_settings[] = {
+    {"Enter", "change", "cluster.settings", "", "field", .run = change_setting},
+    {"Enter", "switch on", "api.enable", "", "api=off", .run = enable_api},
+    {"Enter", "switch off", "api.disable", "", "api=on", .run = disable_api},
+    {"Enter", "open", .when = "own", .run = open_own},
+    {0}};
+
+static const ListSetup settings = {
+    .sources = sources, .columns = columns, .actions = actions_of_settings};
+
+LIST_VIEW(view_cluster_settings, settings, .name = "cluster-settings",
+          .title = "Cluster settings", .top = true);

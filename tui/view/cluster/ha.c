@@ -1,0 +1,82 @@
+/* The guests under high availability: what each is to do, what it does, whether it is
+ * protected, and where it could not go. */
+#include "tui/app/page/list_page.h"
+
+#include "backend/wire/message.h"
+#include "tui/app/console_private.h"
+
+#include <string.h>
+
+static void shape(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    const Model *model = console_model(list_page_console(page));
+    size_t index;
+    json_t *entry;
+    json_array_foreach(json_object_get(answer, "guests"), index, entry)
+    {
+        const ModelGuest *guest = model_find_guest(model, wire_get_string(entry, "id", ""));
+        bool runs = wire_get_boolean(entry, "wanted", FALSE);
+        const char *wanted = guest_state_name(runs ? GUEST_STATE_RUNNING : GUEST_STATE_STOPPED);
+        const char *now =
+            guest && !guest->base.recalled && !model_is_stale(model, &guest->base, NULL)
+                ? guest_state_name((GuestState)guest->state)
+                : "unknown";
+        json_t *row = json_copy(entry);
+        /* "state" is what the form asks for. */
+        json_object_update_new(row, json_pack("{s:s,s:s,s:O?,s:s,s:s*}", "wanted", wanted,
+                                              "now", now, "ha", json_object_get(entry, "state"),
+                                              "state", runs ? "started" : "stopped", LIST_ROLE,
+                                              strcmp(wanted, now) != 0 ? "warning" : NULL));
+        json_array_append_new(rows, row);
+    }
+}
+
+static void put_notices(const ListPage *page, const json_t *answer, Page *out)
+{
+    const char *freeze = wire_get_string(json_object_get(answer, "freeze"), "text", NULL);
+    if (freeze)
+        page_line(out, ROLE_WARNING, freeze);
+    size_t index;
+    const json_t *entry;
+    json_array_foreach(json_object_get(answer, "maintenance"), index, entry)
+    {
+        g_autofree char *text = g_strdup_printf("%s is in maintenance, and gets no guests",
+                                                wire_get_string(entry, "node", "?"));
+        page_line(out, ROLE_WARNING, text);
+    }
+}
+
+static const ListSource sources[] = {{.method = "ha.list", .shape = shape}, {0}};
+
+static const ListColumn columns[] = {{"id", "Guest"},
+                                     {"name", "Name"},
+                                     {"node", "Node"},
+                                     {"wanted", "Wanted"},
+                                     {"now", "State", LIST_STATE},
+                                     {"ha", "HA", LIST_STATE},
+                                     {"priority", "Priority", LIST_NUMBER},
+                                     {"unfit", "Not on"},
+                                     {"reason", "Why", LIST_PROBLEM, .detail = true},
+                                     {0}};
+
+static const ListAction actions_of_ha[] = {{"Enter", "change", "ha.set", "guest=id", .now = ""},
+                                           {"+", "add", "ha.choose"},
+                                           {"-", "remove", "ha.remove", .when = "id"},
+                                           {"R", "rules", "view.rules"},
+                                           {"P", "preview", "view.preview"},
+                                           {"L", "balance", "view.balance"},
+                                           {"F", "freeze", "ha.freeze"},
+                                           {"W", "thaw", "ha.thaw"},
+                                           {0}};
+
+static const ListSetup ha = {
+    .sources = sources,
+    .columns = columns,
+    .actions = actions_of_ha,
+    .name = "name",
+    .guest = "id",
+    .head = put_notices,
+    .empty = "No guest is under high availability. Press + to add one, or H on a guest: it "
+             "then starts on another node when its own is lost."};
+
+LIST_VIEW(view_ha, ha, .name = "ha", .title = "High availability", .top = true);

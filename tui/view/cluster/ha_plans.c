@@ -1,0 +1,126 @@
+/* The pages behind that of high availability: the rules, what each node's loss would do, and
+ * the migrations that would balance the cluster. */
+#include "tui/app/page/list_page.h"
+
+#include "backend/wire/message.h"
+#include "tui/app/console_private.h"
+
+/* ---- rules ---- */
+
+static void shape_rules(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    JSON_EACH (rule, json_object_get(answer, "rules")) {
+        const char *state = wire_get_string(rule, "state", "");
+        json_t *row = json_copy(rule);
+        if (!g_str_equal(state, "kept"))
+            wire_set_text(row, LIST_ROLE, g_str_equal(state, "broken") ? "error" : "warning");
+        json_array_append_new(rows, row);
+    }
+}
+
+static const ListSource rule_sources[] = {{.method = "rule.list", .shape = shape_rules}, {0}};
+
+static const ListColumn rule_columns[] = {{"name", "Rule"},
+                                          {"kind", "Kind"},
+                                          {"state", "State"},
+                                          {"names", "Guests"},
+                                          {"nodes", "Nodes"},
+                                          {"failback", "Failback"},
+                                          {"reason", "Why", LIST_PROBLEM, .detail = true},
+                                          {0}};
+
+static const ListAction rule_actions[] = {
+    {"Enter", "change", "rule.set", "name", "kind=prefer|require", .now = ""},
+    {"Enter", "change", "rule.set", "name", "kind=together|apart", .now = "", .only = "guests"},
+    {"+", "add", "rule.add"},
+    {"-", "remove", "rule.remove", "name"},
+    {"m", "migrate all", "rule.move", "name", "kind=together"},
+    {"e", "mend now", "rule.mend"},
+    {0}};
+
+static const ListSetup rules = {
+    .sources = rule_sources,
+    .columns = rule_columns,
+    .actions = rule_actions,
+    .empty = "No rules yet. A rule keeps guests on some nodes, together, or apart. Press + to "
+             "add one."};
+
+LIST_VIEW(view_rules, rules, .name = "rules", .title = "Rules", .top = true);
+
+/* ---- the loss of a node ---- */
+
+static void shape_losses(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    JSON_EACH (node, json_object_get(answer, "nodes")) {
+        const char *borne = wire_get_string(node, "borne", "");
+        json_t *row = json_copy(node);
+        if (!g_str_equal(borne, "yes"))
+            wire_set_text(row, LIST_ROLE, g_str_equal(borne, "no") ? "error" : "warning");
+        json_array_append_new(rows, row);
+    }
+}
+
+static const ListSource loss_sources[] = {{.method = "ha.preview", .shape = shape_losses}, {0}};
+
+static const ListColumn loss_columns[] = {
+    {"node", "Node"}, {"borne", "Can be borne"}, {"reason", "What would happen"}, {0}};
+
+static const ListAction loss_actions[] = {{"Enter", "guest by guest", "ha.preview", "node"},
+                                          {0}};
+
+static const ListSetup losses = {.sources = loss_sources,
+                                 .columns = loss_columns,
+                                 .actions = loss_actions,
+                                 .empty = "No node of a cluster is seen."};
+
+LIST_VIEW(view_preview, losses, .name = "preview", .title = "If a node is lost", .top = true);
+
+/* ---- balance ---- */
+
+static void put_loads(const ListPage *page, const json_t *answer, Page *out)
+{
+    static const char *const titles[] = {"Node", "Memory now", "Afterwards", NULL};
+    PageTable *table = page_table_new(titles);
+    JSON_EACH (node, json_object_get(answer, "nodes")) {
+        char *absence = page_word(node, "absence");
+        page_table_add(table, page_word(node, "node"));
+        page_table_add(table, page_bar(out, 10, page_number(node, "before")));
+        page_table_add(table,
+                       absence ? absence : page_bar(out, 10, page_number(node, "after")));
+    }
+    page_table_put(out, table);
+    if (json_is_false(json_object_get(answer, "even")))
+        page_line(out, ROLE_WARNING,
+                  "Rules, local disks or the guests' sizes allow no better balance.");
+}
+
+static void schedule_balance(ListPage *page, const json_t *row)
+{
+    console_call(list_page_console(page), action_find("schedule.add"),
+                 &(ActionCall){.node = CALL_ANY_NODE,
+                               .given = json_pack("{s:s}", "method", "cluster.balance"),
+                               .preset = json_pack("{s:s}", "name", "balance")});
+}
+
+static const ListSource move_sources[] = {{.method = "cluster.moves", .member = "moves"}, {0}};
+
+static const ListColumn move_columns[] = {{"id", "Guest"},
+                                          {"name", "Name"},
+                                          {"from", "From"},
+                                          {"node", "To"},
+                                          {"restarts", "Restarts"},
+                                          {"reason", "Why"},
+                                          {0}};
+
+static const ListAction move_actions[] = {
+    {"Enter", "balance", "cluster.balance"}, {"+", "schedule", .run = schedule_balance}, {0}};
+
+static const ListSetup moves = {.sources = move_sources,
+                                .columns = move_columns,
+                                .actions = move_actions,
+                                .head = put_loads,
+                                .plain = true,
+                                .again = 20,
+                                .empty = "No migration would even out the load."};
+
+LIST_VIEW(view_balance, moves, .name = "balance", .title = "Balance", .top = true);

@@ -1,0 +1,48 @@
+/* Who is told of alarms and failed tasks. */
+#include "tui/app/page/list_page.h"
+
+#include "backend/wire/message.h"
+
+#include <string.h>
+
+/* The list has only the beginning of a webhook's URL, so a change asks for that again. */
+static void shape(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    size_t index;
+    json_t *target;
+    json_array_foreach(json_object_get(answer, "targets"), index, target)
+    {
+        json_t *row = json_copy(target);
+        const char *kept = strstr(wire_get_string(target, "to", ""), "://") ? "format" : "to";
+        bool warnings = g_str_equal(wire_get_string(target, "severity", ""), "warning");
+        json_object_set_new(row, "settings",
+                            json_pack("{s:O?,s:O?}", "severity",
+                                      json_object_get(target, "severity"), kept,
+                                      json_object_get(target, kept)));
+        json_object_set_new(row, "told", json_string(warnings ? "warnings, errors" : "errors"));
+        json_array_append_new(rows, row);
+    }
+}
+
+static const ListSource sources[] = {{.method = "notify.list", .shape = shape}, {0}};
+
+static const ListColumn columns[] = {
+    {"name", "Name"}, {"to", "To"}, {"told", "Is told of"}, {"format", "Format"}, {0}};
+
+static const ListAction actions_of_targets[] = {
+    {"Enter", "change", "notify.set", "name", .now = "settings", .whole = true},
+    {"+", "add", "notify.add"},
+    {"-", "remove", "notify.remove", "name"},
+    {"t", "test", "notify.test", "name"},
+    {NULL, NULL, "notify.send", "name", .only = "subject text"},
+    {0}};
+
+static const ListSetup targets = {
+    .sources = sources,
+    .columns = columns,
+    .actions = actions_of_targets,
+    .empty =
+        "Nobody is told when something fails. Press + to add a mail address or a webhook."};
+
+LIST_VIEW(view_notifications, targets, .name = "notifications", .title = "Notifications",
+          .top = true);

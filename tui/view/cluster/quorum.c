@@ -1,0 +1,168 @@
+/* The cluster as one of its nodes sees it: what is wrong, the votes, and the nodes with their
+ * links. Nodes of this console that are in no cluster are listed too. */
+#include "tui/app/page/list_page.h"
+
+#include "backend/wire/message.h"
+#include "tui/app/console_private.h"
+#include "tui/model/cluster_words.h"
+#include "tui/model/units.h"
+
+#include <math.h>
+
+static json_t *state_of(const json_t *node)
+{
+    char age[16];
+    gint64 since = wire_get_integer(node, "lost_since", 0);
+    if (wire_get_boolean(node, "member", FALSE))
+        return json_string("member");
+    units_duration((double)MAX(g_get_real_time() / G_USEC_PER_SEC - since, 0), age, sizeof age);
+    return since > 0 ? json_sprintf("lost %s", age) : json_string("lost");
+}
+
+/* "2 up", "1 of 2 down"; null for the node that is asked. */
+static json_t *links_to(const json_t *status, const json_t *node)
+{
+    size_t index, count = 0, down = 0;
+    const json_t *link;
+    json_array_foreach(json_object_get(status, "links"), index, link)
+    {
+        if (!json_equal(json_object_get(link, "node"), json_object_get(node, "name")))
+            continue;
+        count++;
+        down += !g_str_equal(wire_get_string(link, "state", ""), "connected");
+    }
+    return !count || wire_get_boolean(node, "local", FALSE) ? json_null()
+           : down ? json_sprintf("down: %zu of %zu", down, count)
+                  : json_sprintf("up: %zu", count);
+}
+
+static void shape(const ListPage *page, const json_t *status, json_t *rows)
+{
+    const GPtrArray *nodes = model_objects(console_model(list_page_console(page)), OBJECT_NODE);
+    size_t index;
+    json_t *node;
+    json_array_foreach(json_object_get(status, "nodes"), index, node)
+    {
+        json_t *row = json_copy(node);
+        json_object_set_new(row, "state", state_of(node));
+        json_object_set_new(row, "links", links_to(status, node));
+        json_object_set(row, "settings",
+                        json_object_get(json_object_get(node, "store"), "state"));
+        json_array_append_new(rows, row);
+    }
+    for (guint i = 0; i < nodes->len; i++) {
+        const ModelNode *own = nodes->pdata[i];
+        if (!own->cluster && own->connection == MODEL_CONNECTION_UP)
+            json_array_append_new(rows,
+                                  json_pack("{s:o,s:s,s:b}", "name", wire_string(own->name),
+                                            "state", "standalone", "alone", TRUE));
+    }
+}
+
+static void put_votes(Page *out, const json_t *status)
+{
+    bool quorate = wire_get_boolean(status, "quorate", FALSE);
+    const json_t *device = json_object_get(status, "device");
+    g_autofree char *words_of_device = qdevice_words(device);
+    page_fact_in(out, quorate ? ROLE_RUNNING : ROLE_ERROR, "Quorum",
+                 quorate ? "yes" : "no: nothing can be changed");
+    page_factf(out, "Votes", "%d of %d, %d are needed",
+               (int)wire_get_integer(status, "votes", 0),
+               (int)wire_get_integer(status, "expected", 0),
+               (int)wire_get_integer(status, "quorum", 0));
+    if (words_of_device)
+        page_fact_in(out, qdevice_votes(device) ? ROLE_TEXT : ROLE_ERROR, "Quorum device",
+                     words_of_device);
+    else if (wire_get_integer(status, "expected", 0) % 2 == 0)
+        page_fact_in(out, ROLE_TEXT, "Quorum device", "none");
+}
+
+static void put_status(const ListPage *page, const json_t *status, Page *out)
+{
+    const char *state = wire_get_string(status, "state", "none");
+    const char *about = wire_get_string(json_object_get(status, "settings"), "description", "");
+    size_t index;
+    const json_t *problem;
+    if (status && g_str_equal(state, "none"))
+        page_line(out, ROLE_TEXT,
+                  "These nodes are in no cluster. Press + to create one, or to join one.");
+    if (g_str_equal(state, "none"))
+        return;
+    page_factf(out, "Cluster", "%s%s%s, as %s sees it", wire_get_string(status, "cluster", ""),
+               *about ? ": " : "", about, wire_get_string(status, "node", "?"));
+    if (!g_str_equal(state, "up"))
+        page_fact_in(out, ROLE_ERROR, "corosync",
+                     g_str_equal(state, "silent") ? "does not answer" : "does not run");
+    if (json_object_get(status, "nodes"))
+        put_votes(out, status);
+    json_array_foreach(json_object_get(status, "problems"), index, problem)
+        page_line(out,
+                  g_str_equal(wire_get_string(problem, "severity", ""), "error") ? ROLE_ERROR
+                                                                                 : ROLE_WARNING,
+                  wire_get_string(problem, "text", ""));
+}
+
+/* The node that is asked has measured them: its row has those to all others. */
+static void put_links(const ListPage *page, const json_t *row, Page *out)
+{
+    static const char *const titles[] = {"To",    ">Link",   "State", ">Latency ms",
+                                         ">Lost", "Address", NULL};
+    PageTable *table = page_table_new(titles);
+    size_t index;
+    const json_t *link;
+    json_array_foreach(json_object_get(list_page_answer(page, 0), "links"), index, link)
+    {
+        double latency = page_number(link, "latency_ms");
+        if (!wire_get_boolean(row, "local", FALSE) &&
+            !json_equal(json_object_get(link, "node"), json_object_get(row, "name")))
+            continue;
+        page_table_add(table, page_word(link, "node"));
+        page_table_add(table, page_word(link, "link"));
+        page_table_add(table, page_word(link, "state"));
+        page_table_add(table, isnan(latency) ? NULL : g_strdup_printf("%.2f", latency));
+        page_table_add(table, page_word(link, "lost"));
+        page_table_add(table, page_word(link, "address"));
+    }
+    page_table_put(out, table);
+}
+
+static void open_node(ListPage *page, const json_t *row)
+{
+    Console *console = list_page_console(page);
+    const ModelNode *node =
+        model_node_by_name(console_model(console), wire_get_string(row, "name", ""));
+    if (node)
+        console_open_object(console, &node->base);
+}
+
+static const ListSource sources[] = {{.method = "cluster.status", .shape = shape}, {0}};
+
+static const ListColumn columns[] = {{"name", "Node"},
+                                     {"id", "Number", LIST_NUMBER},
+                                     {"state", "State", LIST_STATE},
+                                     {"votes", "Votes", LIST_NUMBER},
+                                     {"links", "Links", LIST_STATE},
+                                     {"settings", "Store"},
+                                     {"addresses", "Addresses"},
+                                     {"config_version", "Config version", LIST_NUMBER},
+                                     {0}};
+
+static const ListAction actions_of_nodes[] = {
+    {"Enter", "open", .when = "name", .run = open_node},
+    {"+", "create or join", "cluster.create", .when = "alone"},
+    {"+", "create or join", "cluster.enter", .when = "alone"},
+    {"+", "add a node", "cluster.join", .when = "!alone"},
+    {"-", "remove", "cluster.leave", .when = "member"},
+    {"-", "remove", "cluster.remove", .when = "!member !alone"},
+    {0}};
+
+static const ListSetup status = {.sources = sources,
+                                 .columns = columns,
+                                 .actions = actions_of_nodes,
+                                 .node = "name",
+                                 .head = put_status,
+                                 .detail = put_links,
+                                 .again = 2};
+
+LIST_VIEW(view_quorum, status, .name = "cluster", .title = "Cluster", .top = true,
+          .where = IN_CLUSTER);

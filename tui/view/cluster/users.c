@@ -1,0 +1,88 @@
+/* Who may do what: the roles of users and groups, and the tokens of programs. */
+#include "tui/app/page/list_page.h"
+
+#include "backend/wire/message.h"
+
+static void shape_roles(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    size_t index;
+    json_t *role;
+    json_array_foreach(json_object_get(answer, "roles"), index, role)
+    {
+        json_t *row = json_copy(role);
+        const char *who = wire_get_string(role, "who", "");
+        json_object_set_new(row, "kind", json_string(*who == '@' ? "group" : "user"));
+        json_array_append_new(rows, row);
+    }
+}
+
+static void shape_tokens(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    size_t index;
+    json_t *token;
+    json_array_foreach(json_object_get(answer, "tokens"), index, token)
+    {
+        json_t *row = json_copy(token);
+        json_object_set_new(row, "kind", json_string("token"));
+        json_object_set_new(row, "who",
+                            json_sprintf("%s@pam!%s", wire_get_string(token, "user", ""),
+                                         wire_get_string(token, "name", "")));
+        json_array_append_new(rows, row);
+    }
+}
+
+static void put_rules(const ListPage *page, const json_t *answer, Page *out)
+{
+    page_line(out, ROLE_DIM,
+              "root may do everything. Others log in as Unix users of the group gantry.");
+}
+
+static void put_rights(const ListPage *page, const json_t *row, Page *out)
+{
+    static const char *const rights[] = {
+        [WIRE_ROLE_VIEWER] = "see everything but secrets",
+        [WIRE_ROLE_OPERATOR] =
+            "start, stop, migrate, snapshot and back up guests, and use their consoles",
+        [WIRE_ROLE_ADMIN] = "do everything"};
+    for (size_t role = 0; role < G_N_ELEMENTS(rights); role++)
+        if (rights[role] &&
+            g_str_equal(wire_role_name((WireRole)role), wire_get_string(row, "role", "")))
+            page_fact(out, "May",
+                      role > WIRE_ROLE_VIEWER && json_object_get(row, "pool")
+                          ? "see everything but secrets, and manage the pool's guests"
+                          : rights[role]);
+}
+
+/* Only an admin may list the roles; everybody has tokens. */
+static const ListSource sources[] = {
+    {.method = "role.list", .shape = shape_roles, .optional = true},
+    {.method = "token.list", .shape = shape_tokens},
+    {0}};
+
+static const ListColumn columns[] = {{"who", "Name"},
+                                     {"kind", "Kind"},
+                                     {"role", "Role"},
+                                     {"pool", "On pool"},
+                                     {"created", "Created", LIST_WHEN},
+                                     {"expires", "Expires", LIST_WHEN},
+                                     {0}};
+
+static const ListAction actions_of_users[] = {
+    {"Enter", "change", "role.change", "who pool", "!kind=token", .now = ""},
+    {"Enter", "change", "token.set", "name user", "kind=token", .now = ""},
+    {"+", "add", "role.set"},
+    {"+", "add", "token.add"},
+    {"-", "remove", "role.remove", "who pool", "!kind=token"},
+    {"-", "revoke", "token.remove", "name user", "kind=token"},
+    {0}};
+
+static const ListSetup users = {.sources = sources,
+                                .columns = columns,
+                                .actions = actions_of_users,
+                                .identity = "who pool",
+                                .head = put_rules,
+                                .detail = put_rights,
+                                .empty = "No roles or tokens yet. Press + to give a user a "
+                                         "role, or to create a token for a program."};
+
+LIST_VIEW(view_users, users, .name = "users", .title = "Users and tokens", .top = true);

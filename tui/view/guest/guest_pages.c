@@ -1,0 +1,228 @@
+#include "tui/view/guest/guest_pages.h"
+
+#include "backend/wire/message.h"
+#include "tui/app/action/call.h"
+#include "tui/app/console_private.h"
+#include "tui/view/guest/hardware_rows.h"
+#include "tui/view/storage/storage.h"
+
+#include <string.h>
+
+enum { AGAIN = 5 /* s: the node reads its storages for these lists */ };
+
+/* ---- hardware ---- */
+
+static void shape_spec(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    size_t index;
+    json_t *row;
+    const GlyphSet *glyphs = screen_glyphs(list_page_console(page)->screen);
+    hardware_rows(answer, glyph_text(GLYPH_BECOMES, glyphs), rows);
+    json_array_foreach(rows, index, row)
+    {
+        if (json_object_get(row, "pending"))
+            json_object_set_new(row, LIST_ROLE, json_string("warning"));
+    }
+}
+
+static void shape_unused(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    const char *name;
+    json_t *volume;
+    bool vm = g_str_has_prefix(list_page_subject(page)->id, "vm/");
+    json_object_foreach(json_object_get(answer, "unused"), name, volume)
+    {
+        json_array_append_new(rows, json_pack("{s:s,s:s,s:O,s:o*}", "kind", "unused", "what",
+                                              "Unused disk", "value", volume, "vm",
+                                              vm ? json_true() : NULL));
+        json_object_set_new(json_array_get(rows, json_array_size(rows) - 1), "name",
+                            wire_string(name));
+    }
+}
+
+static void change_settings(ListPage *page, const json_t *row)
+{
+    console_call(
+        list_page_console(page), action_find("guest.configure"),
+        &(ActionCall){.node = CALL_ANY_NODE,
+                      .given = json_pack("{s:s}", "guest", list_page_subject(page)->id),
+                      .only = wire_get_string(row, "fields", NULL)});
+}
+
+static void delete_unused(ListPage *page, const json_t *row)
+{
+    const char *volume = wire_get_string(row, "value", "");
+    const char *name = strrchr(volume, '/') ? strrchr(volume, '/') : strchr(volume, ':');
+    console_call(
+        list_page_console(page), action_find("guest.unused.delete"),
+        &(ActionCall){.node = list_page_node(page, row),
+                      .name = name ? name + 1 : volume,
+                      .given = json_pack("{s:s,s:s}", "volume", volume, "confirm", volume)});
+}
+
+static const ListSource hardware_sources[] = {
+    {"guest.spec", .ask = LIST_ASK_SUBJECT, .subject = "guest", .shape = shape_spec},
+    {"guest.unused", .ask = LIST_ASK_SUBJECT, .subject = "guest", .shape = shape_unused,
+     .optional = true},
+    {0}};
+
+static const ListColumn hardware_columns[] = {{"what", ""}, {"value", ""}, {0}};
+
+static const ListAction hardware_actions[] = {
+    {"Enter", "change", "guest.configure", .when = "kind=settings", .run = change_settings},
+    {"Enter", "change", "guest.disk_resize", "disk=name", "kind=disk"},
+    {"Enter", "change", "guest.disk_move", "disk=name", "kind=disk"},
+    {"Enter", "change", "guest.disk_set", "disk=name", "kind=disk vm"},
+    {"Enter", "change", "guest.disk_backup", "disk=name", "kind=disk"},
+    {"Enter", "insert", "guest.insert", "drive=name", "kind=cd"},
+    {"Enter", "change", "guest.nic_set", "nic=name", "kind=nic"},
+    {"Enter", "change", "guest.device_set", "device=name", "kind=device", .now = "now"},
+    {"Enter", "attach", "guest.disk_attach", "volume=value", "kind=unused"},
+    {"+", "add", "guest.disk_add"},
+    {"+", "add", "guest.nic_add"},
+    {"+", "add", "guest.drive_add", .when = "vm"},
+    {"+", "add", "guest.disk_import", .when = "vm"},
+    {"+", "add", "guest.disk_attach"},
+    {"+", "add", "guest.device_add"},
+    {"-", "eject", "guest.eject", "drive=name", "kind=cd medium"},
+    {"-", "remove", "guest.disk_detach", "disk=name", "kind=disk|cd|seed"},
+    {"-", "remove", "guest.nic_remove", "nic=name", "kind=nic"},
+    {"-", "remove", "guest.device_remove", "device=name", "kind=device"},
+    {"u", "undo", "guest.revert.row", "items=pending", "pending"},
+    {"-", "delete", "guest.unused.delete", .when = "kind=unused", .run = delete_unused},
+    {0}};
+
+static const ListSetup hardware = {.sources = hardware_sources,
+                                   .columns = hardware_columns,
+                                   .actions = hardware_actions,
+                                   .identity = "what name",
+                                   .plain = true,
+                                   .again = AGAIN};
+
+LIST_VIEW(view_guest_hardware, hardware, .name = "hardware", .title = "Hardware");
+
+/* ---- snapshots ---- */
+
+static void shape_snapshots(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    const json_t *snapshots = json_object_get(answer, "snapshots");
+    for (size_t i = json_array_size(snapshots); i > 0; i--) { /* the newest first */
+        json_t *row = json_deep_copy(json_array_get(snapshots, i - 1));
+        const char *state = wire_get_string(row, "state", "");
+        bool memory = wire_get_boolean(
+            row, "memory", strcmp(state, "running") == 0 || strcmp(state, "paused") == 0);
+        json_object_set_new(row, "holds", json_string(memory ? "disks, memory" : "disks"));
+        if (wire_get_boolean(row, "current", FALSE))
+            json_object_set_new(row, "now", json_string("runs on it"));
+        json_array_append_new(rows, row);
+    }
+}
+
+static const ListSource snapshot_sources[] = {
+    {"guest.snapshots", .ask = LIST_ASK_SUBJECT, .subject = "guest", .shape = shape_snapshots},
+    {0}};
+
+static const ListColumn snapshot_columns[] = {{"name", "Snapshot"},
+                                              {"created", "Taken", LIST_WHEN},
+                                              {"holds", "Holds"},
+                                              {"parent", "After"},
+                                              {"now", "The guest"},
+                                              {"description", "Note"},
+                                              {0}};
+
+static const ListAction snapshot_actions[] = {
+    {"Enter", "roll back", "guest.rollback", "snapshot=name", .only = ""},
+    {"+", "take one", "guest.snapshot"},
+    {"-", "delete", "guest.snapshot.delete", "snapshot=name"},
+    {"Ctrl-N", "new guest", "guest.clone", "snapshot=name"},
+    {0}};
+
+static const ListSetup snapshots = {
+    .sources = snapshot_sources,
+    .columns = snapshot_columns,
+    .actions = snapshot_actions,
+    .identity = "name",
+    .empty = "No snapshots yet. A snapshot is a state to return to. Press + to take one.",
+    .plain = true,
+    .again = AGAIN};
+
+LIST_VIEW(view_guest_snapshots, snapshots, .name = "snapshots", .title = "Snapshots");
+
+/* ---- backups ---- */
+
+/* A backup's own "guest" has its namespace in front. The list goes by the number, which a guest
+ * that is gone may have had before: "other" is a name that is not this guest's. */
+static void shape_backups(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    const Model *model = console_model(list_page_console(page));
+    const ModelGuest *guest = model_find_guest(model, list_page_subject(page)->id);
+    size_t index;
+    const json_t *backup;
+    json_array_foreach(json_object_get(answer, "backups"), index, backup)
+    {
+        json_t *row = json_deep_copy(backup);
+        const char *name = wire_get_string(backup, "name", "");
+        json_object_set_new(row, "guest", wire_string(list_page_subject(page)->id));
+        if (guest && *name && g_strcmp0(name, guest->name) != 0)
+            json_object_set_new(row, "other", wire_string(name));
+        json_array_append_new(rows, row);
+    }
+}
+
+static char *tell_other(const ListPage *page, const json_t *row)
+{
+    const char *other = wire_get_string(row, "other", NULL);
+    return other ? g_strdup_printf("Warning: this backup is of a guest named %s.", other)
+                 : NULL;
+}
+
+static char *tell_backup(const ListPage *page, const json_t *row)
+{
+    g_autofree char *other = tell_other(page, row);
+    g_autofree char *when = page_when(row, "time");
+    return g_strdup_printf(
+        "It was taken at %s and is on %s.%s%s%s", when ? when : "an unknown time",
+        wire_get_string(row, "storage", "?"),
+        json_array_size(list_page_rows(page)) == 1 ? " The guest has no other backup." : "",
+        other ? "\n" : "", other ? other : "");
+}
+
+static const ListSource backup_sources[] = {
+    {"backup.list", .ask = LIST_ASK_SUBJECT, .subject = "of", .shape = shape_backups}, {0}};
+
+static const ListColumn backup_columns[] = {{"time", "Taken", LIST_WHEN},
+                                            {"other", "Of"},
+                                            {"size", "Size", LIST_BYTES},
+                                            {"state", "State", LIST_STATE},
+                                            {"tested", "Boot test"},
+                                            {"storage", "Storage"},
+                                            {"protected", "Protected"},
+                                            {"notes", "Note"},
+                                            {"problem", "Problem", LIST_PROBLEM},
+                                            {"id", "Backup", .detail = true},
+                                            {0}};
+
+#define BACKUP "backup=id storage guest"
+
+static const ListAction backup_actions[] = {
+    {"Enter", "restore or change", "guest.restore.new", BACKUP},
+    {"Enter", "restore or change", "guest.restore.over", BACKUP " over=guest",
+     .loss = tell_other},
+    {"Enter", "restore or change", "guest.backup.set", BACKUP, .now = ""},
+    {"f", "files", "backup.files", "backup=id storage", .run = backup_files_open},
+    {"t", NULL, "backup.test", "backup=id storage"},
+    {"+", "back up now", "guest.backup"},
+    {"-", "delete", "guest.backup.delete", BACKUP, .loss = tell_backup},
+    {0}};
+
+static const ListSetup backups = {
+    .sources = backup_sources,
+    .columns = backup_columns,
+    .actions = backup_actions,
+    .identity = "storage id",
+    .name = "id",
+    .sort = "-time",
+    .empty = "No backups yet, as far as its node can see. Press + to back it up now.",
+    .again = AGAIN};
+
+LIST_VIEW(view_guest_backups, backups, .name = "guest backups", .title = "Backups");

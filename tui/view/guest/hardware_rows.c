@@ -1,0 +1,317 @@
+#include "tui/view/guest/hardware_rows.h"
+
+#include "backend/wire/message.h"
+#include "backend/wire/spec_rows.h"
+#include "tui/model/parameter.h"
+#include "tui/model/units.h"
+
+#include <string.h>
+
+#define AT_NEXT_START " at the next start"
+
+/* Neither shown nor compared: they say what a thing is, or differ by themselves while it runs.
+ */
+#define UNTOLD "name id index kind cdrom seed passthrough connection remembered nvram unknown"
+
+/* The settings that share a row. All others have one only while a change of them waits. */
+static const struct {
+    const char *what, *fields, *none;
+} groups[] = {
+    {"CPU", "sockets cores vcpus cpu millicpus cpulimit cpuunits numa affinity", "no limit"},
+    {"Memory", "memory balloon swap hugepages hostnodes", "no limit"},
+    {"Firmware", "bios secureboot tpm", "BIOS"},
+    {"Machine", "ostype machine scsi_controller iothread agent serial rng", "not set"},
+    {"Display", "vga", "none"},
+    {"Boot order", "boot", "not set"},
+    {"Features", "nesting fuse keyctl", "none"},
+    {"DNS", "nameserver searchdomain", "not set"},
+    {"Login", "user password sshkeys shell upgrade userdata", "not set"},
+};
+
+/* What stands around a value. With `is`, only that value has these words, and nothing else. */
+static const struct {
+    const char *field, *is, *before, *after;
+} phrases[] = {
+    {"cores", "1", "1 core"},
+    {"cores", NULL, "", " cores"},
+    {"sockets", NULL, "", " sockets"},
+    {"bios", "seabios", "BIOS"},
+    {"bios", "ovmf", "UEFI"},
+    {"ostype", "l26", "Linux"},
+    {"ostype", "win11", "Windows 11"},
+    {"ostype", "win10", "Windows 10"},
+    {"ostype", "other", "another system"},
+    {"vga", "std", "standard VGA"},
+    {"vlan", NULL, "VLAN ", ""},
+    {"readonly", "yes", "read-only"},
+    {"disconnect", "yes", "disconnected"},
+    {"path", NULL, "at ", ""},
+    {"target", NULL, "as ", ""},
+};
+
+/* These speak for themselves, and are told even where they are what a new guest has. */
+#define BARE                                                                                   \
+    "volume source mapping size memory cpu machine vga boot bridge model address address6"
+#define ALWAYS BARE " cores bios ostype swap"
+/* Only in the form. */
+#define QUIET "mac ifname format bus aio shell managed"
+
+/* "CPU units" stays, "Discard" becomes "discard". */
+static char *label_of(const WireParameter *row)
+{
+    const char *name = strcmp(row->name, "millicpus") == 0 ? "CPU limit" : row->name;
+    char *label = g_strdelimit(g_strdup(row->label ? row->label : name), "_", ' ');
+    if (*label && g_ascii_islower(label[1]) && !strpbrk(label + 1, G_CSET_A_2_Z))
+        *label = g_ascii_tolower(*label);
+    return label;
+}
+
+/* A value that is absent, false, 0 or empty says the same. */
+static bool is_nothing(const json_t *value)
+{
+    return !value || json_is_null(value) || json_is_false(value) ||
+           (json_is_integer(value) && !json_integer_value(value)) ||
+           (json_is_string(value) && !json_string_length(value)) ||
+           (json_is_array(value) && !json_array_size(value));
+}
+
+/* The field in words, to be g_freed. NULL where it is not worth any, unless it has changed. */
+static char *tell_field(const WireParameter *row, const json_t *value, bool changed)
+{
+    char size[16];
+    g_autofree char *text = wire_parameter_to_text(row, value), *label = label_of(row);
+    bool flag = row->type == WIRE_TYPE_BOOLEAN;
+    if (!text || is_nothing(value))
+        return changed ? g_strconcat("no ", label, NULL) : NULL;
+    if (!changed &&
+        (parameter_is_among(row->name, QUIET) ||
+         (g_strcmp0(text, row->initial) == 0 && !parameter_is_among(row->name, ALWAYS))))
+        return NULL;
+    for (size_t i = 0; i < G_N_ELEMENTS(phrases); i++)
+        if (strcmp(phrases[i].field, row->name) == 0 &&
+            (!phrases[i].is || strcmp(phrases[i].is, text) == 0))
+            return g_strconcat(phrases[i].before, phrases[i].is ? NULL : text, phrases[i].after,
+                               NULL);
+    if (strcmp(row->name, "millicpus") == 0)
+        return g_strdup_printf("limit %g CPUs", json_number_value(value) / 1000);
+    if (flag || row->secret || row->names == WIRE_NAMES_FILE)
+        return g_steal_pointer(&label);
+    units_bytes(json_number_value(value), size, sizeof size);
+    const char *shown = row->type == WIRE_TYPE_BYTES ? size : text;
+    return parameter_is_among(row->name, BARE) ? g_strdup(shown)
+                                               : g_strconcat(label, " ", shown, NULL);
+}
+
+/* Takes the words over; they may be NULL. */
+static void add_words(GString *text, char *words)
+{
+    if (words)
+        g_string_append_printf(text, "%s%s", text->len ? ", " : "", words);
+    g_free(words);
+}
+
+static bool differs(const char *field, const json_t *now, const json_t *next)
+{
+    const json_t *a = json_object_get(now, field), *b = json_object_get(next, field);
+    return now && next && !parameter_is_among(field, "size format managed") &&
+           !json_equal(a, b) && !(is_nothing(a) && is_nothing(b));
+}
+
+typedef struct {
+    const json_t *next, *now; /* the specs; now is NULL while the guest is stopped */
+    const char *becomes;
+    bool vm;
+    json_t *rows;
+} Hardware;
+
+/* A setting, a disk, a NIC or a device, now and from the next start on. */
+typedef struct {
+    const WireParameter *parameters;
+    const char *fields; /* NULL: all */
+    const json_t *now, *next;
+} Thing;
+
+/* Where a change waits, only that is told. Adds the fields that change to `changed`. */
+static char *tell(const Hardware *hardware, const Thing *thing, json_t *changed)
+{
+    g_autoptr(GString) all = g_string_new(NULL), old = g_string_new(NULL),
+                       new = g_string_new(NULL);
+    const json_t *shown = thing->next ? thing->next : thing->now;
+    for (const WireParameter *row = thing->parameters; row->name; row++) {
+        if (parameter_is_among(row->name, UNTOLD) ||
+            (thing->fields && !parameter_is_among(row->name, thing->fields)))
+            continue;
+        add_words(all, tell_field(row, json_object_get(shown, row->name), false));
+        if (!differs(row->name, thing->now, thing->next))
+            continue;
+        json_array_append_new(changed, json_string(row->name));
+        add_words(old, tell_field(row, json_object_get(thing->now, row->name), true));
+        add_words(new, tell_field(row, json_object_get(thing->next, row->name), true));
+    }
+    if (old->len && g_string_equal(old, new))
+        return g_strdup_printf("%s changed" AT_NEXT_START, new->str);
+    return old->len ? g_strdup_printf("%s %s %s" AT_NEXT_START, old->str, hardware->becomes,
+                                      new->str)
+                    : g_strdup(all->str);
+}
+
+/* Returns the row, borrowed. Steals pending, which may be NULL. */
+static json_t *add_row(const Hardware *hardware, const char *kind, const char *what,
+                       const char *value, json_t *pending)
+{
+    json_t *row = json_pack("{s:s,s:o,s:o,s:o*}", "kind", kind, "what", wire_string(what),
+                            "value", wire_string(value), "pending", pending);
+    if (hardware->vm)
+        json_object_set_new(row, "vm", json_true());
+    json_array_append_new(hardware->rows, row);
+    return row;
+}
+
+/* ---- settings ---- */
+
+static bool has_any(const Hardware *hardware, const char *fields)
+{
+    g_autoptr(json_t) type = json_pack("{s:s}", "type", hardware->vm ? "vm" : "ct");
+    for (const WireParameter *row = wire_spec_guest; row->name; row++)
+        if (parameter_is_among(row->name, fields) && wire_parameter_applies(row, type))
+            return true;
+    return false;
+}
+
+/* none: what it says when nothing is set; NULL: it has a row only while a change waits. */
+static void add_settings(const Hardware *hardware, const char *what, const char *fields,
+                         const char *none)
+{
+    g_autoptr(json_t) changed = json_array();
+    g_autofree char *value = tell(
+        hardware, &(Thing){wire_spec_guest, fields, hardware->now, hardware->next}, changed);
+    bool waits = json_array_size(changed) > 0;
+    if (!has_any(hardware, fields) || (!none && !waits))
+        return;
+    json_t *row = add_row(hardware, "settings", what, *value ? value : none,
+                          waits ? json_incref(changed) : NULL);
+    json_object_set_new(row, "fields", json_string(fields));
+}
+
+static void add_other_settings(const Hardware *hardware)
+{
+    g_autoptr(GString) others = g_string_new(NULL);
+    for (const WireParameter *row = wire_spec_guest; row->name; row++) {
+        bool grouped = false;
+        for (size_t i = 0; i < G_N_ELEMENTS(groups); i++)
+            grouped |= parameter_is_among(row->name, groups[i].fields);
+        if (!grouped)
+            g_string_append_printf(others, "%s ", row->name);
+    }
+    add_settings(hardware, "Other", others->str, NULL);
+}
+
+/* ---- disks, NICs and devices ---- */
+
+typedef struct {
+    const char *member; /* of the spec */
+    const WireParameter *parameters;
+} Part;
+
+static char *name_of(const json_t *item)
+{
+    const char *name = wire_get_string(item, "name", wire_get_string(item, "source", NULL));
+    return name ? g_strdup(name)
+                : g_strdup_printf("net%d", (int)wire_get_integer(item, "index", 0));
+}
+
+static const json_t *find_item(const json_t *spec, const Part *part, const char *name)
+{
+    size_t index;
+    const json_t *item;
+    json_array_foreach(json_object_get(spec, part->member), index, item)
+    {
+        g_autofree char *its = name_of(item);
+        if (strcmp(its, name) == 0)
+            return item;
+    }
+    return NULL;
+}
+
+/* The row's kind, and its noun for people. */
+static const char *kind_of(const Part *part, const json_t *item, const char **noun)
+{
+    static const char *const devices[][2] = {
+        {"pci", "PCI"}, {"usb", "USB"}, {"directory", "Directory"}};
+    bool seed = wire_get_boolean(item, "seed", FALSE),
+         cd = wire_get_boolean(item, "cdrom", FALSE);
+    if (part->parameters == wire_spec_disk) {
+        *noun = seed ? "Cloud-init" : cd ? "CD" : "Disk";
+        return seed                                           ? "seed"
+               : cd                                           ? "cd"
+               : wire_get_boolean(item, "passthrough", FALSE) ? "device"
+                                                              : "disk";
+    }
+    *noun = part->parameters == wire_spec_nic ? "Network" : "Device";
+    for (size_t i = 0; i < G_N_ELEMENTS(devices); i++)
+        if (strcmp(wire_get_string(item, "kind", ""), devices[i][0]) == 0)
+            *noun = devices[i][1];
+    return part->parameters == wire_spec_nic ? "nic" : "device";
+}
+
+static void add_item(const Hardware *hardware, const Part *part, const char *name)
+{
+    const json_t *now = find_item(hardware->now, part, name);
+    const json_t *next = find_item(hardware->next, part, name), *item = next ? next : now;
+    const char *noun, *kind = kind_of(part, item, &noun);
+    bool drive = strcmp(kind, "cd") == 0 || strcmp(kind, "seed") == 0;
+    /* A container's disk is named after its mount point. */
+    const char *fields = drive ? "volume"
+                         : hardware->vm || part->parameters != wire_spec_disk
+                             ? NULL
+                             : "volume mapping size readonly";
+    g_autoptr(json_t) changed = json_array();
+    g_autofree char *told =
+        tell(hardware, &(Thing){part->parameters, fields, now, next}, changed);
+    const char *fate = !next                   ? "removed" AT_NEXT_START ": "
+                       : hardware->now && !now ? "added" AT_NEXT_START ": "
+                                               : "";
+    g_autofree char *what = g_strconcat(noun, " ", name, NULL);
+    g_autofree char *value = g_strconcat(fate, *told ? told : "empty", NULL);
+    json_t *row =
+        add_row(hardware, next ? kind : "leaving", what, value,
+                *fate || json_array_size(changed) ? json_pack("[o]", wire_string(name)) : NULL);
+    json_object_set_new(row, "name", wire_string(name));
+    json_object_set_new(row, "now", json_deep_copy(item));
+    if (drive && json_object_get(item, "volume"))
+        json_object_set_new(row, "medium", json_true());
+}
+
+static void add_items(const Hardware *hardware, const Part *part)
+{
+    size_t index;
+    const json_t *item;
+    json_array_foreach(json_object_get(hardware->next, part->member), index, item)
+    {
+        g_autofree char *name = name_of(item);
+        add_item(hardware, part, name);
+    }
+    json_array_foreach(json_object_get(hardware->now, part->member), index, item)
+    {
+        g_autofree char *name = name_of(item);
+        if (!find_item(hardware->next, part, name))
+            add_item(hardware, part, name);
+    }
+}
+
+void hardware_rows(const json_t *answer, const char *becomes, json_t *rows)
+{
+    static const Part parts[] = {
+        {"disks", wire_spec_disk}, {"nics", wire_spec_nic}, {"devices", wire_spec_device}};
+    enum { BEFORE_DEVICES = 5 }; /* groups */
+    const json_t *running = json_object_get(answer, "running");
+    const Hardware hardware = {json_object_get(answer, "spec"),
+                               json_is_object(running) ? running : NULL, becomes,
+                               strcmp(wire_get_string(answer, "type", ""), "vm") == 0, rows};
+    for (size_t i = 0; hardware.next && i < G_N_ELEMENTS(groups); i++) {
+        for (size_t p = 0; i == BEFORE_DEVICES && p < G_N_ELEMENTS(parts); p++)
+            add_items(&hardware, &parts[p]);
+        add_settings(&hardware, groups[i].what, groups[i].fields, groups[i].none);
+    }
+    add_other_settings(&hardware);
+}

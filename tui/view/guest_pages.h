@@ -1,7 +1,0 @@
-/* view/guest_pages - the tabs of a guest's page in which things are changed where they are
- * shown. Each is opened with the guest as its subject. */
-#pragma once
-
-#include "tui/view/view.h"
-
-extern const ViewClass view_guest_hardware, view_guest_snapshots, view_guest_backups;

@@ -1,0 +1,315 @@
+/* How things stand: what is wrong first, then the load, the nodes, the busiest guests, storage,
+ * backups and what is being done. Tab moves the cursor from panel to panel. */
+#include "tui/app/console_private.h"
+
+#include "tui/app/summary/charts.h"
+#include "tui/model/verbs.h"
+#include "tui/screen/text.h"
+#include "tui/view/home/get_started.h"
+#include "tui/view/home/home_layout.h"
+#include "tui/view/home/summary.h"
+#include "tui/widget/panel.h"
+
+#include <math.h>
+
+enum {
+    TROUBLE_LINES = 3, /* of one: what to do stands at its end */
+    TROUBLE_INDENT = 3,
+    HEADINGS_FROM = 4 /* rows inside a panel */
+};
+
+typedef struct {
+    Console *console;
+    Table *tables[HOME_CURSORS]; /* NULL for the list of first steps */
+    GPtrArray *histories;        /* of each node, NULL until it first answered */
+    HomeFacts facts;
+    GetStarted started;
+    HomePanel focus;
+    bool chosen;            /* the person has placed the focus */
+    Box boxes[HOME_PANELS]; /* as last drawn */
+} Dashboard;
+
+/* A shared storage has one row, unless it fares differently on some nodes. */
+static bool is_worth_a_row(const ModelObject *object, gpointer model)
+{
+    const ModelStorage *storage = (const ModelStorage *)object;
+    for (guint node = 0; storage->shared == TRUE && node < object->node; node++) {
+        const ModelObject *other = model_find(model, node, OBJECT_STORAGE, object->id);
+        if (other && !model_is_stale(model, other, NULL) &&
+            g_strcmp0(((const ModelStorage *)other)->state, storage->state) == 0)
+            return false;
+    }
+    return true;
+}
+
+static gpointer dashboard_open(Console *console, const Subject *subject)
+{
+    Model *model = console_model(console);
+    const TableSetup setups[HOME_CURSORS] = {
+        [HOME_NODES] = {OBJECT_NODE, "name state cpu mem guests load boot", "name",
+                        .gauges = "cpu mem"},
+        [HOME_GUESTS] = {OBJECT_GUEST, "id name node state cpu mem_used addresses", "-cpu",
+                         .empty = "No guests yet. Press + to create one."},
+        [HOME_STORAGE] = {OBJECT_STORAGE, "id node full used total state", "-full",
+                          is_worth_a_row, model, .gauges = "full",
+                          .empty = "No storage yet. 4 shows how to add one."},
+        [HOME_TASKS] = {OBJECT_TASK, "created what how", "-created", task_is_whole, model,
+                        .empty = "No task has run yet."},
+    };
+    Dashboard *view = g_new0(Dashboard, 1);
+    view->console = view->facts.console = console;
+    view->started.facts = &view->facts;
+    view->focus = HOME_NODES;
+    for (guint i = HOME_NODES; i < HOME_CURSORS; i++)
+        view->tables[i] = table_new(model, &setups[i]);
+    view->histories = g_ptr_array_new_with_free_func((GDestroyNotify)chart_history_free);
+    return view;
+}
+
+static void dashboard_close(gpointer data)
+{
+    Dashboard *view = data;
+    for (guint i = 0; i < HOME_CURSORS; i++)
+        table_free(view->tables[i]);
+    g_ptr_array_unref(view->histories);
+    home_facts_clear(&view->facts);
+    g_free(view);
+}
+
+/* A node's past is asked for when it first answers. */
+static void keep_histories(const Dashboard *view)
+{
+    const Model *model = console_model(view->console);
+    if (view->histories->len != model_node_count(model))
+        g_ptr_array_set_size(view->histories, (gint)model_node_count(model));
+    for (guint i = 0; i < view->histories->len; i++) {
+        const ModelNode *node = model_node(model, i);
+        Subject subject = {0};
+        if (!node && view->histories->pdata[i]) {
+            chart_history_free(view->histories->pdata[i]);
+            view->histories->pdata[i] = NULL;
+        }
+        if (!node || view->histories->pdata[i] || node->connection != MODEL_CONNECTION_UP ||
+            !node->ready)
+            continue;
+        subject_set(&subject, &node->base);
+        view->histories->pdata[i] = chart_history_new(view->console, &subject);
+    }
+}
+
+static void draw_charts(const Dashboard *view, Box box)
+{
+    const Model *model = console_model(view->console);
+    ChartSource sources[MODEL_NODES_MAX];
+    guint count = 0;
+    Totals totals;
+    totals_of(model, &totals);
+    for (guint i = 0; i < view->histories->len && count < MODEL_NODES_MAX; i++) {
+        const ModelNode *node = model_node(model, i);
+        if (node && view->histories->pdata[i] && node->connection == MODEL_CONNECTION_UP)
+            sources[count++] = (ChartSource){view->histories->pdata[i],
+                                             (float)(MAX(node->cpus, 0) / MAX(totals.cpus, 1))};
+    }
+    Chart charts[] = {
+        chart_of_percent("CPU", CHART_CPU,
+                         totals.cpus > 0 ? 100 * totals.cpu_busy / totals.cpus : NAN, 100),
+        chart_of_bytes("Memory", CHART_MEMORY, count ? totals.memory_used : NAN, totals.memory),
+        chart_of_network(count ? totals.net_in : NAN, totals.net_out),
+        chart_of_disk(count ? totals.disk_read : NAN, totals.disk_write),
+    };
+    if (totals.cpus > 0)
+        g_snprintf(charts[0].full, sizeof charts[0].full, "%s of %.0f threads", charts[0].brief,
+                   totals.cpus);
+    (void)charts_draw(view->console, box, charts, G_N_ELEMENTS(charts), sources, count);
+}
+
+/* Draws the troubles that fit whole, and the first in any case; with a box without rows it only
+ * counts. Returns the lines of all. */
+static int draw_troubles(const GPtrArray *troubles, Screen *screen, Box box)
+{
+    Box inside = panel_inside(box);
+    char note[16], foot[48] = "";
+    int used = 0, width = inside.columns - TROUBLE_INDENT - 1;
+    guint shown = 0;
+    for (guint i = 0; i < troubles->len; i++) {
+        const Trouble *trouble = troubles->pdata[i];
+        Role role = trouble->grave ? ROLE_ERROR : ROLE_WARNING;
+        g_auto(GStrv) lines = text_wrap(trouble->text, width);
+        int count = MIN((int)g_strv_length(lines), TROUBLE_LINES);
+        if (inside.rows && (i == 0 || used + count <= inside.rows)) {
+            draw_glyph(screen, inside.row + used, inside.column + 1, role,
+                       trouble->grave ? GLYPH_FAILED : GLYPH_ATTENTION);
+            for (int line = 0; line < count && used + line < inside.rows; line++)
+                draw_text(screen, inside.row + used + line, inside.column + TROUBLE_INDENT,
+                          width, role, lines[line]);
+            shown++;
+        }
+        used += count;
+    }
+    g_snprintf(note, sizeof note, "%u", troubles->len);
+    if (shown < troubles->len)
+        g_snprintf(foot, sizeof foot, "%u more: 8 shows them", troubles->len - shown);
+    panel_draw(screen, box, &(Panel){.title = "Needs attention", .note = note, .foot = foot});
+    return used;
+}
+
+static void draw_table(const Dashboard *view, Screen *screen, HomePanel panel)
+{
+    static const char *const titles[HOME_CURSORS] = {[HOME_NODES] = "Nodes",
+                                                     [HOME_GUESTS] = "Busiest guests",
+                                                     [HOME_STORAGE] = "Storage",
+                                                     [HOME_TASKS] = "Tasks"};
+    Table *table = view->tables[panel];
+    Box inside = panel_inside(view->boxes[panel]);
+    bool focused = view->focus == panel, alone = view->boxes[HOME_BACKUPS].rows == 0;
+    g_autoptr(GString) note = g_string_new(NULL);
+    g_autoptr(GString) foot = g_string_new(NULL);
+    if (panel == HOME_STORAGE && alone) {
+        inside.rows--;
+        home_facts_draw_coverage(
+            &view->facts, screen,
+            (Box){inside.row + inside.rows, inside.column + 2, 1, inside.columns - 3});
+    }
+    if (panel == HOME_NODES && view->facts.losses && inside.rows > 2) {
+        inside.rows--;
+        home_facts_draw_losses(
+            &view->facts, screen,
+            (Box){inside.row + inside.rows, inside.column + 2, 1, inside.columns - 3});
+    }
+    bool brief = panel == HOME_TASKS || (panel == HOME_STORAGE && alone) ||
+                 (panel == HOME_GUESTS && inside.rows < HEADINGS_FROM &&
+                  inside.rows <= (int)table_shown(table));
+    table_draw_as(table, screen, inside,
+                  (focused ? 0 : TABLE_NO_CURSOR) | (brief ? TABLE_BRIEF : 0));
+    table_describe(table, note);
+    table_describe_hidden(table, foot);
+    panel_draw(screen, view->boxes[panel],
+               &(Panel){titles[panel], note->str, ROLE_DIM, foot->str, focused});
+}
+
+static void draw_backups(const Dashboard *view, Screen *screen, Box box)
+{
+    char foot[32] = "";
+    Box inside = panel_inside(box);
+    guint hidden = home_facts_draw_jobs(
+        &view->facts, screen,
+        (Box){inside.row, inside.column + 1, inside.rows, inside.columns - 2});
+    if (hidden)
+        g_snprintf(foot, sizeof foot, "%u more", hidden);
+    panel_draw(screen, box, &(Panel){.title = "Backups", .foot = foot});
+}
+
+static void lay_out(Dashboard *view, Box box, int trouble_lines)
+{
+    const Model *model = console_model(view->console);
+    bool wanted = get_started_is_wanted(&view->started);
+    HomeNeeds needs = {.trouble_lines = trouble_lines,
+                       .nodes = (int)model_objects(model, OBJECT_NODE)->len +
+                                (view->facts.losses ? 1 : 0),
+                       .guests = (int)model_objects(model, OBJECT_GUEST)->len,
+                       .storages = (int)table_total(view->tables[HOME_STORAGE]),
+                       .jobs = (int)json_array_size(view->facts.jobs),
+                       .started_rows = wanted ? get_started_rows() : 0};
+    if (!view->chosen)
+        view->focus = wanted && !needs.guests ? HOME_STARTED : HOME_NODES;
+    needs.started_first = view->focus == HOME_STARTED;
+    home_lay_out(box, &needs, view->boxes);
+    if (!view->boxes[view->focus].rows)
+        view->focus = HOME_NODES;
+}
+
+static void dashboard_draw(gpointer data, Screen *screen, Box box)
+{
+    Dashboard *view = data;
+    const Box *boxes = view->boxes;
+    g_autoptr(GPtrArray) troubles = troubles_of(console_model(view->console));
+    keep_histories(view);
+    home_facts_refresh(&view->facts);
+    lay_out(view, box, draw_troubles(troubles, screen, (Box){.columns = box.columns}));
+    (void)draw_troubles(troubles, screen, boxes[HOME_TROUBLES]);
+    draw_charts(view, boxes[HOME_CHARTS]);
+    if (boxes[HOME_STARTED].rows)
+        get_started_draw(&view->started, screen, boxes[HOME_STARTED],
+                         view->focus == HOME_STARTED);
+    if (boxes[HOME_BACKUPS].rows)
+        draw_backups(view, screen, boxes[HOME_BACKUPS]);
+    for (HomePanel panel = HOME_NODES; panel < HOME_CURSORS; panel++)
+        if (boxes[panel].rows)
+            draw_table(view, screen, panel);
+}
+
+static bool can_focus(const Dashboard *view, HomePanel panel)
+{
+    return panel == HOME_STARTED ? get_started_is_wanted(&view->started)
+                                 : view->boxes[panel].rows > 0;
+}
+
+static bool dashboard_key(gpointer data, Key key)
+{
+    Dashboard *view = data;
+    if (key != K_TAB && key != K_BACK_TAB) {
+        bool taken = view->focus == HOME_STARTED && get_started_key(&view->started, key);
+        view->chosen |= taken;
+        return taken;
+    }
+    for (int i = 0; i < HOME_CURSORS; i++) {
+        view->focus = (view->focus + (key == K_TAB ? 1 : HOME_CURSORS - 1)) % HOME_CURSORS;
+        if (can_focus(view, view->focus))
+            break;
+    }
+    view->chosen = true;
+    return true;
+}
+
+static bool dashboard_click(gpointer data, int row, int column)
+{
+    Dashboard *view = data;
+    for (HomePanel panel = 0; panel < HOME_PANELS; panel++) {
+        if (!box_contains(view->boxes[panel], row, column) || panel == HOME_CHARTS)
+            continue;
+        if (panel >= HOME_CURSORS) {
+            console_open(view->console, panel == HOME_TROUBLES ? &view_alarms : &view_backups,
+                         NULL);
+            return false;
+        }
+        view->focus = panel;
+        view->chosen = true;
+        return panel == HOME_STARTED ? get_started_click(&view->started, row)
+                                     : table_click(view->tables[panel], row, column);
+    }
+    return false;
+}
+
+static const char *const *dashboard_keys(gpointer data)
+{
+    static const char *const steps[] = {"Enter", "do it", "x", "hide this list", NULL};
+    const Dashboard *view = data;
+    return view->focus == HOME_STARTED ? steps : NULL;
+}
+
+static Table *dashboard_table(gpointer data)
+{
+    const Dashboard *view = data;
+    return view->tables[view->focus];
+}
+
+/* The first steps are about the node, so its actions are at hand there, too. */
+static ModelObject *dashboard_object(gpointer data)
+{
+    const Dashboard *view = data;
+    return table_current(view->tables[HOME_NODES]);
+}
+
+const ViewClass view_dashboard = {.name = "dashboard",
+                                  .title = "Home",
+                                  .top = true,
+                                  .own_panels = true,
+                                  .where = IN_DASHBOARD | IN_CHARTS,
+                                  .open = dashboard_open,
+                                  .close = dashboard_close,
+                                  .draw = dashboard_draw,
+                                  .key = dashboard_key,
+                                  .keys_now = dashboard_keys,
+                                  .click = dashboard_click,
+                                  .table = dashboard_table,
+                                  .object = dashboard_object};

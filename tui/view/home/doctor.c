@@ -1,0 +1,96 @@
+/* The doctor's findings on all nodes, and below them what is accepted. */
+#include "backend/base/each.h"
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+#include "tui/app/console_private.h"
+#include "tui/app/page/list_page.h"
+#include "tui/model/findings.h"
+
+enum { CHECKED /* the source */, AGAIN = 60 /* s: it reads the list of all backups */ };
+
+static json_t *answers_of(const ListPage *page)
+{
+    json_t *answers = json_array();
+    const GPtrArray *nodes = model_objects(console_model(list_page_console(page)), OBJECT_NODE);
+    for (guint i = 0; i < nodes->len; i++) {
+        const ModelNode *node = nodes->pdata[i];
+        const json_t *answer = list_page_answer_of(page, CHECKED, node->base.node);
+        g_autoptr(GError) silence = NULL;
+        wire_error_set(&silence, WIRE_ERROR_UNREACHABLE, "the console has no connection to it");
+        if (node->connection == MODEL_CONNECTION_UP)
+            json_array_append(answers, (json_t *)(gintptr)answer);
+        else if (node->connection != MODEL_CONNECTION_CONNECTING)
+            json_array_append_new(answers, findings_of_failure(node->name, silence));
+    }
+    return answers;
+}
+
+static void shape_findings(const ListPage *page, const json_t *unused, json_t *rows)
+{
+    g_autoptr(json_t) answers = answers_of(page);
+    g_autoptr(json_t) findings = findings_join(answers);
+    JSON_EACH (finding, findings)
+        if (json_is_null(json_object_get(finding, "accepted"))) {
+            json_object_set(finding, "finding", json_object_get(finding, "id"));
+            json_object_set(finding, "state", json_object_get(finding, "severity"));
+            json_array_append(rows, finding);
+        }
+}
+
+static void shape_accepted(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    JSON_EACH (acceptance, json_object_get(answer, "accepted")) {
+        json_t *row = json_copy(acceptance);
+        const char *reason = wire_get_string(row, "reason", "");
+        json_object_update_new(
+            row, json_pack("{s:s,s:s,s:o}", "state", "accepted", LIST_ROLE, "dim", "text",
+                           json_sprintf("%s%s%s", wire_get_string(row, "finding", ""),
+                                        *reason ? ": " : "", reason)));
+        json_array_append_new(rows, row);
+    }
+}
+
+static const ListSource sources[] = {
+    [CHECKED] = {.method = "doctor.check", .ask = LIST_ASK_ALL},
+    {.shape = shape_findings},
+    {.method = "doctor.accepted", .shape = shape_accepted, .optional = true},
+    {0}};
+
+static const ListColumn columns[] = {{"state", "Severity", LIST_STATE},
+                                     {"text", "What is wrong"},
+                                     {"remedy", "Remedy", .detail = true},
+                                     {"command", "Command", .detail = true},
+                                     {"run_on", "As root on", .detail = true},
+                                     {"finding", "Finding", .detail = true},
+                                     {"by", "Accepted by", .detail = true},
+                                     {"until", "Until", LIST_WHEN, .detail = true},
+                                     {0}};
+
+static void show_whole(ListPage *page, const json_t *row)
+{
+    Console *console = list_page_console(page);
+    g_autoptr(Page) text = page_new(screen_glyphs(console->screen));
+    for (const ListColumn *column = columns; column->member; column++) {
+        g_autofree char *value = column->format == LIST_WHEN ? page_when(row, column->member)
+                                                             : page_word(row, column->member);
+        if (value)
+            page_fact(text, column->title, value);
+    }
+    list_show_page(console, "Finding", text);
+}
+
+static const ListAction actions_of_findings[] = {
+    {"Enter", "read", .given = "", .run = show_whole},
+    {"+ Enter", "accept", "doctor.accept", "finding severity", .when = "state=warning|error"},
+    {"- Enter", "revoke", "doctor.revoke", "finding", .when = "state=accepted"},
+    {0}};
+
+static const ListSetup findings = {.sources = sources,
+                                   .columns = columns,
+                                   .actions = actions_of_findings,
+                                   .identity = "finding state",
+                                   .name = "finding",
+                                   .again = AGAIN,
+                                   .empty = "The doctor finds nothing wrong."};
+
+LIST_VIEW(view_doctor, findings, .name = "doctor", .title = "Doctor", .top = true);

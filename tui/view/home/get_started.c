@@ -1,0 +1,182 @@
+#include "tui/view/home/get_started.h"
+
+#include "tui/app/console_private.h"
+#include "tui/view/home/summary.h"
+#include "tui/widget/panel.h"
+
+#include <string.h>
+
+#define HIDDEN_STATE "get_started.hidden"
+
+enum { LABEL = 10 };
+
+static const Model *model_of(const HomeFacts *facts)
+{
+    return console_model(facts->console);
+}
+
+/* Each of these says what there is, to be g_freed, or NULL while the step is open. */
+
+static char *say_count(guint count, const char *one)
+{
+    return count ? g_strdup_printf("%u %s%s", count, one, count == 1 ? "" : "s") : NULL;
+}
+
+static char *say_network(const HomeFacts *facts)
+{
+    const GPtrArray *links = model_objects(model_of(facts), OBJECT_LINK);
+    for (guint i = 0; i < links->len; i++) {
+        const ModelLink *link = links->pdata[i];
+        if (g_strcmp0(link->type, "bridge") == 0 && !link_is_private(link))
+            return g_strdup_printf("guests join your network by the bridge %s", link->base.id);
+    }
+    return NULL;
+}
+
+static char *say_storage(const HomeFacts *facts)
+{
+    const GPtrArray *storages = model_objects(model_of(facts), OBJECT_STORAGE);
+    const ModelObject *first = storages->len ? storages->pdata[0] : NULL;
+    return first ? g_strdup_printf("disks can go to %s; Enter adds another storage", first->id)
+                 : NULL;
+}
+
+static char *say_guests(const HomeFacts *facts)
+{
+    return say_count(model_objects(model_of(facts), OBJECT_GUEST)->len, "guest");
+}
+
+static char *say_images(const HomeFacts *facts)
+{
+    bool has_guests = model_objects(model_of(facts), OBJECT_GUEST)->len > 0;
+    return has_guests ? g_strdup("Enter shows the images") : say_count(facts->images, "image");
+}
+
+static char *say_jobs(const HomeFacts *facts)
+{
+    return say_count((guint)json_array_size(facts->jobs), "job");
+}
+
+static char *say_recipients(const HomeFacts *facts)
+{
+    return say_count(facts->recipients, "recipient");
+}
+
+static char *say_cluster(const HomeFacts *facts)
+{
+    ModelCounts counts;
+    model_counts(model_of(facts), &counts);
+    return say_count(counts.cluster_size > 1 ? (guint)counts.cluster_size : 0, "node");
+}
+
+static const struct {
+    const char *label, *open;
+    char *(*say)(const HomeFacts *facts);
+    const char *action, *view; /* one of them */
+} steps[] = {
+    {"Network", "make a bridge, so that guests can join your network", say_network, NULL,
+     "setup"},
+    {"Storage", "add a place for disks, images and backups", say_storage, "storage.add", NULL},
+    {"Image", "download or upload a system to install", say_images, NULL, "images"},
+    {"Guest", "create a virtual machine or a container", say_guests, "guest.create", NULL},
+    {"Backups", "add a job that backs up your guests", say_jobs, "backup.job.add", NULL},
+    {"Alerts", "nobody is told when something fails: add a recipient", say_recipients, NULL,
+     "notifications"},
+    {"Cluster", "make a cluster, to add more nodes", say_cluster, NULL, "cluster"},
+};
+#define STEPS ((guint)G_N_ELEMENTS(steps))
+
+/* Returns how many are done; *next is the first that is not. */
+static guint count_done(const HomeFacts *facts, guint *next)
+{
+    guint done = 0;
+    for (guint i = STEPS; i-- > 0;) {
+        g_autofree char *said = steps[i].say(facts);
+        done += said != NULL;
+        if (!said)
+            *next = i;
+    }
+    return done;
+}
+
+bool get_started_is_wanted(const GetStarted *list)
+{
+    const HomeFacts *facts = list->facts;
+    const ModelNode *node = action_member(model_of(facts), NULL);
+    ModelCounts counts;
+    guint next = 0;
+    model_counts(model_of(facts), &counts);
+    return node && node->role == WIRE_ROLE_ADMIN && counts.nodes_ready == counts.nodes &&
+           !facts->console->options->readonly && facts->known[HOME_JOBS] &&
+           facts->known[HOME_RECIPIENTS] && !state_get(facts->console->state, HIDDEN_STATE) &&
+           count_done(facts, &next) < STEPS;
+}
+
+int get_started_rows(void)
+{
+    return (int)STEPS + 2;
+}
+
+static void draw_step(const GetStarted *list, Screen *screen, Box line, guint index)
+{
+    g_autofree char *said = steps[index].say(list->facts);
+    draw_glyph(screen, line.row, line.column + 2, said ? ROLE_RUNNING : ROLE_TEXT,
+               said ? GLYPH_DONE : GLYPH_STOPPED);
+    draw_text(screen, line.row, line.column + 4, LABEL, ROLE_TEXT, steps[index].label);
+    draw_text(screen, line.row, line.column + 4 + LABEL, line.columns - LABEL - 5,
+              said ? ROLE_DIM : ROLE_TEXT, said ? said : steps[index].open);
+}
+
+void get_started_draw(GetStarted *list, Screen *screen, Box box, bool focused)
+{
+    char note[32], foot[48] = "";
+    guint next = 0, done = count_done(list->facts, &next);
+    list->cursor = (List){list->moved && focused ? list->cursor.at : next, 0};
+    list->rows = panel_inside(box);
+    list_settle(&list->cursor, STEPS, list->rows.rows);
+    for (int i = 0; i < list->rows.rows && list->cursor.top + (guint)i < STEPS; i++) {
+        Box line = {list->rows.row + i, list->rows.column, 1, list->rows.columns};
+        draw_step(list, screen, line, list->cursor.top + (guint)i);
+        if (focused && list->cursor.top + (guint)i == list->cursor.at)
+            panel_select(screen, line);
+    }
+    g_snprintf(note, sizeof note, "%u of %u done", done, STEPS);
+    if (list->rows.rows < (int)STEPS)
+        g_snprintf(foot, sizeof foot, "%d more%s", (int)STEPS - list->rows.rows,
+                   focused ? "" : ": Shift-Tab");
+    panel_draw(screen, box, &(Panel){"Get started", note, ROLE_DIM, foot, focused});
+}
+
+static void take_step(const GetStarted *list)
+{
+    Console *console = list->facts->console;
+    const char *action = steps[list->cursor.at].action;
+    const ViewClass *view = action ? NULL : view_class_find(steps[list->cursor.at].view);
+    g_autoptr(GPtrArray) none = g_ptr_array_new();
+    if (action)
+        console_do(console, action_find(action), none);
+    else if (view)
+        console_open(console, view, NULL);
+}
+
+bool get_started_key(GetStarted *list, Key key)
+{
+    if (key == 'x') {
+        state_set(list->facts->console->state, HIDDEN_STATE, "yes");
+    } else if (key == K_ENTER) {
+        list->moved = false;
+        take_step(list);
+    } else if (list_key(&list->cursor, STEPS, key)) {
+        list->moved = true;
+    } else {
+        return false;
+    }
+    return true;
+}
+
+bool get_started_click(GetStarted *list, int row)
+{
+    bool hit = list_click(&list->cursor, STEPS, list->rows, row);
+    list->moved |= hit;
+    return hit;
+}

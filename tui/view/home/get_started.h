@@ -1,0 +1,20 @@
+/* home/get_started - the dashboard's list of what a new installation still needs. */
+#pragma once
+
+#include "tui/app/page/list.h"
+#include "tui/view/home/home_facts.h"
+
+typedef struct {
+    const HomeFacts *facts;
+    List cursor;
+    bool moved; /* the person has placed the cursor; until then it is on the next step */
+    Box rows;   /* where steps were last drawn */
+} GetStarted;
+
+/* Whether a step is open, the person may take it, and has not hidden the list. */
+bool get_started_is_wanted(const GetStarted *list);
+/* Rows of its panel with all steps. In fewer it shows those around the cursor. */
+int get_started_rows(void);
+void get_started_draw(GetStarted *list, Screen *screen, Box box, bool focused);
+bool get_started_key(GetStarted *list, Key key);
+bool get_started_click(GetStarted *list, int row);

@@ -1,0 +1,188 @@
+#include "tui/view/home/home_facts.h"
+
+#include "backend/wire/message.h"
+#include "tui/app/console_private.h"
+#include "tui/model/units.h"
+#include "tui/view/storage/storage.h"
+
+#include <string.h>
+
+enum { DEADLINE = 15000 /* ms */, AGAIN = 30 /* s */, AWAY = 3 /* s */, JOB_NAME = 14 };
+
+/* An older node may refuse a question; what it is about is not shown then. */
+static bool take_answer(HomeFacts *facts, guint question, const GError *error)
+{
+    facts->asks[question] = NULL;
+    facts->known[question] |= !error;
+    console_changed(facts->console);
+    return !error;
+}
+
+static void on_jobs(const json_t *result, const GError *error, gpointer user)
+{
+    HomeFacts *facts = user;
+    if (!take_answer(facts, HOME_JOBS, error))
+        return;
+    json_decref(facts->jobs);
+    facts->jobs = json_incref(json_object_get(result, "jobs"));
+    facts->uncovered = (guint)json_array_size(json_object_get(result, "uncovered"));
+}
+
+static void on_recipients(const json_t *result, const GError *error, gpointer user)
+{
+    HomeFacts *facts = user;
+    if (take_answer(facts, HOME_RECIPIENTS, error))
+        facts->recipients = (guint)json_array_size(json_object_get(result, "targets"));
+}
+
+static void on_volumes(const json_t *result, const GError *error, gpointer user)
+{
+    HomeFacts *facts = user;
+    const json_t *volume;
+    size_t index;
+    if (!take_answer(facts, HOME_IMAGES, error))
+        return;
+    facts->images = 0;
+    json_array_foreach(json_object_get(result, "volumes"), index, volume)
+    {
+        facts->images += volume_is_image(volume);
+    }
+}
+
+static void on_losses(const json_t *result, const GError *error, gpointer user)
+{
+    HomeFacts *facts = user;
+    g_clear_pointer(&facts->losses, json_decref);
+    if (take_answer(facts, HOME_LOSSES, error) && wire_get_integer(result, "protected", 0) > 0)
+        facts->losses = json_incref(json_object_get(result, "nodes"));
+}
+
+static void ask(HomeFacts *facts, guint question, guint node, const char *method,
+                RpcReply reply)
+{
+    ask_drop(&facts->asks[question]);
+    facts->asks[question] = cluster_ask(console_cluster(facts->console), node, method, NULL,
+                                        DEADLINE, reply, facts);
+}
+
+void home_facts_refresh(HomeFacts *facts)
+{
+    const Model *model = console_model(facts->console);
+    const ModelNode *node = action_member(model, NULL);
+    gint64 now = g_get_monotonic_time();
+    bool due = !facts->asked || now - facts->asked > (gint64)AGAIN * G_USEC_PER_SEC ||
+               now - facts->looked > (gint64)AWAY * G_USEC_PER_SEC ||
+               facts->message != facts->console->message_until;
+    facts->looked = now;
+    if (!due || !node || !node->ready)
+        return;
+    facts->asked = now;
+    facts->message = facts->console->message_until;
+    ask(facts, HOME_JOBS, node->base.node, "backup.jobs", on_jobs);
+    ask(facts, HOME_RECIPIENTS, node->base.node, "notify.list", on_recipients);
+    if (model_objects(model, OBJECT_NODE)->len > 1)
+        ask(facts, HOME_LOSSES, node->base.node, "ha.preview", on_losses);
+    /* The node reads its storages for this, and with a guest the question is settled. */
+    if (model_objects(model, OBJECT_GUEST)->len == 0)
+        ask(facts, HOME_IMAGES, node->base.node, "volume.list", on_volumes);
+}
+
+void home_facts_clear(HomeFacts *facts)
+{
+    for (guint i = 0; i < HOME_QUESTIONS; i++)
+        ask_drop(&facts->asks[i]);
+    json_decref(facts->jobs);
+    json_decref(facts->losses);
+}
+
+static bool has_failed(const json_t *job)
+{
+    return strcmp(wire_get_string(job, "state", ""), "failed") == 0;
+}
+
+static void draw_signed(Screen *screen, Box line, Role role, Glyph glyph, const char *text)
+{
+    draw_glyph(screen, line.row, line.column, role, glyph);
+    draw_text(screen, line.row, line.column + 2, line.columns - 2,
+              role == ROLE_RUNNING ? ROLE_TEXT : role, text);
+}
+
+void home_facts_draw_coverage(const HomeFacts *facts, Screen *screen, Box box)
+{
+    char text[96];
+    const json_t *job;
+    size_t index;
+    if (!facts->known[HOME_JOBS]) {
+        draw_signed(screen, box, ROLE_DIM, GLYPH_UNKNOWN, "Backups: not known");
+        return;
+    }
+    json_array_foreach(facts->jobs, index, job)
+    {
+        if (!has_failed(job))
+            continue;
+        g_snprintf(text, sizeof text, "Backup job %s failed", wire_get_string(job, "name", ""));
+        draw_signed(screen, box, ROLE_ERROR, GLYPH_FAILED, text);
+        return;
+    }
+    g_snprintf(text, sizeof text, "%u guest%s in no backup job", facts->uncovered,
+               facts->uncovered == 1 ? "" : "s");
+    if (json_array_size(facts->jobs) == 0)
+        draw_signed(screen, box, facts->uncovered ? ROLE_WARNING : ROLE_DIM,
+                    facts->uncovered ? GLYPH_ATTENTION : GLYPH_STOPPED, "No backup job yet");
+    else if (facts->uncovered)
+        draw_signed(screen, box, ROLE_WARNING, GLYPH_ATTENTION, text);
+    else
+        draw_signed(screen, box, ROLE_RUNNING, GLYPH_DONE, "All guests in a backup job");
+}
+
+void home_facts_draw_losses(const HomeFacts *facts, Screen *screen, Box box)
+{
+    const json_t *worst = wire_array_find(facts->losses, "borne", "no");
+    bool is_grave = worst != NULL;
+    worst = worst ? worst : wire_array_find(facts->losses, "borne", "partly");
+    if (!worst) {
+        draw_signed(screen, box, ROLE_RUNNING, GLYPH_DONE,
+                    "The loss of any one node can be borne");
+        return;
+    }
+    g_autoptr(GString) text = g_string_new("The loss of");
+    JSON_EACH (node, facts->losses)
+        if (json_equal(json_object_get(node, "borne"), json_object_get(worst, "borne")))
+            g_string_append_printf(text, "%s %s", node == worst ? "" : " or",
+                                   wire_get_string(node, "node", "?"));
+    g_string_append_printf(text, " %s",
+                           is_grave ? "can't be borne: " : "stops guests without HA");
+    if (is_grave)
+        g_string_append(text, wire_get_string(worst, "reason", ""));
+    draw_signed(screen, box, ROLE_WARNING, is_grave ? GLYPH_FAILED : GLYPH_ATTENTION,
+                text->str);
+}
+
+static void draw_job(Screen *screen, Box line, const json_t *job)
+{
+    char last[32] = "never", next[32] = "never";
+    double now = (double)g_get_real_time() / G_USEC_PER_SEC;
+    gint64 ran = wire_get_integer(job, "last", 0), due = wire_get_integer(job, "next", 0);
+    bool on = wire_get_boolean(job, "enabled", TRUE) && due;
+    units_duration(MAX(now - (double)ran, 0), last, sizeof last);
+    units_duration(MAX((double)due - now, 0), next, sizeof next);
+    g_autofree char *past =
+        ran ? g_strdup_printf("%s %s ago", has_failed(job) ? "failed" : "ran", last)
+            : g_strdup("has not run yet");
+    draw_field(screen, line.row, line.column + 2, JOB_NAME, ROLE_TEXT, ALIGN_LEFT,
+               wire_get_string(job, "name", ""));
+    draw_printf(screen, line.row, line.column + JOB_NAME + 3, line.columns - JOB_NAME - 3,
+                has_failed(job) ? ROLE_ERROR : ROLE_DIM, "%s, %s%s", past,
+                on ? "next in " : "off", on ? next : "");
+}
+
+guint home_facts_draw_jobs(const HomeFacts *facts, Screen *screen, Box box)
+{
+    guint count = (guint)json_array_size(facts->jobs);
+    guint shown = MIN(count, (guint)MAX(box.rows - 1, 0));
+    home_facts_draw_coverage(facts, screen, box);
+    for (guint i = 0; i < shown; i++)
+        draw_job(screen, (Box){box.row + 1 + (int)i, box.column, 1, box.columns},
+                 json_array_get(facts->jobs, i));
+    return count - shown;
+}

@@ -1,0 +1,114 @@
+#include "tui/view/home/home_layout.h"
+
+#include <string.h>
+
+enum {
+    FRAME = 2,
+    TABLE = FRAME + 1, /* and the headings */
+    ONE_LINE = FRAME + 1,
+    CHARTS_MIN = 4,
+    CHARTS_GOOD = 5,
+    BOTTOM_MIN = 5,
+    LISTS_MIN = 12,
+    NODES_SURE = 5,
+    GUESTS_SURE = 2,
+    WIDE = 144,
+    TALL = 30,
+    NODES_COLUMNS = 76,
+    STORAGE_COLUMNS = 34,
+};
+
+/* Takes as many of the rows that are left as are wanted, or none if they are less than least.
+ */
+static int take(int *left, int wanted, int least)
+{
+    int rows = MIN(wanted, *left);
+    if (rows < MAX(least, 1))
+        return 0;
+    *left -= rows;
+    return rows;
+}
+
+static Box cut_top(Box *box, int rows)
+{
+    Box top = {box->row, box->column, rows, box->columns};
+    box->row += rows;
+    box->rows -= rows;
+    return top;
+}
+
+static Box cut_left(Box *box, int columns)
+{
+    Box left = {box->row, box->column, box->rows, columns};
+    box->column += columns;
+    box->columns -= columns;
+    return left;
+}
+
+static int take_troubles(int *left, const HomeNeeds *needs)
+{
+    int lines = MIN(needs->trouble_lines, MAX(*left / 4, 3));
+    return lines ? take(left, lines + FRAME, ONE_LINE) : 0;
+}
+
+static void stack(Box box, const HomeNeeds *needs, Box *out)
+{
+    int left = box.rows;
+    int troubles = take_troubles(&left, needs);
+    int nodes = take(&left, CLAMP(needs->nodes, 1, NODES_SURE) + TABLE, TABLE + 1);
+    int started = needs->started_first ? take(&left, needs->started_rows, ONE_LINE) : 0;
+    int bottom = take(&left, BOTTOM_MIN, BOTTOM_MIN - 1);
+    int charts = take(&left, CHARTS_GOOD, CHARTS_MIN);
+    int guests =
+        needs->guests ? take(&left, FRAME + MIN(needs->guests, GUESTS_SURE), ONE_LINE) : 0;
+    if (needs->started_rows && !needs->started_first)
+        started = take(&left, ONE_LINE, ONE_LINE);
+    /* The rest is dealt out row by row, to those that have more to show. */
+    for (int round = 0; left > 0; round++) {
+        if (nodes && nodes < needs->nodes + TABLE)
+            nodes += take(&left, 1, 1);
+        if (guests && guests < needs->guests + TABLE)
+            guests += take(&left, 2, 1);
+        if (bottom)
+            bottom += take(&left, 1, 1);
+        else
+            nodes += take(&left, 1, 1);
+        if (charts && round % 2)
+            charts += take(&left, 1, 1);
+    }
+    out[HOME_TROUBLES] = cut_top(&box, troubles);
+    out[HOME_STARTED] = cut_top(&box, started);
+    out[HOME_CHARTS] = cut_top(&box, charts);
+    out[HOME_NODES] = cut_top(&box, nodes);
+    out[HOME_GUESTS] = cut_top(&box, guests);
+    out[HOME_STORAGE] = cut_left(&box, MAX(box.columns * 2 / 5, STORAGE_COLUMNS));
+    out[HOME_TASKS] = box;
+}
+
+static void spread(Box box, const HomeNeeds *needs, Box *out)
+{
+    int left = box.rows;
+    int started =
+        needs->started_first ? needs->started_rows : MIN(needs->started_rows, ONE_LINE);
+    out[HOME_TROUBLES] = cut_top(&box, take_troubles(&left, needs));
+    out[HOME_STARTED] = cut_top(&box, MIN(started, left / 3));
+    /* Few guests leave more to the charts. */
+    int lists = MAX(needs->nodes + needs->guests + 2 * TABLE, box.rows / 2);
+    int charts = MIN(MAX(box.rows - lists, box.rows / 4), box.rows - LISTS_MIN);
+    out[HOME_CHARTS] = cut_top(&box, charts >= CHARTS_MIN ? charts : 0);
+    Box first = cut_left(&box, MAX(box.columns / 2, NODES_COLUMNS));
+    out[HOME_NODES] = cut_top(&first, MIN(MAX(needs->nodes, 1) + TABLE, first.rows / 2));
+    out[HOME_GUESTS] = first;
+    out[HOME_STORAGE] = cut_top(&box, MIN(MAX(needs->storages, 1) + TABLE, box.rows * 2 / 5));
+    out[HOME_BACKUPS] = cut_top(&box, MAX(MIN(needs->jobs + ONE_LINE, box.rows / 3), ONE_LINE));
+    out[HOME_TASKS] = box;
+}
+
+void home_lay_out(Box box, const HomeNeeds *needs, Box out[HOME_PANELS])
+{
+    memset(out, 0, HOME_PANELS * sizeof *out);
+    if (box.columns >= WIDE && box.rows >= TALL)
+        spread(box, needs, out);
+    else
+        stack(box, needs, out);
+}

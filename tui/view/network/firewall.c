@@ -1,0 +1,360 @@
+/* The firewall's pages: who has rules, the rules with their hits, the names that they use,
+ * options, and drops. */
+#include "tui/model/firewall.h"
+#include "backend/wire/message.h"
+#include "tui/app/action/answers.h"
+#include "tui/app/console_private.h"
+#include "tui/app/page/list_page.h"
+
+#define HITS "{\"hits\":true}"
+
+void firewall_show_changed(Console *console, const json_t *result)
+{
+    const char *trial = wire_get_string(result, "trial", NULL);
+    if (trial)
+        console_call(console, action_find("firewall.confirm"),
+                     &(ActionCall){CALL_ANY_NODE, .given = json_pack("{s:s}", "trial", trial)});
+}
+
+void firewall_show_verdict(Console *console, const json_t *result)
+{
+    g_autoptr(Page) page = page_new(screen_glyphs(console->screen));
+    g_autofree char *text = firewall_verdict_text(result);
+    g_auto(GStrv) lines = g_strsplit(g_strchomp(text), "\n", -1);
+    for (char **line = lines; *line; line++)
+        page_line(page, ROLE_TEXT, *line);
+    JSON_EACH (remark, json_object_get(result, "remarks"))
+        page_line(page, ROLE_WARNING, json_string_value(remark));
+    list_show_page(console, "The firewall's verdict", page);
+}
+
+/* ---- what the pages share ---- */
+
+static const char *target_of(const ListPage *page)
+{
+    return *list_page_subject(page)->id ? list_page_subject(page)->id : "cluster";
+}
+
+/* given is stolen, and gets the page's target unless it has one. */
+static void call(ListPage *page, const char *action, json_t *given)
+{
+    const ModelObject *object =
+        subject_find(list_page_subject(page), console_model(list_page_console(page)));
+    g_autofree char *target = g_strdup(wire_get_string(given, "target", target_of(page)));
+    json_object_set_new(given, "target", wire_string(target));
+    console_call(list_page_console(page), action_find(action),
+                 &(ActionCall){object ? object->node : CALL_ANY_NODE, target, given});
+}
+
+static void open_page(ListPage *page, const ViewClass *view, const char *target)
+{
+    Subject subject = {.kind = OBJECT_ALARM};
+    if (g_str_equal(target, list_page_subject(page)->id))
+        subject = *list_page_subject(page);
+    (void)g_strlcpy(subject.id, target, sizeof subject.id);
+    console_open(list_page_console(page), view, &subject);
+}
+
+static void state_head(const ListPage *page, const json_t *answer, Page *out)
+{
+    g_autofree char *state = answer ? firewall_state_text(answer) : NULL;
+    if (!state)
+        return;
+    *state = g_ascii_toupper(*state);
+    page_line(out, wire_get_boolean(answer, "enabled", FALSE) ? ROLE_TEXT : ROLE_DIM, state);
+    JSON_EACH (remark, json_object_get(answer, "remarks"))
+        page_line(out, ROLE_WARNING, json_string_value(remark));
+}
+
+static void switch_firewall(ListPage *page, const json_t *listed, const char *target)
+{
+    call(page,
+         wire_get_boolean(listed, "enabled", FALSE) ? "firewall.disable" : "firewall.enable",
+         json_pack("{s:s}", "target", target));
+}
+
+/* ---- rules ---- */
+
+/* Every node tells of the same rules, with its own hits. */
+static void shape_rules(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    const GPtrArray *nodes = model_objects(console_model(list_page_console(page)), OBJECT_NODE);
+    if (answer != list_page_answer(page, 0))
+        return;
+    g_autoptr(json_t) listed = json_deep_copy(answer);
+    for (guint i = 0; i < nodes->len; i++) {
+        const json_t *other =
+            list_page_answer_of(page, 0, ((const ModelObject *)nodes->pdata[i])->node);
+        if (other != answer)
+            firewall_add_hits(listed, other);
+    }
+    firewall_add_rule_rows(listed, rows);
+    JSON_EACH (row, rows) {
+        const char *comment = wire_get_string(row, "comment", NULL);
+        if (!json_object_get(row, "pos") || !wire_get_boolean(row, "enabled", TRUE))
+            json_object_set_new(row, LIST_ROLE, json_string("dim"));
+        json_object_set_new(
+            row, "now",
+            json_pack("{s:o,s:O*,s:O*}", "rule",
+                      json_sprintf("%s%s%s", wire_get_string(row, "rule", ""),
+                                   comment ? " # " : "", comment ? comment : ""),
+                      "enabled", json_object_get(row, "enabled"), "to",
+                      json_object_get(row, "pos")));
+    }
+}
+
+static void add_rule(ListPage *page, const json_t *row)
+{
+    call(page, "firewall.add", json_object());
+}
+
+static void switch_rule(ListPage *page, const json_t *row)
+{
+    call(page, "firewall.rule.switch",
+         json_pack("{s:O,s:O,s:b}", "pos", json_object_get(row, "pos"), "digest",
+                   json_object_get(row, "digest"), "enabled",
+                   !wire_get_boolean(row, "enabled", TRUE)));
+}
+
+static void switch_own(ListPage *page, const json_t *row)
+{
+    switch_firewall(page, list_page_answer(page, 0), target_of(page));
+}
+
+static const char *file_of(const ListPage *page)
+{
+    return g_str_has_prefix(target_of(page), "group/") ? "cluster" : target_of(page);
+}
+
+static void open_options(ListPage *page, const json_t *row)
+{
+    open_page(page, &view_firewall_options, file_of(page));
+}
+
+static void open_names(ListPage *page, const json_t *row)
+{
+    open_page(page, &view_firewall_names,
+              g_str_has_prefix(target_of(page), "node/") ? "cluster" : file_of(page));
+}
+
+static void open_drops(ListPage *page, const json_t *row)
+{
+    console_open(list_page_console(page), &view_firewall_drops, NULL);
+}
+
+static const ListColumn rule_columns[] = {{"pos", "Pos", LIST_NUMBER},
+                                          {"state", "State"},
+                                          {"hits", "Hits", LIST_NUMBER},
+                                          {"shown", "Rule"},
+                                          {"comment", "Comment"},
+                                          {"problem", "Problem", LIST_PROBLEM},
+                                          {0}};
+
+static const ListAction rule_actions[] = {
+    {"Enter", "change", "firewall.set", "target pos digest", "type", .now = "now"},
+    {"Enter", "change", .when = "!type", .run = open_options},
+    {"+", "add", "firewall.add", .run = add_rule},
+    {"-", "remove", "firewall.remove", "target pos digest", "type"},
+    {"t", "rule on/off", "firewall.rule.switch", .when = "type", .run = switch_rule},
+    {"F", "firewall on/off", .run = switch_own},
+    {"O", "options", .run = open_options},
+    {"I", "IP sets", .run = open_names},
+    {"D", "drops", .run = open_drops},
+    {"T", "check", "firewall.check"},
+    {0}};
+
+#define RULES(list)                                                                            \
+    {                                                                                          \
+        .sources = (list), .columns = rule_columns, .actions = rule_actions,                   \
+        .identity = "pos rule", .name = "target", .head = state_head, .plain = true,           \
+        .empty = "No rules yet. Press + to add one, such as IN SSH(ACCEPT)."                   \
+    }
+
+static const ListSource all_hits[] = {{"firewall.list", .ask = LIST_ASK_ALL, .params = HITS,
+                                       .subject = "target", .shape = shape_rules},
+                                      {0}};
+static const ListSource own_hits[] = {{"firewall.list", .ask = LIST_ASK_SUBJECT, .params = HITS,
+                                       .subject = "target", .shape = shape_rules},
+                                      {0}};
+static const ListSetup rules = RULES(all_hits), own_rules = RULES(own_hits);
+
+LIST_VIEW(view_firewall_rules, rules, .name = "firewall-rules", .title = "Firewall rules");
+LIST_VIEW(view_guest_firewall, own_rules, .name = "guest-firewall", .title = "Firewall rules");
+
+/* ---- options ---- */
+
+static void shape_options(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    JSON_EACH (option, json_object_get(answer, "options")) {
+        json_t *row = json_deep_copy(option);
+        json_object_set(row, "target", json_object_get(answer, "target"));
+        json_object_set_new(
+            row, "now",
+            json_pack("{s:[o]}", "options",
+                      json_sprintf("%s=%s", wire_get_string(option, "option", ""),
+                                   wire_get_string(option, "value", ""))));
+        if (!wire_get_boolean(option, "given", FALSE))
+            json_object_set_new(row, LIST_ROLE, json_string("dim"));
+        json_array_append_new(rows, row);
+    }
+}
+
+static const ListSetup options = {
+    .sources =
+        (const ListSource[]){{"firewall.list", .subject = "target", .shape = shape_options},
+                             {0}},
+    .columns = (const ListColumn[]){{"option", "Option"},
+                                    {"value", "Value"},
+                                    {"help", "Meaning"},
+                                    {"takes", "Takes", .detail = true},
+                                    {0}},
+    .actions =
+        (const ListAction[]){
+            {"Enter", "change", "firewall.option", "target", .now = "now", .whole = true}, {0}},
+    .name = "target",
+    .head = state_head};
+
+LIST_VIEW(view_firewall_options, options, .name = "firewall-options",
+          .title = "Firewall options");
+
+/* ---- aliases and IP sets ---- */
+
+static void shape_names(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    g_autoptr(json_t) all = json_array();
+    firewall_add_name_rows(answer, all);
+    JSON_EACH (row, all) {
+        if (g_str_equal(wire_get_string(row, "kind", ""), "entry"))
+            json_object_set_new(row, "addresses",
+                                json_pack("[O]", json_object_get(row, "address")));
+        if (!g_str_equal(wire_get_string(row, "kind", ""), "group"))
+            json_array_append(rows, row);
+    }
+}
+
+static void add_alias(ListPage *page, const json_t *row)
+{
+    call(page, "firewall.alias.add", json_object());
+}
+
+static void add_ipset(ListPage *page, const json_t *row)
+{
+    call(page, "firewall.ipset.add", json_object());
+}
+
+static const ListSetup names = {
+    .sources =
+        (const ListSource[]){{"firewall.list", .subject = "target", .shape = shape_names}, {0}},
+    .columns = (const ListColumn[]){{"kind", "Kind"},
+                                    {"name", "Name"},
+                                    {"address", "Address"},
+                                    {"comment", "Comment"},
+                                    {0}},
+    .actions =
+        (const ListAction[]){
+            {"Enter", "change", "firewall.alias.add", "target name", "kind=alias", .now = "",
+             .whole = true},
+            {"Enter", "add addresses", "firewall.ipset.add", "target name", "kind=ipset|entry"},
+            {"+", "add", "firewall.alias.add", .run = add_alias},
+            {"+", "add", "firewall.ipset.add", .run = add_ipset},
+            {"-", "remove", "firewall.alias.remove", "target name", "kind=alias"},
+            {"-", "remove", "firewall.ipset.remove", "target name addresses",
+             "kind=ipset|entry"},
+            {0}},
+    .identity = "kind name address",
+    .name = "name",
+    .plain = true,
+    .empty = "No aliases or IP sets yet. They name addresses for rules. Press + to add one."};
+
+LIST_VIEW(view_firewall_names, names, .name = "firewall-names", .title = "Aliases and IP sets");
+
+/* ---- who has rules ---- */
+
+static void shape_cluster(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    json_array_append_new(rows,
+                          json_pack("{s:s,s:O,s:s,s:s}", "target", "cluster", "enabled",
+                                    json_object_get(answer, "enabled"), "switches", "yes",
+                                    "comment", "rules for every node; aliases and IP sets"));
+    JSON_EACH (group, json_object_get(answer, "groups"))
+        json_array_append_new(
+            rows, json_pack("{s:o,s:O,s:O*}", "target",
+                            json_sprintf("group/%s", wire_get_string(group, "name", "")),
+                            "name", json_object_get(group, "name"), "comment",
+                            json_object_get(group, "comment")));
+}
+
+static void shape_node(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    const json_t *trial = json_object_get(answer, "trial");
+    json_array_append_new(
+        rows,
+        json_pack("{s:o,s:O,s:s,s:O,s:o*,s:o*}", "target",
+                  json_sprintf("node/%s", wire_get_string(answer, "node", "")), "enabled",
+                  json_object_get(answer, "enabled"), "switches", "yes", "guests",
+                  json_object_get(answer, "guests"), "problem",
+                  json_incref(json_array_get(json_object_get(answer, "problems"), 0)),
+                  "comment",
+                  json_is_object(trial) ? json_sprintf("on trial: undone in %d s",
+                                                       (int)wire_get_integer(trial, "left", 0))
+                                        : NULL));
+}
+
+static void open_rules(ListPage *page, const json_t *row)
+{
+    open_page(page, &view_firewall_rules, wire_get_string(row, "target", ""));
+}
+
+static void switch_row(ListPage *page, const json_t *row)
+{
+    switch_firewall(page, row, wire_get_string(row, "target", ""));
+}
+
+static const ListSetup overview = {
+    .sources =
+        (const ListSource[]){{"firewall.list", .shape = shape_cluster},
+                             {"firewall.status", .ask = LIST_ASK_ALL, .shape = shape_node},
+                             {0}},
+    .columns = (const ListColumn[]){{"target", "Rules of"},
+                                    {"enabled", "Filtered"},
+                                    {"guests", "Filtered guests", LIST_NUMBER},
+                                    {"comment", "Comment"},
+                                    {"problem", "Problem", LIST_PROBLEM},
+                                    {0}},
+    .actions =
+        (const ListAction[]){{"Enter", "rules", .when = "target", .run = open_rules},
+                             {"F", "firewall on/off", .when = "switches", .run = switch_row},
+                             {"+", "add a group", "firewall.group.add"},
+                             {"-", "remove", "firewall.group.remove", "name", "name"},
+                             {"I", "IP sets", .run = open_names},
+                             {"T", "check", "firewall.check"},
+                             {NULL, NULL, "firewall.enable", "target", "switches !enabled"},
+                             {NULL, NULL, "firewall.disable", "target", "switches enabled"},
+                             {NULL, NULL, "firewall.import"},
+                             {NULL, NULL, "firewall.confirm"},
+                             {NULL, NULL, "firewall.revert"},
+                             {0}},
+    .plain = true};
+
+LIST_VIEW(view_firewall, overview, .name = "firewall", .title = "Firewall", .top = true);
+
+/* ---- drops ---- */
+
+static const ListSetup drops = {
+    .sources = (const ListSource[]){{"firewall.drops", "drops", LIST_ASK_ALL}, {0}},
+    .columns = (const ListColumn[]){{"time", "Last", LIST_WHEN},
+                                    {"target", "By"},
+                                    {"source", "From"},
+                                    {"dest", "To"},
+                                    {"proto", "Proto"},
+                                    {"dport", "Port", LIST_NUMBER},
+                                    {"packets", "Packets", LIST_NUMBER},
+                                    {"rule", "Rule"},
+                                    {"node", "Node"},
+                                    {0}},
+    .identity = "node key source dest proto dport",
+    .sort = "-time",
+    .again = 1,
+    .empty = "The firewall has dropped nothing in the last 5 minutes."};
+
+LIST_VIEW(view_firewall_drops, drops, .name = "drops", .title = "Dropped packets", .top = true);

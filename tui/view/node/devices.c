@@ -1,0 +1,51 @@
+/* A node's PCI and USB devices and disks; and mappings, their names in the whole cluster. */
+#include "tui/app/page/list_page.h"
+
+#include "backend/wire/message.h"
+
+static const ListSource device_sources[] = {
+    {.method = "node.devices", .member = "devices", .ask = LIST_ASK_SUBJECT}, {0}};
+
+static const ListColumn device_columns[] = {
+    {"source", "Device"},   {"kind", "Kind"},         {"description", "What it is"},
+    {"mapping", "Mapping"}, {"used_by", "Used by"},   {"group", "IOMMU group", LIST_NUMBER},
+    {"driver", "Driver"},   {"id", "Vendor:product"}, {0}};
+
+static const ListAction device_actions[] = {{"+", "add a mapping", "mapping.add", "source"},
+                                            {0}};
+
+static const ListSetup devices = {.sources = device_sources,
+                                  .columns = device_columns,
+                                  .actions = device_actions,
+                                  .empty = "This node has no device that a guest could get.",
+                                  .again = 10};
+
+LIST_VIEW(view_node_devices, devices, .name = "node-devices", .title = "Devices");
+
+static const ListSource mapping_sources[] = {{.method = "mapping.list", .member = "mappings"},
+                                             {0}};
+
+static const ListColumn mapping_columns[] = {{"mapping", "Mapping"}, {"node", "Node"},
+                                             {"kind", "Kind"},       {"source", "Device"},
+                                             {"comment", "Comment"}, {0}};
+
+static char *tell_place(const ListPage *page, const json_t *row)
+{
+    return g_strdup_printf("It is %s on %s.", wire_get_string(row, "source", "a device"),
+                           wire_get_string(row, "node", "its node"));
+}
+
+static const ListAction mapping_actions[] = {
+    {"+", "add", "mapping.add"},
+    {"-", "remove", "mapping.remove", "mapping node", .loss = tell_place},
+    {0}};
+
+static const ListSetup mappings = {
+    .sources = mapping_sources,
+    .columns = mapping_columns,
+    .actions = mapping_actions,
+    .identity = "mapping node",
+    .empty = "No mappings yet. A mapping names a device or a directory of a node, so that "
+             "admins can give it to guests. Press + to add one."};
+
+LIST_VIEW(view_mappings, mappings, .name = "mappings", .title = "Device mappings", .top = true);

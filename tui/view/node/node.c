@@ -1,0 +1,51 @@
+/* One node: its tabs. */
+#include "tui/app/page/tabbed.h"
+#include "tui/app/summary/object_summary.h"
+#include "tui/view/storage/storage.h"
+
+extern const ViewClass view_node_links, view_node_devices, view_node_services, view_node_disks,
+    view_node_updates;
+
+static const ListAction opening[] = {{"Enter", "open", "open", .when = "id"}, {0}};
+
+static const ListSetup guests = {
+    .table =
+        &(const TableSetup){
+            .kind = OBJECT_GUEST,
+            .columns = "id name state cpu vcpus mem_used mem_max disk net addresses tags",
+            .sort = "id",
+            .empty = "No guests on this node. Press + to create one."},
+    .actions = opening};
+
+static const ListSetup tasks = {
+    .table = &(const TableSetup){.kind = OBJECT_TASK,
+                                 .columns = "created what owner how",
+                                 .sort = "-created",
+                                 .empty = "No task has run on this node yet."},
+    .actions = opening};
+
+LIST_VIEW(view_node_guests, guests, .name = "node-guests", .title = "Guests");
+LIST_VIEW(view_node_tasks, tasks, .name = "node-tasks", .title = "Tasks");
+
+static gpointer node_open(Console *console, const Subject *subject)
+{
+    static const TabbedTab tabs[] = {
+        {"Summary", &view_object_summary},
+        {"Guests", &view_node_guests},
+        {"Machine", &view_machine},
+        {"Storage", &view_node_storages},
+        {"Disks", &view_node_disks},
+        {"Network", &view_node_links},
+        {"Devices", &view_node_devices},
+        {"Setup", &view_setup},
+        {"Tasks", &view_node_tasks},
+        {"Services", &view_node_services},
+        {"Log", &view_node_log},
+        {"Updates", &view_node_updates},
+        {NULL, NULL},
+    };
+    return tabbed_open(console, subject, tabs);
+}
+
+const ViewClass view_node = {
+    .name = "node", .title = "Node", .where = IN_CHARTS, .open = node_open, TABBED_VIEW};

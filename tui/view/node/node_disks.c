@@ -1,0 +1,96 @@
+/* A node's disks: their use and health, wiping them, and making a storage of them. */
+#include "tui/app/page/list_page.h"
+
+#include "backend/wire/message.h"
+
+static void shape(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    JSON_EACH (disk, json_object_get(answer, "disks")) {
+        json_t *row = json_deep_copy(disk);
+        if (json_object_get(row, "wear"))
+            json_object_set_new(row, "wear",
+                                json_sprintf("%d%%", (int)wire_get_integer(row, "wear", 0)));
+        if (json_object_get(row, "temperature"))
+            json_object_set_new(
+                row, "temperature",
+                json_sprintf("%d C", (int)wire_get_integer(row, "temperature", 0)));
+        if (json_object_get(row, "refusal"))
+            json_object_set_new(row, "refusal",
+                                json_sprintf("It %s", wire_get_string(row, "refusal", "")));
+        if (g_str_equal(wire_get_string(row, "health", ""), "failing"))
+            wire_set_text(row, LIST_ROLE, "error");
+        else if (json_object_get(row, "parent"))
+            wire_set_text(row, LIST_ROLE, "dim");
+        json_array_append_new(rows, row);
+    }
+}
+
+static void put_pools(const ListPage *page, const json_t *answer, Page *out)
+{
+    JSON_EACH (pool, json_object_get(answer, "pools")) {
+        g_autofree char *text = g_strdup_printf(
+            "%s (%s) is %s: %s; %s", wire_get_string(pool, "pool", ""),
+            wire_get_string(pool, "kind", ""), wire_get_string(pool, "state", ""),
+            wire_get_string(pool, "problem", ""), wire_get_string(pool, "remedy", ""));
+        if (json_object_get(pool, "problem"))
+            page_line(out, ROLE_ERROR, text);
+    }
+}
+
+static const ListSource sources[] = {{.method = "disk.list",
+                                      .ask = LIST_ASK_SUBJECT,
+                                      .params = "{\"partitions\": true}",
+                                      .shape = shape},
+                                     {0}};
+
+static const ListColumn columns[] = {{"disk", "Disk"},
+                                     {"size", "Size", LIST_BYTES},
+                                     {"health", "Health", LIST_STATE},
+                                     {"wear", "Wear", LIST_NUMBER},
+                                     {"use", "Use"},
+                                     {"model", "Model"},
+                                     {"serial", "Serial"},
+                                     {"kind", "Kind"},
+                                     {"finding", "SMART", .detail = true},
+                                     {"temperature", "Temperature", .detail = true},
+                                     {"hours", "Hours on", LIST_NUMBER, true},
+                                     {"stable_path", "Stable name", .detail = true},
+                                     {"refusal", "No wiping", .detail = true},
+                                     {0}};
+
+static char *tell_loss(const ListPage *page, const json_t *row)
+{
+    g_autofree char *size = page_bytes(row, "size");
+    return g_strdup_printf("%s on %s: %s, %s, serial %s: %s.", wire_get_string(row, "disk", ""),
+                           wire_get_string(row, "node", ""), size ? size : "no size",
+                           wire_get_string(row, "model", "no model"),
+                           wire_get_string(row, "serial", "unknown"),
+                           wire_get_string(row, "use", ""));
+}
+
+/* The form begins with the selected disk, if that is unused. */
+static void create_storage(ListPage *page, const json_t *row)
+{
+    console_call(list_page_console(page), action_find("disk.create"),
+                 &(ActionCall){
+                     .node = list_page_node(page, row),
+                     .preset = wire_get_boolean(row, "unused", FALSE)
+                                   ? json_pack("{s:[O]}", "disks", json_object_get(row, "disk"))
+                                   : NULL});
+}
+
+static const ListAction actions_of_disks[] = {
+    {"+ Enter", "make a storage", "disk.create", "", .run = create_storage},
+    {"- Enter", "wipe", "disk.wipe", "disk id", "!refusal", .loss = tell_loss},
+    {0}};
+
+static const ListSetup disks = {.sources = sources,
+                                .columns = columns,
+                                .actions = actions_of_disks,
+                                .identity = "disk id",
+                                .about_node = true,
+                                .head = put_pools,
+                                .empty = "This node has no disk.",
+                                .again = 10};
+
+LIST_VIEW(view_node_disks, disks, .name = "node-disks", .title = "Disks");

@@ -1,0 +1,20 @@
+#include "tui/app/page/table_view.h"
+
+static gpointer open_nodes(Console *console, const Subject *subject)
+{
+    return table_view_open(
+        console,
+        &(TableSetup){
+            .kind = OBJECT_NODE,
+            .columns = "name state cpu mem guests load boot disk net updates running cpu_hour "
+                       "psi_io kernel drivers trouble",
+            .gauges = "cpu mem",
+            .sort = "name"});
+}
+
+const ViewClass view_nodes = {.name = "nodes",
+                              .title = "Nodes",
+                              .where = IN_CHARTS,
+                              .open = open_nodes,
+                              .below = table_view_below,
+                              TABLE_VIEW};

@@ -1,0 +1,57 @@
+/* What somebody does at a machine that is in trouble. The setup page leads here, and each row
+ * leads to the page or action that the rest of the console has for it. */
+#include "tui/app/page/list_page.h"
+
+#include "backend/wire/message.h"
+#include "tui/app/console_private.h"
+
+extern const ViewClass view_doctor, view_node_services;
+
+static const struct {
+    const char *step, *label, *does;
+    const ViewClass *view; /* NULL: it has an action */
+} remedies[] = {
+    {"doctor", "Doctor", "find what is wrong, each with its remedy", &view_doctor},
+    {"network", "Network", "bring back the last one that worked"},
+    {"services", "Services", "see them, and restart one", &view_node_services},
+    {"log", "Log", "read what the system has logged", &view_node_log},
+    {"reboot", "Reboot", "shows first what becomes of the guests"},
+    {"shutdown", "Power off", "shows first what becomes of the guests"},
+};
+
+static void shape(const ListPage *page, const json_t *nothing, json_t *rows)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(remedies); i++)
+        json_array_append_new(rows,
+                              json_pack("{s:s,s:s,s:s,s:b}", "step", remedies[i].step, "label",
+                                        remedies[i].label, "does", remedies[i].does, "page",
+                                        remedies[i].view != NULL));
+}
+
+static void open_page(ListPage *page, const json_t *row)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(remedies); i++)
+        if (g_str_equal(remedies[i].step, wire_get_string(row, "step", "")))
+            console_open(list_page_console(page), remedies[i].view,
+                         remedies[i].view->top ? NULL : list_page_subject(page));
+}
+
+static const ListSource sources[] = {{.shape = shape}, {0}};
+
+static const ListColumn columns[] = {{"label", ""}, {"does", ""}, {0}};
+
+static const ListAction steps[] = {
+    {"Enter", "open", .when = "page", .run = open_page},
+    {"Enter", "show the difference", "network.restore", .when = "step=network"},
+    {"Enter", "plan", "node.reboot", .when = "step=reboot"},
+    {"Enter", "plan", "node.shutdown", .when = "step=shutdown"},
+    {0}};
+
+static const ListSetup repair = {.sources = sources,
+                                 .columns = columns,
+                                 .actions = steps,
+                                 .identity = "step",
+                                 .about_node = true,
+                                 .plain = true};
+
+LIST_VIEW(view_repair, repair, .name = "repair", .title = "Repair");

@@ -1,0 +1,232 @@
+/* A node's services, and its journal as it grows. */
+#include "backend/base/each.h"
+#include "backend/base/error.h"
+#include "backend/wire/message.h"
+#include "tui/app/console_private.h"
+#include "tui/app/page/list_page.h"
+#include "tui/widget/method_form.h"
+#include "tui/widget/panel.h"
+
+#include <string.h>
+
+enum {
+    DEADLINE = 60000 /* ms */,
+    LINES = 1000,
+    AGAIN = 5 /* s, where nothing can be followed */
+};
+
+/* ---- the journal ---- */
+
+typedef struct {
+    Console *console;
+    Subject subject; /* its `what` is the unit to begin with */
+    json_t *filter;  /* parameters of node.journal */
+    char *cursor;    /* NULL: the next answer replaces the text */
+    gboolean is_old; /* the agent has only node.syslog */
+    gboolean is_cut; /* older entries match, too */
+    Pager *pager;
+    Ask *ask;
+    gint64 due; /* monotonic */
+    char *trouble;
+    Overlay *form;
+} LogView;
+
+static Role role_of(const json_t *entry)
+{
+    static const char *const grave[] = {"emerg", "alert", "crit", "err", NULL};
+    const char *priority = wire_get_string(entry, "priority", "");
+    return g_strv_contains(grave, priority)   ? ROLE_ERROR
+           : g_str_equal(priority, "warning") ? ROLE_WARNING
+                                              : ROLE_TEXT;
+}
+
+static void on_entries(const json_t *result, const GError *error, gpointer user)
+{
+    LogView *view = user;
+    view->ask = NULL;
+    g_clear_pointer(&view->trouble, g_free);
+    console_changed(view->console);
+    if (error && wire_error_code(error) == WIRE_ERROR_METHOD && !view->is_old) {
+        view->is_old = TRUE;
+        return;
+    }
+    if (error || !wire_get_string(result, "cursor", NULL))
+        view->due = g_get_monotonic_time() + (gint64)AGAIN * G_USEC_PER_SEC;
+    if (error) {
+        view->trouble = g_strdup(error->message);
+        return;
+    }
+    if (!view->cursor) {
+        pager_set(view->pager, "");
+        view->is_cut = wire_get_boolean(result, "more", FALSE);
+    }
+    JSON_EACH (entry, json_object_get(result, view->is_old ? "lines" : "entries"))
+        pager_add_line(view->pager,
+                       json_is_string(entry) ? json_string_value(entry)
+                                             : wire_get_string(entry, "line", ""),
+                       &(PagerLook){.role = (guint8)role_of(entry), .hang = 2});
+    g_free(view->cursor);
+    view->cursor = g_strdup(wire_get_string(result, "cursor", NULL));
+}
+
+static void log_tick(gpointer data)
+{
+    LogView *view = data;
+    if (view->ask || g_get_monotonic_time() < view->due)
+        return;
+    json_t *params = json_copy(view->filter);
+    json_object_set_new(params, "lines", json_integer(LINES));
+    wire_set_text(params, "after", view->cursor);
+    view->ask = cluster_ask(console_cluster(view->console), view->subject.node,
+                            view->is_old ? "node.syslog" : "node.journal", params, DEADLINE,
+                            on_entries, view);
+}
+
+static gpointer log_open(Console *console, const Subject *subject)
+{
+    LogView *view = g_new(LogView, 1);
+    *view = (LogView){console, *subject, json_object(), .pager = pager_new(true)};
+    if (g_str_has_prefix(subject->what, "unit="))
+        json_object_set_new(view->filter, "unit",
+                            json_pack("[o]", wire_string(subject->what + strlen("unit="))));
+    log_tick(view);
+    return view;
+}
+
+static void log_close(gpointer data)
+{
+    LogView *view = data;
+    if (view->form)
+        console_remove(view->console, view->form);
+    ask_drop(&view->ask);
+    pager_free(view->pager);
+    json_decref(view->filter);
+    g_free(view->cursor);
+    g_free(view->trouble);
+    g_free(view);
+}
+
+static void on_filter(json_t *params, json_t *typed, gpointer user)
+{
+    LogView *view = user;
+    json_decref(typed);
+    if (!params)
+        return;
+    json_decref(view->filter);
+    view->filter = params;
+    view->due = 0;
+    ask_drop(&view->ask);
+    g_clear_pointer(&view->cursor, g_free);
+    pager_set(view->pager, "");
+    log_tick(view);
+}
+
+static void on_form_gone(gpointer user)
+{
+    ((LogView *)user)->form = NULL;
+}
+
+static bool log_key(gpointer data, Key key)
+{
+    LogView *view = data;
+    if ((key != 'f' && key != K_ENTER) || pager_is_asking(view->pager))
+        return pager_key(view->pager, key);
+    view->form = method_form_new(
+        &(MethodFormSetup){.parameters = wire_method_find("node.journal")->parameters,
+                           .title = "Filter the log",
+                           .command = "gantry node log",
+                           .button = "Show",
+                           .only = "unit priority since until",
+                           .preset = view->filter,
+                           .answer = on_filter,
+                           .user = view,
+                           .free_user = on_form_gone});
+    console_push(view->console, view->form);
+    return true;
+}
+
+static void log_draw(gpointer data, Screen *screen, Box box)
+{
+    const LogView *view = data;
+    if (view->trouble || pager_is_empty(view->pager))
+        panel_say_empty(screen, box,
+                        view->trouble  ? view->trouble
+                        : view->cursor ? "No entry matches yet. Press f to change the filter."
+                                       : "Waiting for an answer.");
+    else
+        pager_draw(view->pager, screen,
+                   (Box){box.row, box.column + 1, box.rows, box.columns - 2});
+}
+
+static void log_heading(gpointer data, ViewHeading *out)
+{
+    const LogView *view = data;
+    const ModelNode *node = model_node(console_model(view->console), view->subject.node);
+    g_snprintf(out->title, sizeof out->title, "System log of %s",
+               node ? node->name : "the node");
+}
+
+static void log_describe(gpointer data, GString *out)
+{
+    const LogView *view = data;
+    JSON_MEMBERS (name, value, view->filter) {
+        g_autofree char *text = wire_parameter_to_text(
+            wire_parameter_find(wire_method_find("node.journal"), name), value);
+        g_string_append_printf(out, "%s %s; ", name, text ? text : "");
+    }
+    if (view->is_cut && json_object_get(view->filter, "since"))
+        g_string_append(out, "older entries left out; ");
+    pager_describe(view->pager, out);
+}
+
+static const char *const log_keys[] = {"f", "filter", "/", "search", "F", "follow", NULL};
+
+const ViewClass view_node_log = {.name = "node-log",
+                                 .title = "System log",
+                                 .open = log_open,
+                                 .close = log_close,
+                                 .draw = log_draw,
+                                 .key = log_key,
+                                 .keys = log_keys,
+                                 .tick = log_tick,
+                                 .heading = log_heading,
+                                 .describe = log_describe};
+
+/* ---- the services ---- */
+
+static void open_log(ListPage *page, const json_t *row)
+{
+    Subject subject = *list_page_subject(page);
+    /* The start of a name that does not fit is a pattern for it. */
+    const char *unit = wire_get_string(row, "unit", "");
+    const int room = (int)(sizeof subject.what - sizeof "unit=*");
+    g_snprintf(subject.what, sizeof subject.what, "unit=%.*s%s", room, unit,
+               (int)strlen(unit) > room ? "*" : "");
+    console_open(list_page_console(page), &view_node_log, &subject);
+}
+
+static const ListSource sources[] = {
+    {.method = "node.services", .member = "services", .ask = LIST_ASK_SUBJECT}, {0}};
+
+static const ListColumn columns[] = {{"service", "Service"},
+                                     {"state", "State", LIST_STATE},
+                                     {"boot", "At boot"},
+                                     {"since", "Since", LIST_WHEN},
+                                     {"description", "Description"},
+                                     {"detail", "Failure", LIST_PROBLEM, .detail = true},
+                                     {"harm", "A restart now", .detail = true},
+                                     {0}};
+
+static const ListAction actions_of_services[] = {
+    {"Enter", "log", .given = "", .run = open_log},
+    {"r Enter", "restart", "node.restart", "service"},
+    {"s Enter", "start, stop", "node.service", "service"},
+    {0}};
+
+static const ListSetup services = {.sources = sources,
+                                   .columns = columns,
+                                   .actions = actions_of_services,
+                                   .about_node = true,
+                                   .empty = "None of the services is installed."};
+
+LIST_VIEW(view_node_services, services, .name = "services", .title = "Services");

@@ -1,0 +1,254 @@
+/* What a new machine needs, in that order: a keyboard, a name, a network, the time, a password
+ * and keys, updates, disks and a storage, a cluster. Each row shows what there is; Enter
+ * changes it, by the same actions as everywhere.
+ */
+#include "tui/app/page/list_page.h"
+#include "tui/view/home/summary.h"
+
+#include "backend/wire/message.h"
+#include "tui/app/console_private.h"
+
+extern const ViewClass view_node_disks, view_node_updates;
+
+/* ---- what there is ---- */
+
+static gboolean is_for_others(const char *address)
+{
+    return *address && !g_str_has_prefix(address, "127.") &&
+           !g_str_has_prefix(address, "::1") && !g_str_has_prefix(address, "fe80");
+}
+
+/* The addresses by which others can reach it: "vmbr0 192.0.2.10/24". */
+static char *say_networks(const Model *model, guint node)
+{
+    const GPtrArray *links = model_objects(model, OBJECT_LINK);
+    g_autoptr(GString) text = g_string_new(NULL);
+    for (guint i = 0; i < links->len; i++) {
+        const ModelLink *link = links->pdata[i];
+        g_auto(GStrv) words = g_strsplit_set(
+            link->base.node == node && link->addresses ? link->addresses : "", " ,", -1);
+        for (char **word = words; *word; word++)
+            if (is_for_others(*word) && !link_is_private(link))
+                g_string_append_printf(text, "%s%s %s", text->len ? ", " : "", link->base.id,
+                                       *word);
+    }
+    return g_strdup(text->len ? text->str : "no address yet");
+}
+
+static char *say_bridges(const Model *model, guint node)
+{
+    const GPtrArray *links = model_objects(model, OBJECT_LINK);
+    g_autoptr(GString) text = g_string_new(NULL);
+    for (guint i = 0; i < links->len; i++) {
+        const ModelLink *link = links->pdata[i];
+        if (link->base.node == node && g_strcmp0(link->type, "bridge") == 0 &&
+            !link_is_private(link))
+            g_string_append_printf(text, "%s%s", text->len ? ", " : "", link->base.id);
+    }
+    return g_strdup(text->len ? text->str : "none yet: guests need one to join your network");
+}
+
+static char *say_storages(const Model *model, guint node)
+{
+    const GPtrArray *storages = model_objects(model, OBJECT_STORAGE);
+    g_autoptr(GString) text = g_string_new(NULL);
+    for (guint i = 0; i < storages->len; i++) {
+        const ModelObject *storage = storages->pdata[i];
+        if (storage->node == node)
+            g_string_append_printf(text, "%s%s", text->len ? ", " : "", storage->id);
+    }
+    return g_strdup(text->len ? text->str : "none yet");
+}
+
+static char *say_cluster(const Model *model, guint node)
+{
+    const ModelNode *own = model_node(model, node);
+    return g_strdup(own && own->cluster ? own->cluster : "none: this machine stands alone");
+}
+
+/* Takes the value over. */
+static json_t *add_step(json_t *rows, const char *step, const char *label, char *value,
+                        const char *help)
+{
+    json_t *row = json_pack("{s:s,s:s,s:o,s:s}", "step", step, "label", label, "value",
+                            wire_string(value), "help", help);
+    g_free(value);
+    json_array_append_new(rows, row);
+    return row;
+}
+
+static void add_keys(json_t *rows, const json_t *keys)
+{
+    size_t index;
+    const json_t *key;
+    if (json_array_size(keys) == 0)
+        (void)add_step(rows, "key", "SSH key", keys ? g_strdup("none yet") : NULL,
+                       "Enter lets a public key log in as root.");
+    json_array_foreach(keys, index, key)
+    {
+        const char *comment = wire_get_string(key, "comment", "");
+        json_t *row =
+            add_step(rows, "key", "SSH key",
+                     g_strdup(*comment ? comment : wire_get_string(key, "print", "")),
+                     "This key may log in as root. Enter adds another, or removes this one.");
+        json_object_set(row, "print", json_object_get(key, "print"));
+    }
+}
+
+static void add_keyboard(json_t *rows, const json_t *setup)
+{
+    const char *layout = wire_get_string(setup, "layout", setup ? "not set: us" : NULL);
+    const char *variant = wire_get_string(setup, "variant", NULL);
+    json_t *row = add_step(
+        rows, "keyboard", "Keyboard", layout ? g_strjoin(" ", layout, variant, NULL) : NULL,
+        "Enter sets the layout of the keyboard at the machine's own screen.");
+    wire_set_text(row, "layout", wire_get_string(setup, "layout", NULL));
+    wire_set_text(row, "variant", variant);
+}
+
+static char *say_password(const json_t *setup)
+{
+    const char *state = wire_get_string(setup, "password", NULL);
+    return g_strdup(g_strcmp0(state, "locked") == 0  ? "none: root cannot log in at this screen"
+                    : g_strcmp0(state, "empty") == 0 ? "empty: anybody can log in as root"
+                                                     : state);
+}
+
+/* Only an admin is told the name, the time zone and the keys, so the rows need no answer. */
+static void shape(const ListPage *page, const json_t *nothing, json_t *rows)
+{
+    const Model *model = console_model(list_page_console(page));
+    const json_t *setup = list_page_answer(page, 0);
+    guint node = list_page_subject(page)->node;
+    const ModelNode *own = model_node(model, node);
+    add_keyboard(rows, setup);
+    json_t *row = add_step(rows, "name", "Host name", page_word(setup, "name"),
+                           "Enter renames the machine. Do that before it joins a cluster.");
+    json_object_set(row, "name", json_object_get(setup, "name"));
+    (void)add_step(rows, "network", "Network", say_networks(model, node),
+                   "Enter changes the address. The change is undone unless you confirm it.");
+    row = add_step(rows, "time", "Time zone", page_word(setup, "zone"),
+                   "Enter sets the time zone and the time servers.");
+    json_object_set(row, "zone", json_object_get(setup, "zone"));
+    (void)add_step(rows, "password", "Password", say_password(setup),
+                   "Enter sets root's password.");
+    add_keys(rows, json_object_get(setup, "keys"));
+    (void)add_step(rows, "updates", "Updates", g_strdup("of the system's packages"),
+                   "Enter lists the updates, and installs them.");
+    (void)add_step(rows, "bridge", "Bridge", say_bridges(model, node),
+                   "Enter puts the network card into a new bridge, for guests.");
+    (void)add_step(rows, "disks", "Disks", g_strdup("their use and health"),
+                   "Enter lists the disks, and makes a storage of unused ones.");
+    (void)add_step(rows, "storage", "Storage", say_storages(model, node),
+                   "Enter adds a place for disks, images and backups.");
+    if (own && own->cluster)
+        (void)add_step(rows, "member", "Cluster", say_cluster(model, node),
+                       "Enter invites a machine by a code, or adds one by SSH.");
+    else
+        (void)add_step(rows, "alone", "Cluster", say_cluster(model, node),
+                       "Enter creates a cluster, or joins one.");
+    (void)add_step(rows, "repair", "Repair", g_strdup("network, services, log, doctor, power"),
+                   "Enter lists what helps when the machine is in trouble.");
+}
+
+/* ---- changes ---- */
+
+/* How good a guess it is that this link is the network that a person means: a bridge with an
+ * address before a port with one, and that before a port without. A new bridge is not made of a
+ * bridge. */
+static int worth_of(const ModelLink *link, const Action *action)
+{
+    gboolean bridge = g_strcmp0(link->type, "bridge") == 0;
+    gboolean port =
+        g_strcmp0(link->type, "physical") == 0 || g_strcmp0(link->type, "bond") == 0;
+    gboolean reached = link->addresses && is_for_others(link->addresses);
+    if (link->master || link_is_private(link) ||
+        (bridge && action == action_find("network.bridge")))
+        return 0;
+    return (bridge || port) + 2 * reached + (bridge && reached);
+}
+
+static void act_on_network(ListPage *page, const char *name)
+{
+    Console *console = list_page_console(page);
+    const Action *action = action_find(name);
+    const GPtrArray *links = model_objects(console_model(console), OBJECT_LINK);
+    g_autoptr(GPtrArray) targets = g_ptr_array_new();
+    ModelLink *best = NULL;
+    for (guint i = 0; i < links->len; i++) {
+        ModelLink *link = links->pdata[i];
+        if (link->base.node == list_page_subject(page)->node &&
+            worth_of(link, action) > (best ? worth_of(best, action) : 0))
+            best = link;
+    }
+    if (best)
+        g_ptr_array_add(targets, best);
+    if (best)
+        console_act(console, action, targets);
+    else
+        console_refuse(console, action, NULL, "no network card is free; 5 lists them all");
+}
+
+static void change_network(ListPage *page, const json_t *row)
+{
+    act_on_network(page, "network.set");
+}
+
+static void make_bridge(ListPage *page, const json_t *row)
+{
+    act_on_network(page, "network.bridge");
+}
+
+static void open_disks(ListPage *page, const json_t *row)
+{
+    console_open(list_page_console(page), &view_node_disks, list_page_subject(page));
+}
+
+static void open_updates(ListPage *page, const json_t *row)
+{
+    console_open(list_page_console(page), &view_node_updates, list_page_subject(page));
+}
+
+static void open_repair(ListPage *page, const json_t *row)
+{
+    console_open(list_page_console(page), &view_repair, list_page_subject(page));
+}
+
+static const ListSource sources[] = {
+    {.method = "node.setup", .ask = LIST_ASK_SUBJECT}, {.shape = shape}, {0}};
+
+static const ListColumn columns[] = {{"label", ""},
+                                     {"value", ""},
+                                     {"help", "", .detail = true},
+                                     {"print", "Fingerprint", .detail = true},
+                                     {0}};
+
+static const ListAction steps[] = {
+    {"Enter", "change", "node.keyboard", "", "step=keyboard", .now = "", .whole = true},
+    {"Enter", "change", "node.password", .when = "step=password"},
+    {"Enter", "change", "node.rename", .when = "step=name"},
+    {"Enter", "change", .when = "step=network", .run = change_network},
+    {"Enter", "change", "node.time", "", "step=time", .now = ""},
+    {"Enter +", "add a key", "node.key.add", .when = "step=key"},
+    {"- Enter", "remove", "node.key.revoke", "key=print", "print"},
+    {"Enter", "open", .when = "step=updates", .run = open_updates},
+    {"Enter +", "add a bridge", .when = "step=bridge", .run = make_bridge},
+    {"Enter", "open", .when = "step=disks", .run = open_disks},
+    {"Enter +", "add a storage", "storage.add", .when = "step=storage"},
+    {"Enter +", "create or join", "cluster.create", .when = "step=alone"},
+    {"Enter +", "create or join", "cluster.enter.code", .when = "step=alone"},
+    {"Enter +", "create or join", "cluster.enter", .when = "step=alone"},
+    {"Enter +", "add a node", "cluster.invite", .when = "step=member"},
+    {"Enter +", "add a node", "cluster.join", .when = "step=member"},
+    {"Enter", NULL, "cluster.invite.withdraw", .when = "step=member"},
+    {"Enter", "open", .when = "step=repair", .run = open_repair},
+    {0}};
+
+static const ListSetup setup = {.sources = sources,
+                                .columns = columns,
+                                .actions = steps,
+                                .identity = "step print",
+                                .name = "value",
+                                .about_node = true};
+
+LIST_VIEW(view_setup, setup, .name = "setup", .title = "Set up");

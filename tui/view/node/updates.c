@@ -1,0 +1,84 @@
+/* A node's updates, whether it needs a reboot, and how far a rolling upgrade is. */
+#include "tui/app/page/list_page.h"
+
+#include "backend/wire/message.h"
+
+enum { SOURCE_UPDATES, SOURCE_ROLLING };
+
+static void shape_packages(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    JSON_EACH (package, json_object_get(answer, "packages")) {
+        json_t *row = json_copy(package);
+        if (wire_get_boolean(row, "security", FALSE))
+            json_object_set_new(row, LIST_ROLE, json_string("warning"));
+        if (!wire_get_string(row, "new", NULL))
+            json_object_set_new(row, "new", json_string("(is removed)"));
+        json_array_append_new(rows, row);
+    }
+}
+
+/* The rolling upgrade stands above the list. */
+static void shape_nothing(const ListPage *page, const json_t *answer, json_t *rows)
+{
+}
+
+static void put_rolling(const json_t *run, Page *out)
+{
+    const char *state = wire_get_string(run, "state", "");
+    const char *why = wire_get_string(run, "error", wire_get_string(run, "overdue", NULL));
+    if (!g_str_equal(state, "running") && !g_str_equal(state, "stopped"))
+        return;
+    page_fact_in(out, why ? ROLE_ERROR : ROLE_WARNING, "Rolling upgrade", state);
+    JSON_EACH (node, json_object_get(run, "nodes"))
+        page_fact(out, wire_get_string(node, "node", "?"), wire_get_string(node, "text", NULL));
+    if (why)
+        page_fact_in(out, ROLE_ERROR, "Why", why);
+}
+
+static void head(const ListPage *page, const json_t *answer, Page *out)
+{
+    const json_t *reasons = json_object_get(answer, "reboot_reasons");
+    if (answer)
+        page_factf(out, "Updates", "%d, %d for security",
+                   (int)wire_get_integer(answer, "count", 0),
+                   (int)wire_get_integer(answer, "security", 0));
+    JSON_EACH (reason, reasons)
+        page_fact_in(out, ROLE_WARNING, "Reboot needed", json_string_value(reason));
+    if (json_array_size(json_object_get(answer, "held")))
+        page_factf(out, "Held back", "%zu", json_array_size(json_object_get(answer, "held")));
+    if (wire_get_boolean(answer, "interrupted", FALSE))
+        page_fact_in(out, ROLE_ERROR, "dpkg", "was interrupted: upgrade with Repair");
+    put_rolling(list_page_answer(page, SOURCE_ROLLING), out);
+}
+
+static const ListSource sources[] = {[SOURCE_UPDATES] = {.method = "node.updates",
+                                                         .ask = LIST_ASK_SUBJECT,
+                                                         .shape = shape_packages},
+                                     [SOURCE_ROLLING] = {.method = "cluster.upgrade_status",
+                                                         .shape = shape_nothing,
+                                                         .optional = true},
+                                     {0}};
+
+static const ListColumn columns[] = {{"package", "Package"}, {"old", "Installed"},
+                                     {"new", "New"},         {"security", "Security"},
+                                     {"origin", "From"},     {0}};
+
+/* Enter has all of them, for a keyboard with arrows only. */
+static const ListAction actions_of_updates[] = {
+    {"Enter", NULL, "node.refresh"},        {"R", "refresh", "node.refresh"},
+    {"u Enter", "upgrade", "node.upgrade"}, {"u Enter", NULL, "node.upgrade.all"},
+    {"Enter", NULL, "node.upgrade.resume"}, {"Enter", NULL, "node.upgrade.abandon"},
+    {"b Enter", "reboot", "node.reboot"},   {0}};
+
+static const ListSetup updates = {
+    .sources = sources,
+    .columns = columns,
+    .actions = actions_of_updates,
+    .identity = "package",
+    .sort = "package",
+    .about_node = true,
+    .head = head,
+    .plain = true,
+    .empty = "No update waits. Press R to fetch the package lists again."};
+
+LIST_VIEW(view_node_updates, updates, .name = "node-updates", .title = "Updates");

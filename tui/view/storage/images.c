@@ -1,0 +1,134 @@
+/* Images: what guests are made from. Those on the storages come first, then the catalogue. */
+#include "tui/view/storage/storage.h"
+
+#include "backend/wire/message.h"
+#include "tui/app/console_private.h"
+#include "tui/model/verbs.h"
+
+#include <math.h>
+#include <string.h>
+
+static const struct Kind {
+    const char *content; /* as image.list calls it */
+    const char *endings;
+    const char *words;
+    const char *type, *parameter; /* of guest.create */
+} kinds[] = {
+    {"import", "\\.(qcow2|raw|img)$", "VM disk", "vm", "image"},
+    {"iso", "\\.iso$", "VM CD", "vm", "iso"},
+    {"template", "\\.(tar(\\.(gz|xz|zst))?|tgz)$", "container", "ct", "template"},
+};
+
+/* NULL: it is no image. */
+static const struct Kind *kind_of(const char *file, const char *content)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++)
+        if (file ? g_regex_match_simple(kinds[i].endings, file, G_REGEX_RAW, 0)
+                 : g_strcmp0(content, kinds[i].content) == 0)
+            return &kinds[i];
+    return NULL;
+}
+
+bool volume_is_image(const json_t *volume)
+{
+    return !json_object_get(volume, "owner") &&
+           kind_of(wire_get_string(volume, "name", ""), NULL);
+}
+
+static void shape_stored(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    size_t index;
+    const json_t *volume;
+    json_array_foreach(json_object_get(answer, "volumes"), index, volume)
+    {
+        const struct Kind *kind =
+            volume_is_image(volume) ? kind_of(wire_get_string(volume, "name", ""), NULL) : NULL;
+        if (!kind)
+            continue;
+        json_t *row = volume_row(page, volume);
+        json_object_update_new(
+            row, json_pack("{s:s,s:s}", "for", kind->words, "state",
+                           wire_get_boolean(volume, "damaged", FALSE) ? "damaged" : "stored"));
+        json_array_append_new(rows, row);
+    }
+}
+
+static void shape_catalogue(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    size_t index;
+    const json_t *image;
+    json_array_foreach(json_object_get(answer, "images"), index, image)
+    {
+        const struct Kind *kind = kind_of(NULL, wire_get_string(image, "content", ""));
+        json_t *name = json_object_get(image, "name");
+        json_array_append_new(rows,
+                              json_pack("{s:O?,s:s?,s:s,s:O?,s:O?,s:b}", "file", name, "for",
+                                        kind ? kind->words : NULL, "state", "catalogue",
+                                        "about", json_object_get(image, "about"), "url",
+                                        json_object_get(image, "url"), "listed", TRUE));
+    }
+}
+
+static void put_downloads(const ListPage *page, const json_t *answer, Page *out)
+{
+    const GPtrArray *tasks = model_objects(console_model(list_page_console(page)), OBJECT_TASK);
+    const WireMethod *download = wire_method_find("image.get");
+    volumes_put_silent(page, answer, out);
+    for (guint i = 0; i < tasks->len; i++) {
+        const ModelTask *task = tasks->pdata[i];
+        char what[128], how[128];
+        if (!isnan(task->ended) || !task->method || wire_method_find(task->method) != download)
+            continue;
+        task_say_what(task, what, sizeof what);
+        task_say_how(task, how, sizeof how);
+        g_autofree char *text = g_strdup_printf("%s   %s", what, how);
+        page_line(out, ROLE_ACCENT, text);
+    }
+}
+
+static void create_guest(ListPage *page, const json_t *row)
+{
+    const struct Kind *kind = kind_of(wire_get_string(row, "file", ""), NULL);
+    if (kind)
+        console_call(
+            list_page_console(page), action_find("guest.create"),
+            &(ActionCall){.node = list_page_node(page, row),
+                          .preset = json_pack("{s:s,s:O?}", "type", kind->type, kind->parameter,
+                                              json_object_get(row, "volume"))});
+}
+
+static const ListSource sources[] = {
+    {.method = "volume.list", .ask = LIST_ASK_ALL, .shape = shape_stored},
+    {.method = "image.list", .shape = shape_catalogue},
+    {0}};
+
+static const ListColumn columns[] = {{"file", "Image"},
+                                     {"for", "For"},
+                                     {"state", "State", LIST_STATE},
+                                     {"allocation", "Size", LIST_BYTES},
+                                     {"storage", "Storage"},
+                                     {"node", "Node"},
+                                     {"about", "About"},
+                                     {"modified", "Stored", LIST_WHEN, .detail = true},
+                                     {"url", "From", .detail = true},
+                                     {0}};
+
+static const ListAction actions_of_images[] = {
+    {"Enter", "download", "image.get", "image=file", "listed", .only = "storage"},
+    {"Enter", "create a guest", .when = "volume", .run = create_guest},
+    {"+", "add", "image.url"},
+    {"+", "add", "image.put"},
+    {"-", "delete", "image.delete", "volume confirm=volume", "volume", .loss = volume_loss},
+    {0}};
+
+static const ListSetup images = {.sources = sources,
+                                 .columns = columns,
+                                 .actions = actions_of_images,
+                                 .identity = "file volume " STORAGE_COPY,
+                                 .sort = "-state file node",
+                                 .head = put_downloads,
+                                 .empty = "No images yet. Press + to download one from a URL, "
+                                          "or to upload one from this machine.",
+                                 .again = 15};
+
+LIST_VIEW(view_images, images, .name = "images", .title = "Images", .top = true);

@@ -1,0 +1,66 @@
+/* Storages: of all nodes, and of one as a tab of its page. */
+#include "tui/view/storage/storage.h"
+
+#include "backend/wire/message.h"
+#include "tui/app/console_private.h"
+
+json_t *storage_row(const ListPage *page, const json_t *row, const char *storage)
+{
+    const Model *model = console_model(list_page_console(page));
+    const char *name = wire_get_string(row, "node", "");
+    const ModelNode *node = model_node_by_name(model, name);
+    const ModelObject *found =
+        node ? model_find(model, node->base.node, OBJECT_STORAGE, storage) : NULL;
+    json_t *copy = json_copy((json_t *)(gintptr)row);
+    if (!found || ((const ModelStorage *)found)->shared != TRUE)
+        json_object_set_new(copy, STORAGE_COPY, wire_string(name));
+    return copy;
+}
+
+static void open_volumes(ListPage *page, const json_t *row)
+{
+    Console *console = list_page_console(page);
+    g_autofree char *filter = g_strconcat(wire_get_string(row, "id", ""), ":", NULL);
+    console_open(console, &view_volumes, NULL);
+    list_page_filter(console_view(console)->self, filter);
+}
+
+static char *say_loss(const ListPage *page, const json_t *row)
+{
+    return g_strdup("No node uses the storage any more. Its data stays where it is.");
+}
+
+static const ListColumn columns[] = {
+    {"reason", "Problem", LIST_PROBLEM}, {"path", "Path"}, {"filesystem", "File system"}, {0}};
+
+static const ListAction actions_of_storages[] = {
+    {"Enter", "volumes", .given = "", .run = open_volumes},
+    {"e", "change", "storage.set", "storage=id", .now_method = "storage.settings",
+     .whole = true},
+    {"+", "add", "storage.add"},
+    {"-", "remove", "storage.remove", "storage=id", .loss = say_loss},
+    {0}};
+
+#define EMPTY "No storage yet. Guests need one for their disks. Press + to add one."
+
+static const ListSetup storages = {
+    .table =
+        &(const TableSetup){.kind = OBJECT_STORAGE,
+                            .columns =
+                                "id node state type used total full filesystem path reason",
+                            .gauges = "full",
+                            .sort = "id",
+                            .empty = EMPTY},
+    .columns = columns,
+    .actions = actions_of_storages};
+
+static const ListSetup storages_of_node = {
+    .table = &(const TableSetup){.kind = OBJECT_STORAGE,
+                                 .columns = "id state type used total full path reason",
+                                 .sort = "id",
+                                 .empty = EMPTY},
+    .columns = columns,
+    .actions = actions_of_storages};
+
+LIST_VIEW(view_storage, storages, .name = "storage", .title = "Storages", .top = true);
+LIST_VIEW(view_node_storages, storages_of_node, .name = "node-storages", .title = "Storages");

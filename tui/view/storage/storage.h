@@ -1,0 +1,25 @@
+/* storage/storage - what the pages of storages, volumes, images and backups share. */
+#pragma once
+
+#include "tui/app/page/list_page.h"
+
+/* A member for ListSetup.identity: what several nodes see on a shared storage is one row, and
+ * what has the same name on their own storages is a row for each. */
+#define STORAGE_COPY "(copy)"
+
+/* A copy of a row that has "node", with STORAGE_COPY. */
+json_t *storage_row(const ListPage *page, const json_t *row, const char *storage);
+
+/* A copy of a volume of volume.list, with "storage" and "file", the last part of its name. */
+json_t *volume_row(const ListPage *page, const json_t *volume);
+/* Whether guests can be made from that volume of volume.list. */
+bool volume_is_image(const json_t *volume);
+/* A ListSetup.head that names the storages which volume.list could not read. */
+void volumes_put_silent(const ListPage *page, const json_t *answer, Page *out);
+/* A ListAction.loss. */
+char *volume_loss(const ListPage *page, const json_t *row);
+
+/* A ListAction.run for a row of backup.list: shows the files in that backup. */
+void backup_files_open(ListPage *from, const json_t *row);
+
+extern const ViewClass view_volumes, view_node_storages, view_backup_files;

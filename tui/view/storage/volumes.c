@@ -1,0 +1,129 @@
+/* Volumes: what is on the storages, and which guest needs it. */
+#include "tui/view/storage/storage.h"
+
+#include "backend/wire/message.h"
+#include "tui/app/console_private.h"
+
+#include <string.h>
+
+json_t *volume_row(const ListPage *page, const json_t *volume)
+{
+    const char *id = wire_get_string(volume, "volume", "");
+    g_autofree char *storage = g_strndup(id, strcspn(id, ":"));
+    g_autofree char *file = g_path_get_basename(wire_get_string(volume, "name", ""));
+    json_t *row = storage_row(page, volume, storage);
+    json_object_set_new(row, "storage", wire_string(storage));
+    json_object_set_new(row, "file", wire_string(file));
+    if (wire_get_integer(row, "size", 0) == 0) { /* a container's directory is not measured */
+        json_object_del(row, "size");
+        json_object_del(row, "allocation");
+    }
+    return row;
+}
+
+void volumes_put_silent(const ListPage *page, const json_t *answer, Page *out)
+{
+    const GPtrArray *nodes = model_objects(console_model(list_page_console(page)), OBJECT_NODE);
+    for (guint i = 0; i < nodes->len; i++) {
+        const ModelNode *node = nodes->pdata[i];
+        const char *storage;
+        json_t *why;
+        json_object_foreach(
+            json_object_get(list_page_answer_of(page, 0, node->base.node), "silent"), storage,
+            why)
+        {
+            g_autofree char *text =
+                g_strdup_printf("%s is not listed on %s: %s", storage, node->name,
+                                json_is_string(why) ? json_string_value(why) : "");
+            page_line(out, ROLE_WARNING, text);
+        }
+    }
+}
+
+char *volume_loss(const ListPage *page, const json_t *row)
+{
+    g_autofree char *size = page_bytes(row, "allocation");
+    return g_strdup_printf("%s takes %s on %s.", wire_get_string(row, "volume", ""),
+                           size ? size : "space", wire_get_string(row, "node", ""));
+}
+
+static const char *state_of(const json_t *volume)
+{
+    const json_t *users = json_object_get(volume, "users");
+    return wire_get_boolean(volume, "damaged", FALSE) ? "damaged"
+           : json_is_null(users)                      ? "unused"
+           : users                                    ? "in use"
+                                                      : NULL;
+}
+
+static void shape(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    const Model *model = console_model(list_page_console(page));
+    size_t index;
+    const json_t *volume;
+    json_array_foreach(json_object_get(answer, "volumes"), index, volume)
+    {
+        json_t *row = volume_row(page, volume);
+        const char *owner = wire_get_string(volume, "owner", NULL);
+        const ModelGuest *guest = owner ? model_find_guest(model, owner) : NULL;
+        json_object_set_new(row, "guest", wire_string(guest ? guest->name : owner));
+        json_object_set_new(row, "state", wire_string(state_of(volume)));
+        json_array_append_new(rows, row);
+    }
+}
+
+static const ListSource sources[] = {
+    {.method = "volume.list", .ask = LIST_ASK_ALL, .shape = shape}, {0}};
+
+static const ListColumn columns[] = {{"volume", "Volume"},
+                                     {"size", "Size", LIST_BYTES},
+                                     {"guest", "Guest"},
+                                     {"state", "State", LIST_STATE},
+                                     {"node", "Node"},
+                                     {"allocation", "Takes", LIST_BYTES},
+                                     {"format", "Format"},
+                                     {"modified", "Changed", LIST_WHEN},
+                                     {"users", "Needed by", .detail = true},
+                                     {"backing", "Based on", .detail = true},
+                                     {0}};
+
+/* A guest's disk is changed with its guest. */
+static void open_hardware(ListPage *page, const json_t *row)
+{
+    Console *console = list_page_console(page);
+    const ModelGuest *guest =
+        model_find_guest(console_model(console), wire_get_string(row, "owner", ""));
+    Subject subject = {.what = "Hardware"};
+    if (!guest) {
+        console_say(console, ROLE_TEXT, "The volume is needed by %s",
+                    wire_get_string(row, "users", ""));
+        return;
+    }
+    subject_set(&subject, &guest->base);
+    console_open(console, &view_guest, &subject);
+}
+
+static const ListAction actions_of_volumes[] = {
+    {"Enter", "its guest", .when = "users", .run = open_hardware},
+    {"+", "create", "volume.create"},
+    {"-", "delete", "volume.delete", "volume confirm=volume", "!users", .loss = volume_loss},
+    {"z", "enlarge", "volume.resize", "volume", "!users"},
+    {"c", NULL, "volume.copy", "volume", "!users"},
+    {"v", NULL, "volume.snapshot", "volume", "!users"},
+    {NULL, NULL, "volume.rollback", "volume", "!users"},
+    {NULL, NULL, "volume.snapshot.delete", "volume", "!users"},
+    {0}};
+
+static const ListSetup volumes = {
+    .sources = sources,
+    .columns = columns,
+    .actions = actions_of_volumes,
+    .identity = "volume " STORAGE_COPY,
+    .name = "file",
+    .sort = "volume node",
+    .head = volumes_put_silent,
+    .empty = "No volumes yet. The disks of guests and downloaded images are listed here. Press "
+             "+ to create an empty volume.",
+    .again = 15};
+
+LIST_VIEW(view_volumes, volumes, .name = "volumes", .title = "Volumes", .top = true);

@@ -1,0 +1,88 @@
+/* Who did what: the audit logs of all nodes as one list, newest first. */
+#include "tui/app/page/list_page.h"
+
+#include "backend/wire/message.h"
+#include "backend/wire/phrase.h"
+#include "backend/wire/task.h"
+#include "tui/app/console_private.h"
+#include "tui/model/verbs.h"
+
+/* What came of it: of a task, as the list of tasks has it. */
+static json_t *result_of(const Model *model, const json_t *entry)
+{
+    const char *result = wire_get_string(entry, "result", "");
+    const ModelNode *node = model_node_by_name(model, wire_get_string(entry, "node", ""));
+    const ModelObject *task =
+        node && *result ? model_find(model, node->base.node, OBJECT_TASK, result) : NULL;
+    char text[256];
+    if (!task)
+        return wire_string(task_id_check(result) ? "began a task" : result);
+    task_say_how((const ModelTask *)task, text, sizeof text);
+    return wire_string(text);
+}
+
+/* A node also has copies of the others' weightier entries, which count only for a node that is
+ * not reached. The page's identity makes one row of all copies. */
+static void shape(const ListPage *page, const json_t *answer, json_t *rows)
+{
+    const Model *model = console_model(list_page_console(page));
+    JSON_EACH (entry, json_object_get(answer, "entries")) {
+        const ModelNode *origin = model_node_by_name(model, wire_get_string(entry, "node", ""));
+        if (origin && origin->connection == MODEL_CONNECTION_UP &&
+            origin->base.node != list_page_node(page, answer))
+            continue;
+        const char *id = wire_get_string(entry, "object", NULL);
+        const ModelGuest *guest = id ? model_find_guest(model, id) : NULL;
+        json_t *row = json_copy(entry);
+        if (guest)
+            json_object_set_new(row, "name", wire_string(guest->name));
+        g_autofree char *title = phrase_title_of(row);
+        if (wire_get_string(entry, "token", NULL)) /* its name begins with the user's */
+            json_object_set(row, "who", json_object_get(entry, "token"));
+        json_object_set_new(row, "what", wire_string(title));
+        json_object_set_new(row, "outcome", result_of(model, entry));
+        json_array_append_new(rows, row);
+    }
+}
+
+/* By the labels that the form has. */
+static void put_parameters(const ListPage *page, const json_t *row, Page *out)
+{
+    const WireMethod *method = wire_method_find(wire_get_string(row, "method", ""));
+    g_autoptr(json_t) params = json_loads(wire_get_string(row, "params", "{}"), 0, NULL);
+    const json_t *given = json_is_object(json_object_get(row, "params"))
+                              ? json_object_get(row, "params")
+                              : params;
+    for (const WireParameter *one = method ? method->parameters : NULL; one && one->name;
+         one++) {
+        const json_t *value = json_object_get(given, one->name);
+        g_autofree char *text = wire_parameter_to_text(one, value);
+        g_autofree char *label = g_strdelimit(
+            g_strdup(one->label && *one->label ? one->label : one->name), "_", ' ');
+        *label = g_ascii_toupper(*label);
+        if (text)
+            list_put_fact(out, ROLE_TEXT, label, text);
+    }
+}
+
+static const ListSource sources[] = {
+    {.method = "audit.list", .ask = LIST_ASK_ALL, .params = "{\"limit\":500}", .shape = shape},
+    {0}};
+
+static const ListColumn columns[] = {{"time", "When", LIST_WHEN},
+                                     {"who", "By"},
+                                     {"what", "What"},
+                                     {"node", "Node"},
+                                     {"outcome", "Result"},
+                                     {0}};
+
+static const ListSetup audit = {.sources = sources,
+                                .columns = columns,
+                                .identity = "time node method object",
+                                .name = "what",
+                                .sort = "-time",
+                                .detail = put_parameters,
+                                .empty = "Nobody has changed anything yet.",
+                                .again = 10};
+
+LIST_VIEW(view_audit, audit, .name = "audit", .title = "Who did what", .top = true);

@@ -1,0 +1,41 @@
+#include "tui/app/page/table_view.h"
+
+#include "tui/model/verbs.h"
+
+#include <string.h>
+
+static gpointer open_tasks(Console *console, const Subject *subject)
+{
+    return table_view_open(
+        console,
+        &(TableSetup){
+            .kind = OBJECT_TASK,
+            .columns = "created what owner how node",
+            .sort = "-created",
+            .scope = task_is_whole,
+            .empty = "No task has run yet. What you start, copy or back up is listed here.",
+            .user = console_model(console)});
+}
+
+/* Once: then the cursor is the person's again. */
+static void draw_tasks(gpointer data, Screen *screen, Box box)
+{
+    const TableView *view = data;
+    Console *console = view->console;
+    const GPtrArray *tasks = model_objects(console_model(console), OBJECT_TASK);
+    for (guint i = 0; console->latest_task && i < tasks->len; i++) {
+        const ModelObject *task = tasks->pdata[i];
+        if (strcmp(task->id, console->latest_task) == 0 && table_select(view->table, task))
+            g_clear_pointer(&console->latest_task, g_free);
+    }
+    table_view_draw(data, screen, box);
+}
+
+const ViewClass view_tasks = {.name = "tasks",
+                              .title = "Tasks",
+                              .open = open_tasks,
+                              .close = table_view_close,
+                              .draw = draw_tasks,
+                              .detail = table_view_detail,
+                              .table = table_view_table,
+                              .top = true};
