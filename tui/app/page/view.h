@@ -6,6 +6,7 @@
  */
 #pragma once
 
+#include "tui/app/console.h"
 #include "tui/cluster/cluster.h"
 #include "tui/screen/draw.h"
 #include "tui/widget/pager.h"

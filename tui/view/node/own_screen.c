@@ -3,6 +3,7 @@
  * Knows two kinds of keys: those that move the text, and Enter, which ends the program so that
  * the system's log-in can follow. It shows numbers and states, never the names of guests or
  * what alarms say: that is for those who have logged in. */
+#include "tui/app/console.h"
 #include "tui/app/page/page.h"
 #include "tui/cluster/cluster.h"
 #include "tui/model/units.h"
