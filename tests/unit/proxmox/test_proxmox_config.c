@@ -674,7 +674,7 @@ static void list_class(GString *text, GuestKind kind, Class class)
 static void test_manual(void)
 {
     static const char start[] =
-        ".\\\" From the schema: see tests/unit/test_proxmox_config.c.\n";
+        ".\\\" From the schema: see tests/unit/proxmox/test_proxmox_config.c.\n";
     static const char *const titles[] = {"Remembered without effect",
                                          "Accepted only with these values", "Refused"};
     g_autofree char *path = g_build_filename(g_getenv("SOURCE_ROOT"), "man/pvesh.1", NULL),
