@@ -12,6 +12,7 @@ if build_agent
   storage_page = executable('storage_page', 'storage_page.c', include_directories: root_inc,
     dependencies: [page, storage])
   pages += [['gantryd.yaml', '5', agent_page], ['gantry-storage', '7', storage_page]]
+  plain_pages += [['gantry-backup', '7'], ['gantry-import', '7'], ['gantry-proxmox', '7']]
   plain_pages += [['gantry-api', '8'], ['gantry-pvefs', '8'], ['gantryd', '8'], ['pvesh', '1']]
 endif
 if build_console

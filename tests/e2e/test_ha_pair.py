@@ -12,7 +12,7 @@ from lib import becomes, check, eventually, holds, note, same, until
 PAIR = ("node1", "node2")
 HOST = "node3"  # outside of the cluster
 LEASE = 20
-BOUND = LEASE + 3  # until a guest is the survivor's: docs/two-nodes.md
+BOUND = LEASE + 3  # until a guest is the survivor's: docs/high-availability.md
 
 
 def protected(site, what, *names):

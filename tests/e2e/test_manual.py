@@ -44,9 +44,8 @@ OURS = [
     ("clusters", r"cluster (join|link|address) .*", r"\g<0> --yes"),
     ("clusters", r"10\.0\.0\.12", "$NET.12"),
     ("migration", r"migrate(?!.*--plan)", "migrate --yes"),
-    ("storage", r"guest delete web", r"\g<0> --confirm web"),
+    ("guests", r"guest delete desk", r"\g<0> --confirm desk"),
     ("backup", r"((vm|ct)/\d+)/2026\S+", r"$(newest \1)"),
-    ("backup-files", r"(ct/\d+)/2026\S+", r"$(newest \1)"),
     ("troubleshooting", r"TASK", "$(gantry task ls --json | jq -r '.[0].id')"),
     (None, r"(\d)0G\b", r"\1G"),  # a node's disk has 16 GiB
     (None, r"\b0\d:[03]0\b", f"{(time.localtime().tm_hour + 12) % 24}:00"),  # so that no schedule fires meanwhile
@@ -71,18 +70,18 @@ remove_guests() {{
 
 # What a page takes for granted: commands that run before the first line that has these words.
 SCENES = {
-    "hardware": {"node devices": "mkdir -p /srv/local/media; vm web; ct files; echo '#cloud-config' >web.yaml"},
-    "import": {"import web.ova": "store tank; vm web; gantry export web web.ova; remove_guests"},
+    "hardware": {"node devices": "mkdir -p /srv/local/media; vm web; ct files"},
+    "import": {"import web.ova": "store tank; vm web; gantry export web web.ova; remove_guests",
+               "gantry export": "rm web.ova"},
     "images": {"image put": f"rm -f {IMAGES}/template/iso/win11.iso"},
     "backup": {
         "storage add usb": "mkdir -p /mnt/usb /mnt/pve/nas/dump; vm web; ct box; store nas",
-        "storage add old": "gantry backup run box; gantry backup export $(newest vm/100) /mnt/pve/nas/dump; "
+        "backup test": "echo 'tty1::respawn:/bin/getty 38400 tty1' >$(gantry guest disks box --json | "
+                       "jq -r '.[0].where')/etc/inittab; gantry backup run box",
+        "storage add old": "gantry backup export $(newest vm/100) /mnt/pve/nas/dump; "
                            "mv /mnt/pve/nas/dump/{*,vzdump-qemu-100-2026_12_17-20_00_00}.vma.zst; remove_guests",
         "restore-settings": "remove_guests; gantry schedule rm nightly",
     },
-    "backup-files": {"backup files": "ct box --number 100; gantry backup run box",
-                     "backup test": "echo 'tty1::respawn:/bin/getty 38400 tty1' >$(gantry guest disks box --json | "
-                                    "jq -r '.[0].where')/etc/inittab; gantry backup run box"},
     "backup-server": {"key-create": "store usb; store offsite; vm web; gantry backup run web --storage usb"},
     "command-line": {
         "guest start": "gantry pool add shop; vm web; vm db; ct tried --number 105; ct till; "
@@ -92,11 +91,10 @@ SCENES = {
     "containers": {"guest set": "booted web"},
     "firewall": {"firewall add": "vm web"},
     "guests": {
-        "image ls": "store fast; ip link show vmbr1 || ip link add vmbr1 type bridge",
-        "--spec": "gantry guest stop desk",  # its firmware keeps an emulated CPU busy
+        "image ls": "store fast; echo '#cloud-config' >web.yaml; ip link show vmbr1 || ip link add vmbr1 type bridge",
+        "guest fields": "gantry guest stop desk",  # its firmware keeps an emulated CPU busy
     },
     "high-availability": {"ha add": "vm db --storage nas"},
-    "import-vmware": {"gantry export": "rm web.ova; vm web"},
     "migration": {"guest migrate": "available nas; available tank; vm web --storage nas; vm db --storage local"},
     "nodes": {"autostart": "vm router; vm db; vm web"},
     "notifications": {"schedule add": "vm web"},
@@ -104,7 +102,6 @@ SCENES = {
                                    "gantry guest migrate ns2 node2 --yes"},
     "replication": {"replica add db node2": "vm db --storage local"},
     "snapshots": {"guest snapshot": "store fast; vm web --storage local --start"},
-    "storage": {"storage add": "store fast; vm web --storage local --start", "guest delete": "gantry guest stop web"},
 }
 
 # What must be true at the end of a page.
@@ -115,12 +112,13 @@ OUTCOMES = {
     "backup-server": "grep -c Scrypt main.key; gantry backup ls --storage offsite --json | jq -e '.[0].key'",
     "clusters": "grep 'ring0_addr: 10.9.0.3' /etc/corosync/corosync.conf",
     "containers": "lxc-info -iHn web | grep -x 192.0.2.5",
-    "guests": "virsh domblklist web | grep 'sda.*/fast/'; virsh domstate app",
+    "guests": "virsh domblklist web | grep 'sda.*/fast/'; virsh domstate app; "
+              f"test -z \"$(virsh list --all --name | grep -x desk)$(find {IMAGES}/images -name 'vm-101-disk-*')\"",
     "import": "virsh domblklist web | grep /tank/",
     "migration": "gantry guest ls --node node2 | grep -w web; gantry guest ls --node node3 | grep -w db",
     "notifications": "for _ in $(seq 600); do gantry schedule ls --json | jq -e 'any(.last)' && exit; sleep 0.2; done; "
                      "false",
-    "storage": f"test -z \"$(virsh list --all --name)$(find {IMAGES}/images /srv/local/fast -name 'vm-*')\"",
+    "storage": "test -d /srv/bulk",
 }
 
 
@@ -133,7 +131,8 @@ def commands(text):
 
 
 def mentions(text):
-    spans = (" ".join(span.split()) for span in re.findall(r"`([^`]+)`", text))
+    prose = re.sub(r"^```.*?^```", "", text, flags=re.M | re.S)
+    spans = (" ".join(span.split()) for span in re.findall(r"`([^`]+)`", prose))
     return [span for span in spans if span.startswith("gantry ") and span not in NO_COMMANDS]
 
 
