@@ -29,6 +29,7 @@ NOT_RUN = {
     r"cluster device add ": "needs a fourth machine, and a cluster of two",
     r"gantry install ": "needs bare machines",
     r"gantry node (upgrade|reboot|shutdown) |--refresh": "needs package sources, or takes a node away",
+    r"guest take ": "needs a lost disk, as in test_replica_disk_loss.py",
     r"guest display ": "waits for a VNC viewer",
     r"gantry import root@pve1": "needs a Proxmox VE host",
 }
@@ -93,6 +94,7 @@ SCENES = {
     "guests": {
         "image ls": "store fast; echo '#cloud-config' >web.yaml; ip link show vmbr1 || ip link add vmbr1 type bridge",
         "guest fields": "gantry guest stop desk",  # its firmware keeps an emulated CPU busy
+        "--spec": f"test -z \"$(find {IMAGES}/images -name 'vm-101-disk-*')\"",  # app gets the deleted desk's number
     },
     "high-availability": {"ha add": "vm db --storage nas"},
     "migration": {"guest migrate": "available nas; available tank; vm web --storage nas; vm db --storage local"},
@@ -112,8 +114,7 @@ OUTCOMES = {
     "backup-server": "grep -c Scrypt main.key; gantry backup ls --storage offsite --json | jq -e '.[0].key'",
     "clusters": "grep 'ring0_addr: 10.9.0.3' /etc/corosync/corosync.conf",
     "containers": "lxc-info -iHn web | grep -x 192.0.2.5",
-    "guests": "virsh domblklist web | grep 'sda.*/fast/'; virsh domstate app; "
-              f"test -z \"$(virsh list --all --name | grep -x desk)$(find {IMAGES}/images -name 'vm-101-disk-*')\"",
+    "guests": "virsh domblklist web | grep 'sda.*/fast/'; virsh domstate app; ! virsh domstate desk",
     "import": "virsh domblklist web | grep /tank/",
     "migration": "gantry guest ls --node node2 | grep -w web; gantry guest ls --node node3 | grep -w db",
     "notifications": "for _ in $(seq 600); do gantry schedule ls --json | jq -e 'any(.last)' && exit; sleep 0.2; done; "
