@@ -9,6 +9,7 @@
 #include "agent/storage/catalog.h"
 #include "agent/task/board.h"
 #include "backend/base/error.h"
+#include "backend/base/proc.h"
 #include "backend/storage/driver.h"
 
 #include <string.h>
@@ -46,16 +47,14 @@ struct GuestBoot {
 /* "BOOT START": what /proc/sys/kernel/random/boot_id says, and when process 1 began. */
 static char *read_boot(void)
 {
-    g_autofree char *kernel = NULL, *first = NULL;
-    if (!g_file_get_contents("/proc/sys/kernel/random/boot_id", &kernel, NULL, NULL) ||
-        !g_file_get_contents("/proc/1/stat", &first, NULL, NULL))
+    g_autofree char *kernel = proc_boot_id(), *first = NULL;
+    if (!*kernel || !g_file_get_contents("/proc/1/stat", &first, NULL, NULL))
         return NULL;
     const char *end = strrchr(first, ')');
     g_auto(GStrv) words = g_strsplit(end ? end : "", " ", -1);
     const int began = 20; /* field 22 of proc(5), where the name is field 2 */
-    return (int)g_strv_length(words) > began
-               ? g_strdup_printf("%s %s\n", g_strchomp(kernel), words[began])
-               : NULL;
+    return (int)g_strv_length(words) > began ? g_strdup_printf("%s %s\n", kernel, words[began])
+                                             : NULL;
 }
 
 /* It is in memory, like the socket, so this does not wait for a disk. */

@@ -3,6 +3,7 @@
 #include "agent/core/events.h"
 #include "agent/core/figure.h"
 #include "backend/base/error.h"
+#include "backend/base/proc.h"
 #include "backend/node/history.h"
 
 #include <fcntl.h>
@@ -126,7 +127,7 @@ HistoryKeeper *history_keeper_new(Agent *agent)
 {
     HistoryKeeper *keeper = g_new0(HistoryKeeper, 1);
     keeper->agent = agent;
-    keeper->boot_id = history_boot_id();
+    keeper->boot_id = proc_boot_id();
     keeper->directory = open(agent->config->state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     keeper->timer = g_timeout_add_seconds(HISTORY_SAVE_EVERY, on_save, keeper);
     submit(keeper, file_work_new(keeper, NULL), run_load, free_history, on_loaded);

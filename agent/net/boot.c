@@ -37,9 +37,9 @@ static gboolean is_first_of_boot(const char *state)
 {
     g_autofree char *directory = g_build_filename(state, "network", NULL);
     g_autofree char *path = g_build_filename(directory, "boot", NULL);
-    g_autofree char *now = proc_attribute_read(AT_FDCWD, "/proc/sys/kernel/random/boot_id");
+    g_autofree char *now = proc_boot_id();
     g_autofree char *last = net_file_read(path, NULL);
-    return now && g_strcmp0(now, last) != 0 && g_mkdir_with_parents(directory, 0700) == 0 &&
+    return *now && g_strcmp0(now, last) != 0 && g_mkdir_with_parents(directory, 0700) == 0 &&
            net_file_write(path, now, NULL);
 }
 

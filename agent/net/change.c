@@ -83,11 +83,6 @@ static gboolean write_files(const NetPlan *plan, GError **error)
     return TRUE;
 }
 
-static char *boot_id(void)
-{
-    return proc_attribute_read(AT_FDCWD, "/proc/sys/kernel/random/boot_id");
-}
-
 /* The journal says how to undo the change. Before the first link is touched it gets "kernel",
  * the state to return to; "applied", the new stanzas; and "boot", for which these two hold. */
 static gboolean put_in_force(const TaskRequest *request, const NetPlan *plan, json_t *journal,
@@ -99,7 +94,8 @@ static gboolean put_in_force(const TaskRequest *request, const NetPlan *plan, js
         !net_trial_begin(state_of(request), request->id, plan->files, error) ||
         !write_files(plan, error))
         return FALSE;
-    g_autofree char *applied = net_config_render(plan->after, NULL, NULL), *boot = boot_id();
+    g_autofree char *applied = net_config_render(plan->after, NULL, NULL),
+                    *boot = proc_boot_id();
     g_autofree char *encoded = g_base64_encode((const guchar *)applied, strlen(applied) + 1);
     json_object_set_new(journal, "kernel", net_transition_snapshot(&step));
     json_object_set_new(journal, "applied", json_string(encoded));
@@ -143,7 +139,7 @@ static void wait_for_person(const TaskRequest *request, const Job *job, GError *
  * 0.1.0 left only "began", and the new files. */
 static NetConfig *applied_config(const json_t *journal, gboolean on_trial)
 {
-    g_autofree char *boot = boot_id();
+    g_autofree char *boot = proc_boot_id();
     const char *encoded = wire_get_string(journal, "applied", NULL);
     if (!encoded || g_strcmp0(wire_get_string(journal, "boot", NULL), boot) != 0)
         return on_trial ? net_config_load(NET_INTERFACES, NULL) : NULL;
@@ -158,7 +154,7 @@ static NetConfig *applied_config(const json_t *journal, gboolean on_trial)
 static gboolean restore_links(const NetConfig *applied, const json_t *journal, const Job *job,
                               GError **error)
 {
-    g_autofree char *boot = boot_id();
+    g_autofree char *boot = proc_boot_id();
     g_autoptr(GError) failure = NULL;
     g_autoptr(NetConfig) earlier = net_config_load(NET_INTERFACES, &failure);
     g_autoptr(json_t) kernel = earlier ? net_kernel_read(&failure) : NULL;
@@ -166,7 +162,7 @@ static gboolean restore_links(const NetConfig *applied, const json_t *journal, c
         !net_apply(&(NetTransition){net_manager_find(), applied, earlier, kernel, job},
                    &failure))
         job_log(job, "%s", failure->message);
-    if (boot && g_strcmp0(wire_get_string(journal, "boot", NULL), boot) == 0)
+    if (*boot && g_strcmp0(wire_get_string(journal, "boot", NULL), boot) == 0)
         return net_kernel_restore(json_object_get(journal, "kernel"), job, error);
     if (!failure)
         return TRUE;

@@ -1,5 +1,6 @@
 #include "agent/task/engine_private.h"
 #include "backend/base/error.h"
+#include "backend/base/proc.h"
 
 #include <string.h>
 #include <sys/inotify.h>
@@ -68,14 +69,6 @@ static int compare_ids(gconstpointer a, gconstpointer b, gpointer user)
     return strcmp(a, b);
 }
 
-static char *read_boot_id(void)
-{
-    char *text = NULL;
-    if (!g_file_get_contents("/proc/sys/kernel/random/boot_id", &text, NULL, NULL))
-        return g_strdup("");
-    return g_strchomp(text);
-}
-
 static void free_holders(gpointer holders)
 {
     g_ptr_array_unref(holders);
@@ -93,7 +86,7 @@ TaskEngine *task_engine_new(const TaskSettings *settings, Local *local,
     engine->user = user;
     engine->directory = g_strdup(settings->directory);
     engine->node = g_strdup(settings->node);
-    engine->boot = read_boot_id();
+    engine->boot = proc_boot_id();
     engine->tasks = g_tree_new_full(compare_ids, NULL, NULL, task_free);
     engine->find = settings->find;
     engine->adapt = settings->adapt;

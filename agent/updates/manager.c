@@ -5,6 +5,7 @@
 #include "agent/rpc/request.h"
 #include "agent/task/board.h"
 #include "agent/updates/power.h"
+#include "backend/base/proc.h"
 #include "backend/updates/reboot.h"
 #include "backend/updates/rolling.h"
 
@@ -152,7 +153,7 @@ UpdateManager *update_manager_new(Agent *agent)
 {
     UpdateManager *manager = g_new0(UpdateManager, 1);
     manager->agent = agent;
-    manager->boot = reboot_boot_id();
+    manager->boot = proc_boot_id();
     manager->watch = store_watch(agent->store, ROLLING_PATH, on_changed, manager, NULL);
     worker_submit(agent->workers, &(WorkerJob){.key = "the state directory",
                                                .deadline = FILE_DEADLINE,

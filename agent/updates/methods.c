@@ -5,6 +5,7 @@
 #include "agent/node/packages.h"
 #include "agent/rpc/handlers.h"
 #include "agent/updates/manager.h"
+#include "backend/base/proc.h"
 #include "backend/updates/reboot.h"
 #include "backend/updates/rolling.h"
 #include "backend/wire/params/node.h"
@@ -40,7 +41,7 @@ static void serve_updates(Request *request)
 
 static void serve_boot(Request *request)
 {
-    g_autofree char *boot = reboot_boot_id();
+    g_autofree char *boot = proc_boot_id();
     request_answer(request, json_pack("{s:o}", "boot", wire_string(boot)));
 }
 

@@ -3,6 +3,7 @@
 #include "agent/updates/steps.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/proc.h"
 #include "backend/base/program.h"
 #include "backend/updates/apt.h"
 #include "backend/updates/downtime.h"
@@ -42,7 +43,7 @@ static void forget_return(const UpdateTask *task)
 
 static gboolean write_return(const UpdateTask *task, gboolean with_disks, GError **error)
 {
-    g_autofree char *boot = reboot_boot_id();
+    g_autofree char *boot = proc_boot_id();
     g_autoptr(json_t) baseline = update_baseline(task, error);
     if (!baseline)
         return FALSE;
@@ -62,7 +63,7 @@ static gboolean write_return(const UpdateTask *task, gboolean with_disks, GError
 gboolean power_return_is_due(const char *state)
 {
     g_autoptr(json_t) note = read_return(state);
-    g_autofree char *boot = reboot_boot_id();
+    g_autofree char *boot = proc_boot_id();
     return note && g_strcmp0(way_back(note).boot, boot) != 0;
 }
 
@@ -153,7 +154,7 @@ gboolean power_run(const TaskRequest *request, const Job *job, json_t **result, 
     const NodeRebootParams params = node_reboot_params(request->params);
     const gboolean reboots = *(const gboolean *)request->variant;
     g_autoptr(GError) refusal = NULL;
-    g_autofree char *boot = reboot_boot_id();
+    g_autofree char *boot = proc_boot_id();
     g_autoptr(json_t) plan =
         update_foretell(&task, reboots, params.migrate, params.with_disks, error);
     if (!plan)

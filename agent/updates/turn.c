@@ -2,6 +2,7 @@
 
 #include "agent/updates/steps.h"
 #include "backend/base/error.h"
+#include "backend/base/proc.h"
 #include "backend/updates/apt.h"
 #include "backend/updates/downtime.h"
 #include "backend/updates/packages.h"
@@ -188,7 +189,7 @@ static gboolean await_other_tasks(Turn *turn, GError **error)
 static gboolean prepare_reboot(Turn *turn, GError **error)
 {
     g_autoptr(json_t) reasons = reboot_reasons(), stopped = json_array();
-    g_autofree char *id = reboot_boot_id();
+    g_autofree char *id = proc_boot_id();
     if (!wants_reboot(turn, json_array_size(reasons) > 0)) {
         turn->next = "health";
         return TRUE;
@@ -214,7 +215,7 @@ static gboolean prepare_reboot(Turn *turn, GError **error)
 
 static gboolean boot(Turn *turn, GError **error)
 {
-    g_autofree char *id = reboot_boot_id();
+    g_autofree char *id = proc_boot_id();
     if (g_strcmp0(id, rolling_node(turn->entry).boot) != 0) {
         remember(turn, &(RollingNode){.rebooted = true});
         return TRUE;
@@ -291,7 +292,7 @@ static const Step *find_step(const char *name)
 static const Step *find_first_step(const Turn *turn)
 {
     const RollingNode entry = rolling_node(turn->entry);
-    g_autofree char *id = reboot_boot_id();
+    g_autofree char *id = proc_boot_id();
     gboolean not_rebooted =
         g_strcmp0(entry.step, "boot") == 0 && g_strcmp0(entry.boot, id) == 0;
     return find_step(not_rebooted ? "reboot" : entry.step);

@@ -134,3 +134,9 @@ bool proc_scan_line(const char **cursor)
     *cursor = end ? end + 1 : *cursor + strlen(*cursor);
     return **cursor != '\0';
 }
+
+char *proc_boot_id(void)
+{
+    char *id = proc_attribute_read(AT_FDCWD, "/proc/sys/kernel/random/boot_id");
+    return id ? id : g_strdup("");
+}

@@ -40,6 +40,9 @@ char *proc_attribute_read(int directory, const char *path);
 /* The same as a number; fallback when absent or not a number. */
 gint64 proc_attribute_number(int directory, const char *path, gint64 fallback);
 
+/* Returns the kernel's random ID of this boot, or "" if it cannot be read. The caller frees. */
+char *proc_boot_id(void);
+
 /* Scanning of such text. Each moves *cursor past what it took, and never past the
  * end of a line or the text. */
 bool proc_scan_number(const char **cursor, guint64 *number); /* saturates */

@@ -175,7 +175,7 @@ static void describe_disk(json_t *disk)
     g_autofree char *pattern = g_build_filename(entry, "device/nvme[0-9]*", NULL);
     g_autofree char *goes = read_attribute(entry, "loop/autoclear");
     g_autofree char *number = read_attribute(entry, "diskseq");
-    g_autofree char *boot = read_attribute("/proc/sys/kernel/random", "boot_id");
+    g_autofree char *boot = proc_boot_id();
     /* With NVMe's own multipath a disk is below its subsystem, which links the controllers. */
     g_auto(GStrv) controllers = find(pattern);
     json_t *hardware = json_array();
@@ -187,7 +187,7 @@ static void describe_disk(json_t *disk)
     json_object_set_new(disk, "hidden", json_boolean(g_strcmp0(goes, "1") == 0));
     json_object_set_new(
         disk, "sequence",
-        json_sprintf("%.8s-%s", boot ? boot : "", number ? number : disk_device_name(disk)));
+        json_sprintf("%.8s-%s", boot, number ? number : disk_device_name(disk)));
 }
 
 /* The paths that match, by the device that each leads to; with `read`, by the one it names. */

@@ -92,12 +92,6 @@ HistoryTime history_time_now(void)
     return (HistoryTime){.up = clock_read(CLOCK_BOOTTIME), .wall = clock_read(CLOCK_REALTIME)};
 }
 
-char *history_boot_id(void)
-{
-    char *id = proc_attribute_read(AT_FDCWD, "/proc/sys/kernel/random/boot_id");
-    return id ? id : g_strdup("");
-}
-
 static gint64 history_time(const History *history, HistoryTime now)
 {
     return CLAMP(now.up + history->base, HISTORY_TIME_MIN, HISTORY_TIME_MAX);

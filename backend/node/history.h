@@ -79,8 +79,6 @@ typedef struct {
 } HistoryTime;
 
 HistoryTime history_time_now(void);
-/* What tells this run of the kernel from others. The caller frees. */
-char *history_boot_id(void);
 
 typedef struct History History;
 

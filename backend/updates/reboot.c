@@ -38,11 +38,6 @@ char *reboot_kernel_release(void)
     return read_kernel_value("osrelease");
 }
 
-char *reboot_boot_id(void)
-{
-    return read_kernel_value("random/boot_id");
-}
-
 /* 6.1.0-18-cloud-amd64 -> 6.1.0-18: of two flavours neither is the newer one. */
 static char *without_flavour(const char *release)
 {
@@ -197,14 +192,14 @@ enum { GOING_SECONDS = 300, SYSTEMD_SECONDS = 30 };
 
 void reboot_announce(gboolean going)
 {
-    g_autofree char *boot = reboot_boot_id();
+    g_autofree char *boot = proc_boot_id();
     /* A full /run must not prevent a reboot. */
     (void)(going ? g_file_set_contents(GOING_FILE, boot, -1, NULL) : unlink(GOING_FILE));
 }
 
 static gboolean is_announced(void)
 {
-    g_autofree char *boot = reboot_boot_id(), *noted = NULL;
+    g_autofree char *boot = proc_boot_id(), *noted = NULL;
     struct stat status;
     return stat(GOING_FILE, &status) == 0 && time(NULL) - status.st_mtime < GOING_SECONDS &&
            g_file_get_contents(GOING_FILE, &noted, NULL, NULL) && g_str_equal(noted, boot);

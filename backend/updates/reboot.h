@@ -26,9 +26,8 @@ json_t *reboot_reasons(void);
 gboolean reboot_check_kernel_in(const RebootPlaces *places, GError **error);
 gboolean reboot_check_kernel(GError **error);
 
-/* The caller frees these; "" when the kernel does not say. */
+/* The caller frees it; "" when the kernel does not say. */
 char *reboot_kernel_release(void);
-char *reboot_boot_id(void);
 
 /* Notes that a reboot or shutdown is being ordered, or takes that back. systemd itself says so
  * only once inhibitors have let it begin. The note holds for five minutes of this boot. */

@@ -68,6 +68,7 @@ RULES = [
     Rule("whole reads and writes are backend/base/io.h's, and removing a tree is tree_remove()",
          r"^\w[^;(=\n]*\b\w*((write|read|send)_(all|exactly)\(int |remove_(tree|directory)\((int|const char) )",
          but=("backend/base/io.",)),
+    Rule("the boot ID is read by proc_boot_id()", r'[/"]boot_id"', ("agent/", "backend/"), but=("backend/base/proc.c",)),
     Rule("a task is waited for with backend/client/await.h",
          r'"task\.wait"(?!, (serve|"params"))|(strcmp|g_strcmp0|g_str_equal)\([^;]*?"queued"\)',
          ("agent/", "backend/"), but=("backend/client/await.c", "backend/wire/")),  # "params": a step of a sequence
