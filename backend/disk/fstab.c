@@ -2,6 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/mounts.h"
 #include "backend/base/program.h"
 #include "backend/disk/devices.h"
 #include "backend/wire/message.h"
@@ -143,27 +144,21 @@ char *disk_fstab_find_user(const char *text, const char *uuid, const char *place
     return NULL;
 }
 
-char *disk_mount_find_doubt(const char *mountinfo, const char *place)
+char *disk_mount_find_doubt(const GPtrArray *mounts, const char *place)
 {
-    enum { DEVICE = 2, ROOT, PATH };
-    g_auto(GStrv) lines = g_strsplit(mountinfo, "\n", -1);
-    char **own = lines;
-    for (; *own; own++) {
-        g_autofree char *path = field_of(*own, PATH);
-        if (g_str_equal(path, place))
-            break;
-    }
-    if (!*own)
+    const Mount *own = NULL;
+    PTR_EACH (const Mount, mount, mounts)
+        if (!own && g_str_equal(mount->path, place))
+            own = mount;
+    if (!own)
         return g_strdup("is not mounted");
-    g_autofree char *device = field_of(*own, DEVICE), *root = field_of(*own, ROOT);
-    if (!g_str_equal(root, "/"))
-        return g_strdup_printf("is only the part %s of a file system", root);
-    for (char **line = lines; *line; line++) {
-        g_autofree char *other = field_of(*line, DEVICE), *path = field_of(*line, PATH);
-        if (line != own && disk_is_at_or_below(path, place))
-            return g_strdup_printf("has something else mounted at %s", path);
-        if (line != own && g_str_equal(other, device))
-            return g_strdup_printf("is also mounted at %s", path);
+    if (!g_str_equal(own->root, "/"))
+        return g_strdup_printf("is only the part %s of a file system", own->root);
+    PTR_EACH (const Mount, mount, mounts) {
+        if (mount != own && disk_is_at_or_below(mount->path, place))
+            return g_strdup_printf("has something else mounted at %s", mount->path);
+        if (mount != own && g_str_equal(mount->device, own->device))
+            return g_strdup_printf("is also mounted at %s", mount->path);
     }
     return NULL;
 }

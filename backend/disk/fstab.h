@@ -27,9 +27,10 @@ gboolean disk_fstab_has_place(const char *text, const char *place);
  * disk_fstab_add() has written for that uuid (may be NULL) does not count. Pure. The caller
  * frees it. */
 char *disk_fstab_find_user(const char *text, const char *uuid, const char *place);
-/* Why, by a text of mountinfo, the place does not show all of a file system, or is not the only
- * way to it: words that follow its name. NULL: it does, and is. Pure. The caller frees it. */
-char *disk_mount_find_doubt(const char *mountinfo, const char *place);
+/* Why, according to mounts_read(), the place does not show all of a file system, or is not the
+ * only way to it: words that follow its name. NULL: it does, and is. Pure. The caller frees it.
+ */
+char *disk_mount_find_doubt(const GPtrArray *mounts, const char *place);
 /* Whether a path or a dataset's name is top, or below it. Pure. */
 gboolean disk_is_at_or_below(const char *path, const char *top);
 

@@ -2,6 +2,7 @@
 
 #include "backend/base/directory.h"
 #include "backend/base/error.h"
+#include "backend/base/mounts.h"
 #include "backend/base/program.h"
 #include "backend/disk/claim.h"
 #include "backend/disk/fstab.h"
@@ -169,7 +170,7 @@ static gboolean check_no_files(const DiskLayout *layout, const char *uuid, const
                                GError **error)
 {
     g_autofree char *fstab = disk_fstab_read(DISK_FSTAB, error);
-    g_autofree char *mounts = fstab ? disk_fstab_read("/proc/self/mountinfo", error) : NULL;
+    g_autoptr(GPtrArray) mounts = fstab ? mounts_read(error) : NULL;
     if (!mounts)
         return FALSE;
     g_autofree char *doubt = disk_mount_find_doubt(mounts, place);

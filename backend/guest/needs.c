@@ -1,6 +1,7 @@
 #include "backend/guest/needs.h"
 
 #include "backend/base/error.h"
+#include "backend/base/mounts.h"
 #include "backend/guest/driver.h"
 #include "backend/guest/file.h"
 #include "backend/guest/kvm/image.h"
@@ -8,7 +9,6 @@
 #include "backend/storage/device.h"
 #include "backend/wire/values/volume_name.h"
 
-#include <mntent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -382,25 +382,22 @@ void guest_needs_add_images(GuestNeeds *needs, const GPtrArray *paths)
 /* Whoever removes a tree would empty what is mounted in it, too. A file system of ZFS in its
  * own place, tank/x at /tank/x, is itself what is removed, by its name: it needs what is above
  * it. */
-static void add_mount(GuestNeeds *needs, const struct mntent *entry)
+static void add_mount(GuestNeeds *needs, const Mount *mount)
 {
-    g_autofree char *above = g_path_get_dirname(entry->mnt_dir);
-    gboolean own = strcmp(entry->mnt_type, "zfs") == 0 &&
-                   strcmp(entry->mnt_dir + 1, entry->mnt_fsname) == 0;
-    guest_needs_add(needs, own ? above : entry->mnt_dir);
+    g_autofree char *above = g_path_get_dirname(mount->path);
+    gboolean own =
+        strcmp(mount->type, "zfs") == 0 && strcmp(mount->path + 1, mount->source) == 0;
+    guest_needs_add(needs, own ? above : mount->path);
 }
 
 static void add_mounts(GuestNeeds *needs)
 {
-    struct mntent entry;
-    char line[8192];
-    FILE *mounts = setmntent("/proc/self/mounts", "r");
+    g_autoptr(GPtrArray) mounts = mounts_read(NULL);
     if (!mounts)
         return;
     guest_needs_begin_other(needs, "what is mounted there");
-    while (getmntent_r(mounts, &entry, line, sizeof line))
-        add_mount(needs, &entry);
-    (void)endmntent(mounts);
+    PTR_EACH (const Mount, mount, mounts)
+        add_mount(needs, mount);
 }
 
 GuestNeeds *guest_needs_here(const GuestSettings *settings, const char *node, GuestKind kind,

@@ -53,8 +53,8 @@ typedef struct {
 void node_mount_free(NodeMount *mount);
 /* Fast: touches no file system. WIRE_ERROR_UNAVAILABLE without /proc. */
 GPtrArray *node_mounts_read(GError **error);
-/* The text of /proc/self/mountinfo (proc(5)). Pure; lines that are none are skipped. */
-GPtrArray *node_mounts_parse(const char *text);
+/* The same from the result of mounts_read(). Pure. */
+GPtrArray *node_mounts_select(const GPtrArray *mounts);
 
 typedef struct {
     guint64 total, used, available; /* bytes; available to others than root */

@@ -1,5 +1,6 @@
 #include "backend/storage/storage.h"
 
+#include "backend/base/mounts.h"
 #include "backend/base/proc.h"
 
 #include <errno.h>
@@ -44,34 +45,14 @@ static gboolean mount_of(int descriptor, guint64 *mount)
     return proc_scan_number(&at, mount);
 }
 
-/* "42 27 0:50 / /mnt rw ... - ext4 /dev/vda rw": the word after the dash. */
-static char *type_in_line(const char *line)
-{
-    const char *word;
-    size_t length;
-    while (proc_scan_word(&line, &word, &length))
-        if (length == 1 && *word == '-')
-            return proc_scan_word(&line, &word, &length) ? g_strndup(word, length) : NULL;
-    return NULL;
-}
-
 static char *filesystem_of(int descriptor)
 {
-    ProcFile file = PROC_FILE_CLOSED;
-    guint64 wanted, mount;
-    char *type = NULL;
-    if (mount_of(descriptor, &wanted) &&
-        proc_file_open(&file, "/proc/thread-self/mountinfo", NULL) &&
-        proc_file_read(&file, NULL)) {
-        const char *line = file.text;
-        do {
-            const char *at = line;
-            if (proc_scan_number(&at, &mount) && mount == wanted)
-                type = type_in_line(at);
-        } while (!type && proc_scan_line(&line));
-    }
-    proc_file_close(&file);
-    return type;
+    guint64 id = 0;
+    g_autoptr(GPtrArray) mounts = mount_of(descriptor, &id) ? mounts_read(NULL) : NULL;
+    PTR_EACH (const Mount, mount, mounts)
+        if (mount->id == id)
+            return g_strdup(mount->type);
+    return NULL;
 }
 
 static void set_failed(Storage *storage, int reason)

@@ -1,5 +1,6 @@
 /* Text as any of the kernel's files, as the answer of chrony, apt or systemd, as a log, and as
  * the XML of a pool; bytes as netlink's counters. */
+#include "backend/base/mounts.h"
 #include "backend/net/rates.h"
 #include "backend/node/facts.h"
 #include "backend/node/journal.h"
@@ -37,7 +38,8 @@ int LLVMFuzzerTestOneInput(const guint8 *data, size_t size)
     int link;
     NetCounters counters;
     (void)net_stats_parse(data, size, &link, &counters);
-    g_ptr_array_unref(node_mounts_parse(text));
+    g_autoptr(GPtrArray) mounts = mounts_parse(text);
+    g_ptr_array_unref(node_mounts_select(mounts));
     NodeFacts facts = {0};
     node_facts_parse_processors(text, &facts);
     node_facts_clear(&facts);

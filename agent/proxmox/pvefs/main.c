@@ -1,10 +1,10 @@
 /* gantry-pvefs: mounts /etc/pve (pvefs.h), and goes into the background when it is there. */
 #include "agent/proxmox/pvefs/pvefs.h"
+#include "backend/base/mounts.h"
 #include "conf/agent.h"
 
 #include <errno.h>
 #include <fuse_lowlevel.h>
-#include <mntent.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -31,16 +31,12 @@ static int complain(int status, const char *what, const char *why)
 /* The type of what is mounted there, to be freed; NULL: nothing is. */
 static char *mounted_type(void)
 {
-    char *type = NULL;
-    FILE *mounts = setmntent("/proc/self/mounts", "re");
-    for (const struct mntent *mount; mounts && (mount = getmntent(mounts));)
-        if (g_str_equal(mount->mnt_dir, PVEFS_PATH)) {
-            g_free(type);
-            type = g_strdup(mount->mnt_type);
-        }
-    if (mounts)
-        (void)endmntent(mounts);
-    return type;
+    const char *type = NULL;
+    g_autoptr(GPtrArray) mounts = mounts_read(NULL);
+    PTR_EACH (const Mount, mount, mounts)
+        if (g_str_equal(mount->path, PVEFS_PATH))
+            type = mount->type;
+    return g_strdup(type);
 }
 
 static gboolean is_ours(void)

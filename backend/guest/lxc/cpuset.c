@@ -1,5 +1,6 @@
 #include "backend/guest/lxc/cpuset.h"
 
+#include "backend/base/mounts.h"
 #include "backend/guest/lxc/container.h"
 #include "backend/guest/lxc/observe/cgroup.h"
 #include "backend/guest/lxc/spec/config.h"
@@ -40,13 +41,12 @@ void lxc_cpus_add(LxcCpus *cpus, const char *list)
 
 void lxc_cpus_read(LxcCpus *cpus, const char *except)
 {
-    g_autofree char *mountinfo = NULL;
+    g_autoptr(GPtrArray) mounts = mounts_read(NULL);
     *cpus = (LxcCpus){0};
-    if (sched_getaffinity(0, sizeof cpus->available, &cpus->available) < 0 ||
-        !g_file_get_contents("/proc/self/mountinfo", &mountinfo, NULL, NULL))
+    if (sched_getaffinity(0, sizeof cpus->available, &cpus->available) < 0)
         return;
     g_autofree char *mount =
-        lxc_cgroup_find_mount(mountinfo, lxc_cgroup_is_v1("cpuset") ? "cpuset" : NULL);
+        lxc_cgroup_find_mount(mounts, lxc_cgroup_is_v1("cpuset") ? "cpuset" : NULL);
     g_autoptr(GDir) groups = mount ? g_dir_open(mount, 0, NULL) : NULL;
     for (const char *group; groups && (group = g_dir_read_name(groups));) {
         g_autofree char *path = g_build_filename(mount, group, "cpuset.cpus", NULL);

@@ -1,6 +1,7 @@
 #include "backend/storage/drivers/files.h"
 
 #include "backend/base/error.h"
+#include "backend/base/mounts.h"
 #include "backend/storage/handle.h"
 #include "backend/storage/image/copy.h"
 #include "backend/storage/mount_record.h"
@@ -11,7 +12,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <mntent.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -139,26 +139,20 @@ char *storage_files_where(const StoragePlace *place, const char *volume, Storage
 }
 
 /* Not where the system itself is. */
-static gboolean is_for_people(const struct mntent *mount, const char *filesystem)
+static gboolean is_for_people(const Mount *mount, const char *filesystem)
 {
-    return g_str_has_prefix(mount->mnt_fsname, "/dev/") && strcmp(mount->mnt_dir, "/") != 0 &&
-           !g_str_has_prefix(mount->mnt_dir, "/boot") &&
-           !g_str_has_prefix(mount->mnt_dir, "/etc/") &&
-           (!filesystem || strcmp(mount->mnt_type, filesystem) == 0);
+    return g_str_has_prefix(mount->source, "/dev/") && strcmp(mount->path, "/") != 0 &&
+           !g_str_has_prefix(mount->path, "/boot") && !g_str_has_prefix(mount->path, "/etc/") &&
+           (!filesystem || strcmp(mount->type, filesystem) == 0);
 }
 
 void storage_files_offer(const char *filesystem, json_t *offers)
 {
-    FILE *mounts = setmntent("/proc/self/mounts", "re");
-    struct mntent mount;
-    char text[PATH_MAX * 2];
+    g_autoptr(GPtrArray) mounts = mounts_read(NULL);
     json_t *paths = json_array();
-    while (mounts && json_array_size(paths) < OFFERS_MAX &&
-           getmntent_r(mounts, &mount, text, sizeof text))
-        if (is_for_people(&mount, filesystem))
-            json_array_append_new(paths, wire_string(mount.mnt_dir));
-    if (mounts)
-        (void)endmntent(mounts);
+    PTR_EACH (const Mount, mount, mounts)
+        if (json_array_size(paths) < OFFERS_MAX && is_for_people(mount, filesystem))
+            json_array_append_new(paths, wire_string(mount->path));
     json_object_set_new(offers, "path", paths);
 }
 

@@ -2,11 +2,11 @@
 
 #include "backend/base/directory.h"
 #include "backend/base/error.h"
+#include "backend/base/mounts.h"
 #include "backend/base/program.h"
 #include "backend/storage/drivers/files.h"
 #include "backend/storage/lock.h"
 
-#include <mntent.h>
 #include <string.h>
 
 enum { ANSWER_SECONDS = 3, UNMOUNT_SECONDS = 10 };
@@ -44,19 +44,14 @@ gboolean remote_answers(const StoragePlace *place, const char *server, guint16 p
  */
 static char *find_mount(const char *path, gboolean below)
 {
-    FILE *mounts = setmntent("/proc/self/mounts", "re");
-    struct mntent mount;
-    char text[PATH_MAX * 2], *found = NULL;
+    g_autoptr(GPtrArray) mounts = mounts_read(NULL);
+    const char *found = NULL;
     size_t length = strlen(path);
-    while (mounts && getmntent_r(mounts, &mount, text, sizeof text))
-        if (g_str_has_prefix(mount.mnt_dir, path) &&
-            (!mount.mnt_dir[length] || (below && mount.mnt_dir[length] == '/'))) {
-            g_free(found);
-            found = g_strdup(mount.mnt_dir);
-        }
-    if (mounts)
-        (void)endmntent(mounts);
-    return found;
+    PTR_EACH (const Mount, mount, mounts)
+        if (g_str_has_prefix(mount->path, path) &&
+            (!mount->path[length] || (below && mount->path[length] == '/')))
+            found = mount->path;
+    return g_strdup(found);
 }
 
 gboolean remote_is_mounted(const char *path)

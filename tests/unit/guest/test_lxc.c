@@ -1,5 +1,6 @@
 /* The parts of the LXC driver that need no container. */
 #include "backend/base/error.h"
+#include "backend/base/mounts.h"
 #include "backend/guest/lxc/container.h"
 #include "backend/guest/lxc/observe/cgroup.h"
 #include "backend/guest/lxc/observe/work.h"
@@ -31,12 +32,14 @@ static void check_string(char *found, const char *expected)
 
 static void test_mounts(void)
 {
-    check_string(lxc_cgroup_find_mount(hybrid_mounts, "cpuacct"), "/sys/fs/cgroup/cpu,cpuacct");
-    check_string(lxc_cgroup_find_mount(hybrid_mounts, "cpu"), "/sys/fs/cgroup/cpu,cpuacct");
-    check_string(lxc_cgroup_find_mount(hybrid_mounts, "memory"), "/sys/fs/cgroup/with space");
-    check_string(lxc_cgroup_find_mount(hybrid_mounts, NULL), "/sys/fs/cgroup/unified");
-    check_string(lxc_cgroup_find_mount(hybrid_mounts, "blkio"), NULL);
-    check_string(lxc_cgroup_find_mount("garbage\n1 2 - cgroup\n - \n", "cpu"), NULL);
+    g_autoptr(GPtrArray) hybrid = mounts_parse(hybrid_mounts);
+    g_autoptr(GPtrArray) garbage = mounts_parse("garbage\n1 2 - cgroup\n - \n");
+    check_string(lxc_cgroup_find_mount(hybrid, "cpuacct"), "/sys/fs/cgroup/cpu,cpuacct");
+    check_string(lxc_cgroup_find_mount(hybrid, "cpu"), "/sys/fs/cgroup/cpu,cpuacct");
+    check_string(lxc_cgroup_find_mount(hybrid, "memory"), "/sys/fs/cgroup/with space");
+    check_string(lxc_cgroup_find_mount(hybrid, NULL), "/sys/fs/cgroup/unified");
+    check_string(lxc_cgroup_find_mount(hybrid, "blkio"), NULL);
+    check_string(lxc_cgroup_find_mount(garbage, "cpu"), NULL);
 }
 
 static void test_groups(void)

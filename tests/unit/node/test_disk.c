@@ -1,6 +1,7 @@
 /* A node's disks, from texts in the shape of lsblk's, smartctl's, zpool's and pvs's
  * (data/disk). No device is opened here. */
 #include "backend/base/error.h"
+#include "backend/base/mounts.h"
 #include "backend/disk/devices.h"
 #include "backend/disk/fstab.h"
 #include "backend/disk/health.h"
@@ -533,7 +534,8 @@ static void test_taking_down(void)
         g_assert_cmpstr(user, ==, lines[i][1]);
     }
     for (size_t i = 0; i < G_N_ELEMENTS(mounts); i++) {
-        g_autofree char *doubt = disk_mount_find_doubt(mounts[i][0], "/mnt/x");
+        g_autoptr(GPtrArray) table = mounts_parse(mounts[i][0]);
+        g_autofree char *doubt = disk_mount_find_doubt(table, "/mnt/x");
         g_assert_cmpstr(doubt, ==, mounts[i][1]);
     }
     g_autoptr(GError) error = NULL;

@@ -1,4 +1,5 @@
 #include "backend/base/error.h"
+#include "backend/base/mounts.h"
 #include "backend/base/program.h"
 #include "backend/node/facts.h"
 #include "backend/node/setup.h"
@@ -39,7 +40,7 @@ static void test_mounts(void)
         "44 27 0:52 / /mnt/s rw - fuse.sshfs a@b: rw\n"
         "45 broken\n"
         "46 27 0:53 / /mnt/t rw shared:1 ext4 /dev/x rw\n";
-    g_autoptr(GPtrArray) mounts = node_mounts_parse(text);
+    g_autoptr(GPtrArray) all = mounts_parse(text), mounts = node_mounts_select(all);
     g_assert_cmpuint(mounts->len, ==, 3);
     const NodeMount *root = mounts->pdata[0], *nfs = mounts->pdata[1], *ssh = mounts->pdata[2];
     g_assert_cmpstr(root->path, ==, "/");

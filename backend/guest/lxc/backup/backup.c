@@ -7,6 +7,7 @@
  */
 #include "backend/guest/backup/backup.h"
 #include "backend/base/error.h"
+#include "backend/base/mounts.h"
 #include "backend/guest/backup/boot_test.h"
 #include "backend/guest/backup/guard.h"
 #include "backend/guest/backup/restore.h"
@@ -21,7 +22,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <mntent.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -225,15 +225,11 @@ static gboolean has_mounts_below(const char *source)
 {
     g_autofree char *real = realpath(source, NULL);
     g_autofree char *prefix = g_strconcat(real ? real : source, "/", NULL);
-    FILE *table = setmntent("/proc/self/mounts", "re");
-    struct mntent entry;
-    char line[2 * PATH_MAX];
-    gboolean found = !table;
-    while (!found && getmntent_r(table, &entry, line, sizeof line))
-        found = g_str_has_prefix(entry.mnt_dir, prefix);
-    if (table)
-        (void)endmntent(table);
-    return found;
+    g_autoptr(GPtrArray) mounts = mounts_read(NULL);
+    PTR_EACH (const Mount, mount, mounts)
+        if (g_str_has_prefix(mount->path, prefix))
+            return TRUE;
+    return !mounts;
 }
 
 static gboolean are_subvolumes(const Saving *saving)

@@ -1,5 +1,7 @@
 #include "backend/guest/lxc/observe/cgroup.h"
 
+#include "backend/base/mounts.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -21,22 +23,13 @@ static gboolean has_word(const char *list, const char *word)
     return g_strv_contains((const char *const *)words, word);
 }
 
-char *lxc_cgroup_find_mount(const char *mountinfo, const char *controller)
+char *lxc_cgroup_find_mount(const GPtrArray *mounts, const char *controller)
 {
-    g_auto(GStrv) lines = g_strsplit(mountinfo, "\n", -1);
-    for (char **line = lines; *line; line++) {
-        char *separator = strstr(*line, " - ");
-        if (!separator)
-            continue;
-        *separator = '\0';
-        g_auto(GStrv) left = g_strsplit(*line, " ", -1);
-        g_auto(GStrv) right = g_strsplit(separator + 3, " ", -1);
-        if (g_strv_length(left) < 5 || g_strv_length(right) < 3)
-            continue;
-        if (controller ? g_str_equal(right[0], "cgroup") && has_word(right[2], controller)
-                       : g_str_equal(right[0], "cgroup2"))
-            return g_strcompress(left[4]); /* spaces are \040 there */
-    }
+    PTR_EACH (const Mount, mount, mounts)
+        if (controller
+                ? g_str_equal(mount->type, "cgroup") && has_word(mount->options, controller)
+                : g_str_equal(mount->type, "cgroup2"))
+            return g_strdup(mount->path);
     return NULL;
 }
 
@@ -166,12 +159,6 @@ int lxc_cgroup_count_cpus(const char *list)
 
 /* ---- files ---- */
 
-static char *read_mountinfo(void)
-{
-    char *text = NULL;
-    return g_file_get_contents("/proc/self/mountinfo", &text, NULL, NULL) ? text : g_strdup("");
-}
-
 /* Mounts of control groups are made at boot: read once. */
 static const char *mount_of(const char *controller)
 {
@@ -180,9 +167,9 @@ static const char *mount_of(const char *controller)
     static char *mounts[G_N_ELEMENTS(names)];
     static gsize done;
     if (g_once_init_enter(&done)) {
-        g_autofree char *mountinfo = read_mountinfo();
+        g_autoptr(GPtrArray) table = mounts_read(NULL);
         for (gsize i = 0; i < G_N_ELEMENTS(names); i++)
-            mounts[i] = lxc_cgroup_find_mount(mountinfo, names[i]);
+            mounts[i] = lxc_cgroup_find_mount(table, names[i]);
         g_once_init_leave(&done, 1);
     }
     for (gsize i = 0; i < G_N_ELEMENTS(names); i++)

@@ -52,9 +52,9 @@ gboolean lxc_cgroup_is_v1(const char *controller);
 
 /* The rest is pure. */
 
-/* Mount point of a v1 controller, or of v2 for controller NULL, from the text of
- * /proc/self/mountinfo. Caller frees. */
-char *lxc_cgroup_find_mount(const char *mountinfo, const char *controller);
+/* Mount point of a v1 controller, or of v2 for controller NULL, among those of mounts_read().
+ * Caller frees. */
+char *lxc_cgroup_find_mount(const GPtrArray *mounts, const char *controller);
 /* The group in /proc/PID/cgroup for a v1 controller or v2 (NULL), cut back to the
  * container's own: init may have moved itself into a group below. Caller frees. */
 char *lxc_cgroup_find_group(const char *text, const char *controller);

@@ -1,0 +1,27 @@
+/* base/mounts - the mount table, from proc_pid_mountinfo(5).
+ *
+ * Reading it touches no file system, so it cannot hang.
+ */
+#pragma once
+
+#include "backend/base/each.h"
+
+#include <glib.h>
+
+/* Escapes such as \040 are resolved. The strings are arbitrary bytes, not always UTF-8. */
+typedef struct {
+    guint64 id;    /* as mnt_id in /proc/PID/fdinfo */
+    char *device;  /* MAJOR:MINOR, the same for all mounts of one file system */
+    char *root;    /* the directory of the file system that is mounted; "/" for all of it */
+    char *path;    /* the mount point */
+    char *type;    /* ext4, nfs4, fuse.sshfs, ... */
+    char *source;  /* a device, server:/export, ...; may be empty */
+    char *options; /* of the file system, separated by commas */
+    gboolean read_only;
+} Mount;
+
+/* Returns the mounts of this thread's namespace as a new array of Mount, oldest first. Returns
+ * NULL with WIRE_ERROR_UNAVAILABLE if /proc is not mounted. */
+GPtrArray *mounts_read(GError **error);
+/* The same from the file's text. Malformed lines are skipped. */
+GPtrArray *mounts_parse(const char *text);
