@@ -2,6 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/lock.h"
 #include "backend/wire/params/backup.h"
 
 #include <errno.h>
@@ -9,7 +10,6 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -136,11 +136,11 @@ static int connect_or_start(const FilesWork *work, const char *store, GError **e
     g_autofree char *sum = g_compute_checksum_for_string(G_CHECKSUM_SHA256, key, -1);
     g_autofree char *path = g_strdup_printf("%s/%.20s" ENDING, directory, sum);
     (void)g_mkdir_with_parents(directory, 0700);
-    const int lock = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const int lock = lock_directory(directory, LOCK_EX);
     if (lock < 0)
         return wire_fail_negative(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", directory,
                                   g_strerror(errno));
-    (void)flock(lock, LOCK_EX);
+
     int keeper = open_socket(path, FALSE);
     if (keeper < 0 && start(work, directory, path, error) &&
         (keeper = open_socket(path, FALSE)) < 0)

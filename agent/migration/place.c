@@ -1,13 +1,13 @@
 #include "agent/migration/place.h"
 
 #include "backend/base/error.h"
+#include "backend/base/lock.h"
 #include "backend/peer/relay.h"
 #include "backend/storage/tree/tree.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -95,7 +95,7 @@ int move_place_hold(const char *id)
 {
     int place = open_place(id);
     /* The door is looked at when it is held: who shuts it looks for holders after. */
-    if (place >= 0 && flock(place, LOCK_SH | LOCK_NB) == 0 &&
+    if (place >= 0 && lock_descriptor(place, LOCK_SH | LOCK_NB) &&
         faccessat(place, MOVE_DOOR, F_OK, 0) == 0)
         return place;
     if (place >= 0)
@@ -109,7 +109,7 @@ gboolean move_place_shut(const char *id)
     if (place < 0)
         return TRUE;
     (void)unlinkat(place, MOVE_DOOR, 0);
-    gboolean free = flock(place, LOCK_EX | LOCK_NB) == 0;
+    gboolean free = lock_descriptor(place, LOCK_EX | LOCK_NB);
     (void)close(place);
     return free;
 }

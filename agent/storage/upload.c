@@ -6,6 +6,7 @@
 #include "agent/task/ask.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/lock.h"
 #include "backend/storage/drivers/files.h"
 #include "backend/storage/image/checksum.h"
 #include "backend/storage/image/download.h"
@@ -17,7 +18,6 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -51,7 +51,7 @@ static int open_part(const char *part, gint64 size, gint64 *offset, GError **err
     int file = open(part, O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);
     if (file < 0 || fstat(file, &status) < 0) {
         (void)fail(error, part);
-    } else if (flock(file, LOCK_EX | LOCK_NB) < 0 || !storage_part_is_at(file, part)) {
+    } else if (!lock_descriptor(file, LOCK_EX | LOCK_NB) || !storage_part_is_at(file, part)) {
         wire_error_set(error, WIRE_ERROR_BUSY, "somebody else is sending that image just now");
     } else {
         *offset = status.st_size <= size ? status.st_size : 0;

@@ -3,6 +3,7 @@
 #include "agent/core/launch.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/lock.h"
 #include "backend/base/program.h"
 #include "backend/vnet/apply.h"
 #include "backend/wire/message.h"
@@ -13,7 +14,6 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -77,9 +77,9 @@ json_t *vnet_child_restore_rules(GError **error)
 static gboolean take_lock(GError **error)
 {
     int lock = mkdir(VNET_RUN, 0755) == 0 || errno == EEXIST
-                   ? open(VNET_RUN "/lock", O_RDWR | O_CREAT | O_CLOEXEC, 0600)
+                   ? lock_file(VNET_RUN "/lock", LOCK_EX)
                    : -1;
-    return (lock >= 0 && flock(lock, LOCK_EX) == 0) ||
+    return lock >= 0 ||
            wire_fail(error, WIRE_ERROR_FAILED, VNET_RUN "/lock: %s", g_strerror(errno));
 }
 

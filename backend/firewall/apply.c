@@ -2,6 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/lock.h"
 #include "backend/base/proc.h"
 #include "backend/guest/spec/fields.h"
 #include "backend/net/link.h"
@@ -12,7 +13,6 @@
 #include <glob.h>
 #include <net/if.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -109,8 +109,8 @@ static gboolean read_plan(Work *work, GError **error)
 static gboolean begin(Work *work, GError **error)
 {
     (void)mkdir(FIREWALL_RUN, 0700);
-    work->lock = open(FIREWALL_RUN, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (work->lock < 0 || flock(work->lock, LOCK_EX) < 0)
+    work->lock = lock_directory(FIREWALL_RUN, LOCK_EX);
+    if (work->lock < 0)
         return wire_fail(error, WIRE_ERROR_STORAGE, "locking " FIREWALL_RUN ": %s",
                          g_strerror(errno));
     work->state = read_json(STATE_FILE);

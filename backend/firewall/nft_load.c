@@ -7,13 +7,13 @@
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/lock.h"
 #include "backend/base/program.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -207,15 +207,13 @@ static gboolean load(const char *part, json_t *records, GError **error)
 {
     if (json_object_size(records))
         (void)mkdir(NFT_DIRECTORY, 0700);
-    int directory = open(NFT_DIRECTORY, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (directory < 0 && errno == ENOENT && !json_object_size(records))
-        return TRUE;
-    gboolean loaded = directory >= 0 && flock(directory, LOCK_EX) == 0
-                          ? load_locked(directory, part, records, error)
-                          : wire_fail(error, WIRE_ERROR_STORAGE,
-                                      "locking " NFT_DIRECTORY ": %s", g_strerror(errno));
-    if (directory >= 0)
-        (void)close(directory);
+    int directory = lock_directory(NFT_DIRECTORY, LOCK_EX);
+    if (directory < 0)
+        return (errno == ENOENT && !json_object_size(records)) ||
+               wire_fail(error, WIRE_ERROR_STORAGE, "locking " NFT_DIRECTORY ": %s",
+                         g_strerror(errno));
+    gboolean loaded = load_locked(directory, part, records, error);
+    (void)close(directory);
     return loaded;
 }
 

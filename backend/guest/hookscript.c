@@ -2,6 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/lock.h"
 #include "backend/base/program.h"
 #include "backend/guest/migration/migration.h"
 #include "backend/guest/migration/mover.h"
@@ -16,7 +17,6 @@
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <syslog.h>
@@ -193,7 +193,7 @@ static gboolean mark_lock(const Mark *mark, int seconds)
 {
     struct stat status;
     gint64 end = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC;
-    while (mark->file >= 0 && flock(mark->file, LOCK_EX | LOCK_NB) != 0) {
+    while (mark->file >= 0 && !lock_descriptor(mark->file, LOCK_EX | LOCK_NB)) {
         if (g_get_monotonic_time() > end)
             return FALSE;
         g_usleep((gulong)SLICE_MS * 1000);

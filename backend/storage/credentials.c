@@ -3,6 +3,7 @@
 #include "backend/storage/credentials.h"
 
 #include "backend/base/error.h"
+#include "backend/base/lock.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>
@@ -10,7 +11,6 @@
 #include <libvirt/libvirt.h>
 #include <libvirt/virterror.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -171,11 +171,9 @@ gboolean storage_credentials_publish(virConnectPtr connection, GError **error)
 {
     /* One process at a time: else the slower one could put an older key under a newer version,
      * or define a second secret of the same usage. */
-    int lock = open(DIRECTORY, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int lock = lock_directory(DIRECTORY, LOCK_EX);
     if (lock < 0)
         return TRUE;
-    while (flock(lock, LOCK_EX) != 0 && errno == EINTR)
-        ;
     g_autoptr(json_t) all = read_all();
     gboolean good = TRUE;
     const char *storage;

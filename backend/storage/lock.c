@@ -1,12 +1,12 @@
 #include "backend/storage/lock.h"
 
 #include "backend/base/error.h"
+#include "backend/base/lock.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -40,7 +40,7 @@ static gboolean ask(const StorageLock *lock, const char *method, GError **error)
 static gboolean try_once(StorageLock *lock, gboolean cluster, GError **error)
 {
     gint64 asked = g_get_monotonic_time();
-    if (flock(lock->file, LOCK_EX | LOCK_NB) < 0)
+    if (!lock_descriptor(lock->file, LOCK_EX | LOCK_NB))
         return wire_fail(error, WIRE_ERROR_BUSY, "another task of this node holds it");
     if (!cluster)
         return TRUE;

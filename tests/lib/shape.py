@@ -70,6 +70,7 @@ RULES = [
          but=("backend/base/io.",)),
     Rule("the boot ID is read by proc_boot_id()", r'[/"]boot_id"', ("agent/", "backend/"), but=("backend/base/proc.c",)),
     Rule("the mount table is read by mounts_read()", r'"/proc/[\w-]+/mount(s|info)"', but=("backend/base/mounts.c",)),
+    Rule("whole files are locked with backend/base/lock.h", r"\bflock\(", but=("backend/base/lock.c",)),
     Rule("a task is waited for with backend/client/await.h",
          r'"task\.wait"(?!, (serve|"params"))|(strcmp|g_strcmp0|g_str_equal)\([^;]*?"queued"\)',
          ("agent/", "backend/"), but=("backend/client/await.c", "backend/wire/")),  # "params": a step of a sequence

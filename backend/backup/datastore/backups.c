@@ -5,12 +5,12 @@
 #include "backend/backup/datastore/private.h"
 #include "backend/backup/name.h"
 #include "backend/base/error.h"
+#include "backend/base/lock.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -136,7 +136,7 @@ static int open_to_change(const BackupStore *store, const char *name, GError **e
 {
     int directory = open_backup(store, name, error);
     if (directory >= 0)
-        (void)flock(directory, LOCK_EX);
+        (void)lock_descriptor(directory, LOCK_EX);
     return directory;
 }
 
@@ -301,7 +301,7 @@ static gboolean take_backup(Session *session, GError **error)
         return refuse(error, "write", name);
     if ((session->directory = open_backup(&store->base, name, error)) < 0)
         return FALSE;
-    if (flock(session->directory, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+    if (!lock_descriptor(session->directory, LOCK_EX | LOCK_NB) && errno == EWOULDBLOCK)
         return wire_fail(error, WIRE_ERROR_BUSY, "another task writes %s to %s", name,
                          store->base.label);
     if (faccessat(session->directory, BACKUP_MANIFEST, F_OK, AT_SYMLINK_NOFOLLOW) == 0)
@@ -362,6 +362,6 @@ gboolean datastore_finish(BackupSession *base, GBytes *manifest, GError **error)
     if (syncfs(session->directory) != 0)
         return refuse(error, "write", base->name);
     session->unfinished = !datastore_put_blob(base, BACKUP_MANIFEST, manifest, FALSE, error);
-    (void)flock(session->directory, LOCK_UN);
+    (void)lock_descriptor(session->directory, LOCK_UN);
     return !session->unfinished;
 }

@@ -1,6 +1,7 @@
 #include "backend/storage/drivers/lvm_active.h"
 
 #include "backend/base/io.h"
+#include "backend/base/lock.h"
 #include "backend/storage/device.h"
 #include "backend/storage/drivers/lvm_tool.h"
 #include "backend/wire/message.h"
@@ -9,7 +10,6 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -124,16 +124,10 @@ static int open_locked(const Volume *volume, int operation)
 {
     for (;;) {
         struct stat status;
-        int file = open(volume->file, O_RDWR | O_CREAT | O_CLOEXEC, 0600), result;
-        if (file < 0)
-            return -1;
-        while ((result = flock(file, operation)) < 0 && errno == EINTR)
-            ;
-        if (result == 0 && fstat(file, &status) == 0 && status.st_nlink > 0)
+        int file = lock_file(volume->file, operation);
+        if (file < 0 || (fstat(file, &status) == 0 && status.st_nlink > 0))
             return file;
         (void)close(file);
-        if (result < 0)
-            return -1;
     }
 }
 

@@ -1,11 +1,11 @@
 #include "backend/storage/drivers/lvm_tool.h"
 
+#include "backend/base/lock.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 /* Each change holds it, shared. */
@@ -57,20 +57,14 @@ gboolean lvm_change(const StoragePlace *place, guint seconds, const char *const 
 
 int lvm_begin_change(void)
 {
-    int lock = open(LOCK, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
-    while (lock >= 0 && flock(lock, LOCK_SH) < 0 && errno == EINTR)
-        ;
-    return lock;
+    return lock_file(LOCK, LOCK_SH);
 }
 
 void lvm_await_changes(void)
 {
-    int lock = open(LOCK, O_RDONLY | O_CLOEXEC);
-    if (lock < 0)
-        return;
-    while (flock(lock, LOCK_EX) < 0 && errno == EINTR)
-        ;
-    (void)close(lock);
+    int lock = lock_file(LOCK, LOCK_EX);
+    if (lock >= 0)
+        (void)close(lock);
 }
 
 /* Without that setting its errors are in the table, and not on stderr. */

@@ -2,6 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/lock.h"
 #include "backend/base/program.h"
 #include "backend/storage/drivers/files.h"
 #include "backend/storage/image/checksum.h"
@@ -12,7 +13,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -229,8 +229,8 @@ gboolean storage_part_is_at(int file, const char *path)
 int storage_part_take(const char *part, const Job *job, GError **error)
 {
     for (; job_continue(job, error); g_usleep(WAIT)) {
-        int file = open(part, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-        int problem = file < 0 || flock(file, LOCK_EX | LOCK_NB) < 0 ? errno : 0;
+        int file = lock_file(part, LOCK_EX | LOCK_NB);
+        int problem = file < 0 ? errno : 0;
         if (!problem && storage_part_is_at(file, part))
             return file;
         if (file >= 0)

@@ -1,0 +1,34 @@
+#include "backend/base/lock.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+gboolean lock_descriptor(int descriptor, int operation)
+{
+    while (flock(descriptor, operation) != 0)
+        if (errno != EINTR)
+            return FALSE;
+    return TRUE;
+}
+
+static int open_locked(const char *path, int flags, int operation)
+{
+    int descriptor = open(path, flags | O_CLOEXEC, 0600);
+    if (descriptor < 0 || lock_descriptor(descriptor, operation))
+        return descriptor;
+    int problem = errno;
+    (void)close(descriptor);
+    errno = problem;
+    return -1;
+}
+
+int lock_file(const char *path, int operation)
+{
+    return open_locked(path, O_RDWR | O_CREAT, operation);
+}
+
+int lock_directory(const char *path, int operation)
+{
+    return open_locked(path, O_RDONLY | O_DIRECTORY, operation);
+}
