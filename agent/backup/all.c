@@ -10,6 +10,7 @@
 #include "agent/backup/tasks.h"
 #include "agent/task/ask.h"
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -278,11 +279,10 @@ static gboolean save_all(All *all, GError **error)
             }
         }
         say_progress(all);
-        if (!job_continue(all->job, error)) {
+        if (!wait_pause(all->job, LOOK_US, error)) {
             cancel(all);
             return FALSE;
         }
-        g_usleep(LOOK_US);
     }
     return TRUE;
 }

@@ -2,6 +2,7 @@
 
 #include "agent/cluster/change/change.h"
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/corosync/key_change.h"
 #include "backend/corosync/quorum_device.h"
 #include "backend/wire/message.h"
@@ -273,16 +274,16 @@ char *cluster_work_address_recover(ClusterWork *work, const json_t *journal)
     static const MembershipEvents events = {.changed = cluster_wait_nothing};
     g_autoptr(GError) error = NULL;
     /* Other nodes may need longer for that than this one, and refuse meanwhile. */
-    for (int i = 0; i < ATTEMPTS; i++) {
+    Waiter waiter = wait_tries(NULL, ATTEMPTS, 1500 * G_TIME_SPAN_MILLISECOND);
+    do {
         g_clear_error(&error);
-        g_usleep((gulong)i * G_USEC_PER_SEC);
         cluster_wait_begin(&work->wait, NULL, &events, work, NULL);
         (void)cluster_wait(&work->wait, has_no_pending_change, UNDONE_WITHIN, "", NULL);
         cluster_wait_end(&work->wait);
         if (restore_link(work, journal, &error))
             return g_strdup(
                 "the cluster has the link: gantry cluster status shows its addresses");
-    }
+    } while (wait_next(&waiter));
     return g_strdup(error->message);
 }
 

@@ -2,6 +2,7 @@
 
 #include "agent/drain/private.h"
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/params/ha.h"
@@ -273,10 +274,9 @@ gboolean drain_recover(const TaskRequest *request, const json_t *note, const Job
         guest->task = g_strdup(task);
         guest->state = DRAIN_MOVES;
         while (!drain_follow(&drain, guest)) {
-            if (!job_continue(job, error))
-                return FALSE;
             job_progress(job, -1, "waiting for the moves that were begun");
-            g_usleep(LOOK_US);
+            if (!wait_pause(job, LOOK_US, error))
+                return FALSE;
         }
         if (!drain_update_list(&drain, guest, error))
             return FALSE;

@@ -2,6 +2,7 @@
 #include "agent/drain/list.h"
 #include "agent/drain/private.h"
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -249,7 +250,7 @@ static gboolean look_at_all(Drain *drain, GError **error)
  */
 static void cancel_all(Drain *drain)
 {
-    gint64 deadline = g_get_monotonic_time() + (gint64)CANCEL_SECONDS * G_USEC_PER_SEC;
+    Waiter waiter = wait_seconds(NULL, CANCEL_SECONDS, LOOK_US);
     for (guint i = 0; i < drain->guests->len; i++) {
         const DrainGuest *guest = drain->guests->pdata[i];
         if (guest->state == DRAIN_MOVES)
@@ -257,17 +258,15 @@ static void cancel_all(Drain *drain)
                                    json_pack("{s:o}", "task", wire_string(guest->task)), NULL,
                                    NULL));
     }
-    while (drain_count(drain, DRAIN_MOVES) && g_get_monotonic_time() < deadline) {
-        if (!look_at_all(drain, NULL))
-            return;
-        g_usleep(LOOK_US);
-    }
+    while (look_at_all(drain, NULL) && drain_count(drain, DRAIN_MOVES) && wait_next(&waiter))
+        continue;
 }
 
 gboolean drain_move_all(Drain *drain, GError **error)
 {
-    while (drain_count(drain, DRAIN_WAITS) || drain_count(drain, DRAIN_MOVES)) {
-        if (!job_continue(drain->job, NULL)) {
+    for (gint64 pause = 0; drain_count(drain, DRAIN_WAITS) || drain_count(drain, DRAIN_MOVES);
+         pause = LOOK_US) {
+        if (!wait_pause(drain->job, pause, NULL)) {
             cancel_all(drain);
             return wire_fail(error, WIRE_ERROR_CANCELLED,
                              "%u of %u guests had moved when it was cancelled",
@@ -276,7 +275,6 @@ gboolean drain_move_all(Drain *drain, GError **error)
         if (!begin_some(drain, error) || !look_at_all(drain, error))
             return FALSE;
         say_progress(drain);
-        g_usleep(LOOK_US);
     }
     return TRUE;
 }

@@ -2,6 +2,7 @@
 #include "agent/drain/list.h"
 #include "agent/drain/private.h"
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/corosync/conf.h"
 #include "backend/placement/answer.h"
 #include "backend/wire/message.h"
@@ -23,7 +24,7 @@ enum {
 json_t *drain_ask(Drain *drain, const char *node, const char *method, json_t *params,
                   GError **error)
 {
-    gint64 deadline = g_get_monotonic_time() + (gint64)SILENCE_SECONDS * G_USEC_PER_SEC;
+    Waiter waiter = wait_seconds(drain->job, SILENCE_SECONDS, LOOK_US);
     g_autoptr(json_t) given = params ? params : json_object();
     for (;;) {
         g_autoptr(GError) failure = NULL;
@@ -32,12 +33,11 @@ json_t *drain_ask(Drain *drain, const char *node, const char *method, json_t *pa
             drain_call(drain, node, method, json_incref(given), &refused, &failure);
         if (answer)
             return answer;
-        if (!job_continue(drain->job, error))
-            return NULL;
         if ((refused && wire_error_code(failure) != WIRE_ERROR_BUSY) ||
-            strcmp(node, drain->own) != 0 || g_get_monotonic_time() > deadline)
-            return wire_pass_null(error, &failure);
-        g_usleep(LOOK_US);
+            strcmp(node, drain->own) != 0 || !wait_next(&waiter)) {
+            (void)wait_pass(&waiter, error, &failure);
+            return NULL;
+        }
     }
 }
 
@@ -112,14 +112,12 @@ static gboolean plan_one(Drain *drain, DrainGuest *guest, const char *to, GError
     json_t *plan = NULL;
     g_free(guest->to);
     guest->to = g_strdup(to);
-    for (int i = 0; i < PLAN_TRIES && !plan; i++) {
-        if (i > 0)
-            g_usleep(AGAIN_US);
-        plan = try_plan(drain, guest, &why);
-        if (!job_continue(drain->job, error)) {
-            json_decref(plan);
-            return FALSE;
-        }
+    Waiter waiter = wait_tries(drain->job, PLAN_TRIES, AGAIN_US);
+    while (!(plan = try_plan(drain, guest, &why)) && wait_next(&waiter))
+        continue;
+    if (!job_continue(drain->job, error)) {
+        json_decref(plan);
+        return FALSE;
     }
     json_decref(guest->plan);
     guest->plan = plan ? plan : plan_of_failure(guest, why);

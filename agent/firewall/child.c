@@ -3,6 +3,7 @@
 #include "agent/core/launch.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/wait.h"
 #include "backend/firewall/apply.h"
 #include "backend/firewall/logins.h"
 #include "backend/wire/message.h"
@@ -104,11 +105,10 @@ static void undo_after(gint64 seconds)
     if (!firewall_detach())
         return;
     g_usleep((gulong)seconds * G_USEC_PER_SEC);
-    for (int i = 0; i < UNDO_TRIES; i++) {
-        g_usleep(G_USEC_PER_SEC);
+    Waiter waiter = wait_tries(NULL, UNDO_TRIES + 1, G_USEC_PER_SEC);
+    while (wait_next(&waiter))
         if (firewall_apply(NULL, NULL))
             _exit(0);
-    }
     _exit(1);
 }
 

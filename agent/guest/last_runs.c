@@ -2,6 +2,7 @@
 
 #include "agent/task/ask.h"
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/replica.h"
 
@@ -55,9 +56,9 @@ static gboolean advance(Run *run, GError **error)
 
 static void finish_all(GArray *runs, const char *program)
 {
-    gint64 end = g_get_monotonic_time() + GUEST_LAST_RUNS_SECONDS * G_TIME_SPAN_SECOND;
-    for (; runs->len > 0; g_usleep(LOOK_US)) {
-        gboolean is_late = g_get_monotonic_time() > end;
+    Waiter waiter = wait_seconds(NULL, GUEST_LAST_RUNS_SECONDS, LOOK_US);
+    for (gboolean is_late = FALSE; runs->len > 0;
+         is_late = runs->len > 0 && !wait_next(&waiter)) {
         for (guint i = runs->len; i-- > 0;) {
             Run *run = &g_array_index(runs, Run, i);
             g_autoptr(GError) error = NULL;

@@ -3,6 +3,7 @@
 #include "agent/guest/last_runs.h"
 #include "agent/task/ask.h"
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/wire/message.h"
 #include "backend/wire/vocabulary.h"
 #include "conf/agent.h"
@@ -121,9 +122,9 @@ static void give_up(StopAll *all, Stopping *one, const char *reason)
 
 static void stop_together(StopAll *all, Stopping *guests, guint count)
 {
-    gint64 end = g_get_monotonic_time() + (all->timeout + FORCE_SECONDS) * G_TIME_SPAN_SECOND;
-    for (;;) {
-        gboolean late = g_get_monotonic_time() > end, waits = FALSE;
+    Waiter waiter = wait_seconds(NULL, all->timeout + FORCE_SECONDS, LOOK_US);
+    for (gboolean late = FALSE;; late = !wait_next(&waiter)) {
+        gboolean waits = FALSE;
         for (Stopping *one = guests; one < guests + count; one++) {
             g_autoptr(GError) error = NULL;
             if (!one->finished && !advance(all, one, &error))
@@ -134,7 +135,6 @@ static void stop_together(StopAll *all, Stopping *guests, guint count)
         }
         if (!waits)
             return;
-        g_usleep(LOOK_US);
     }
 }
 

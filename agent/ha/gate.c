@@ -3,6 +3,7 @@
 #include "agent/ha/roll.h"
 #include "agent/task/ask.h"
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/guest/migration/replicated.h"
 #include "backend/ha/keeper.h"
 #include "backend/ha/keeper_client.h"
@@ -19,15 +20,14 @@ enum { TRIES = 20, AGAIN_US = 100000, XML_MAX = 1 << 20 };
 
 gboolean ha_gate_await(const char *native, GError **error)
 {
-    for (int tries = TRIES; tries > 1; tries--) {
+    Waiter waiter = wait_tries(NULL, TRIES, AGAIN_US);
+    for (;;) {
         g_autoptr(GError) failure = NULL;
         if (keeper_lets_start(native, &failure))
             return TRUE;
-        if (!g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_STATE))
-            break;
-        g_usleep(AGAIN_US);
+        if (wire_error_code(failure) != WIRE_ERROR_STATE || !wait_next(&waiter))
+            return wire_pass(error, &failure);
     }
-    return keeper_lets_start(native, error);
 }
 
 /* ---- who asks ---- */

@@ -4,6 +4,7 @@
 #include "agent/guest/last_runs.h"
 #include "agent/task/ask.h"
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/wire/message.h"
 #include "conf/agent.h"
 
@@ -52,7 +53,7 @@ static guint count_left(const json_t *list, const char *node)
 
 static gboolean await_guests(const char *socket, GError **error)
 {
-    gint64 end = g_get_monotonic_time() + PATIENCE * G_TIME_SPAN_SECOND;
+    Waiter waiter = wait_seconds(NULL, PATIENCE, LOOK_US);
     for (;;) {
         g_autoptr(json_t) list = agent_ask(socket, "ha.list", json_object(), error);
         if (!list)
@@ -60,11 +61,10 @@ static gboolean await_guests(const char *socket, GError **error)
         guint left = count_left(list, wire_get_string(list, "leaves", ""));
         if (left == 0)
             return TRUE;
-        if (g_get_monotonic_time() > end)
+        if (!wait_next(&waiter))
             return wire_fail(error, WIRE_ERROR_TIMEOUT,
                              "%u guests under high availability have not left after %d s", left,
                              PATIENCE);
-        g_usleep(LOOK_US);
     }
 }
 

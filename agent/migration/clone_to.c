@@ -9,6 +9,7 @@
 #include "agent/task/ask.h"
 #include "agent/task/start.h"
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/storage/drivers/files.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
@@ -58,15 +59,13 @@ static json_t *call_there(const TaskWatch *watch, const char *method, json_t *pa
 static gboolean start_there(const MoveRoute *route, const char *guest, GError **error)
 {
     g_autoptr(json_t) answer = NULL;
-    for (int i = 1; !answer; i++) {
+    Waiter waiter = wait_tries(NULL, CLAIM_TRIES, CLAIM_PAUSE);
+    while (!answer) {
         g_autoptr(GError) failure = NULL;
         answer = move_route_call(route, "recovery.start",
                                  made_from_json(&(Made){.guest = guest}), &failure);
-        if (!answer && (wire_error_code(failure) != WIRE_ERROR_BUSY || i == CLAIM_TRIES)) {
-            g_propagate_error(error, g_steal_pointer(&failure));
-            return FALSE;
-        }
-        g_usleep(answer ? 0 : CLAIM_PAUSE);
+        if (!answer && (wire_error_code(failure) != WIRE_ERROR_BUSY || !wait_next(&waiter)))
+            return wire_pass(error, &failure);
     }
     g_auto(TaskWatch) watch = {.call = call_there,
                                .user = route,

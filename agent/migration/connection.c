@@ -4,6 +4,7 @@
 #include "agent/migration/place.h"
 #include "agent/replication/site.h"
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/peer/relay.h"
 
 #include <errno.h>
@@ -20,10 +21,9 @@ enum {
 static int open_incoming(const PeerPurpose *purpose, GError **error)
 {
     g_autofree char *path = move_place_path(purpose->id, MOVE_DOOR);
-    gint64 deadline = g_get_monotonic_time() + (gint64)INCOMING_SECONDS * G_USEC_PER_SEC;
-    while (purpose->fresh && !g_file_test(path, G_FILE_TEST_EXISTS) &&
-           g_get_monotonic_time() < deadline)
-        g_usleep((gulong)LOOK_MS * 1000);
+    Waiter waiter = wait_seconds(NULL, INCOMING_SECONDS, LOOK_MS * G_TIME_SPAN_MILLISECOND);
+    while (purpose->fresh && !g_file_test(path, G_FILE_TEST_EXISTS) && wait_next(&waiter))
+        continue;
     return peer_socket_connect(path, error);
 }
 

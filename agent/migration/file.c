@@ -1,6 +1,7 @@
 #include "agent/migration/file.h"
 
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -61,6 +62,7 @@ typedef struct {
     EVP_MD_CTX *hash;
     guint64 bytes; /* data that went */
     gint64 began;
+    JobLimit limit;
     guint8 *buffer;
 } Transfer;
 
@@ -71,6 +73,7 @@ static gboolean transfer_begin(Transfer *transfer, const MoveFile *file, int str
                            .stream = stream,
                            .hash = EVP_MD_CTX_new(),
                            .began = g_get_monotonic_time(),
+                           .limit = {.rate = (guint64)file->bandwidth << 20},
                            .buffer = g_malloc(MOVE_RECORD_MAX)};
     if (transfer->hash && EVP_DigestInit_ex(transfer->hash, EVP_sha256(), NULL) == 1)
         return TRUE;
@@ -149,23 +152,6 @@ static gboolean put_record(Transfer *transfer, MoveRecord record, const guint8 *
            put_bytes(transfer, data, record.length, error);
 }
 
-/* Waits as long as the limit wants. */
-static gboolean keep_pace(const Transfer *transfer, GError **error)
-{
-    guint limit = transfer->file->bandwidth;
-    while (limit) {
-        gint64 due =
-            (gint64)((double)transfer->bytes / ((double)limit * (1 << 20)) * G_USEC_PER_SEC);
-        gint64 early = due - (g_get_monotonic_time() - transfer->began);
-        if (early <= 0)
-            break;
-        if (!job_continue(transfer->file->job, error))
-            return FALSE;
-        g_usleep((gulong)MIN(early, 100000));
-    }
-    return job_continue(transfer->file->job, error);
-}
-
 static void tell_progress(const Transfer *transfer, guint64 position, guint64 size)
 {
     const MoveFile *file = transfer->file;
@@ -195,7 +181,7 @@ static gboolean send_piece(Transfer *transfer, int from, guint64 begin, guint64 
         begin += (guint64)got;
         transfer->bytes += (guint64)got;
         tell_progress(transfer, begin, size);
-        if (!keep_pace(transfer, error))
+        if (!wait_for_rate(transfer->file->job, &transfer->limit, (guint64)got, error))
             return FALSE;
     }
     return TRUE;

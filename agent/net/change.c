@@ -4,6 +4,7 @@
 #include "agent/task/start.h"
 #include "backend/base/error.h"
 #include "backend/base/proc.h"
+#include "backend/base/wait.h"
 #include "backend/net/apply.h"
 #include "backend/net/files.h"
 #include "backend/net/firewall.h"
@@ -115,7 +116,8 @@ static void wait_for_person(const TaskRequest *request, const Job *job, GError *
 {
     NetTrial trial;
     char doing[96];
-    while (job_continue(job, error)) {
+    for (gint64 pause = 0; wait_pause(job, pause, error);
+         pause = LOOK_EVERY * G_TIME_SPAN_MILLISECOND) {
         if (!net_trial_find(state_of(request), &trial)) {
             wire_error_set(error, WIRE_ERROR_STATE,
                            "another program has put the earlier files back");
@@ -131,7 +133,6 @@ static void wait_for_person(const TaskRequest *request, const Job *job, GError *
         g_snprintf(doing, sizeof doing,
                    "in force; undone in %" G_GINT64_FORMAT " s unless it is confirmed", left);
         job_progress(job, -1, doing);
-        g_usleep((gulong)LOOK_EVERY * 1000);
     }
 }
 

@@ -6,6 +6,7 @@
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/program.h"
+#include "backend/base/wait.h"
 #include "backend/wire/message.h"
 
 #include <fcntl.h>
@@ -60,14 +61,14 @@ static gpointer run_switch(gpointer data, GError **error)
     if (wanted->command &&
         !program_run((const char *const *)wanted->command, COMMAND_SECONDS, &said, error))
         return NULL;
-    gint64 end = g_get_monotonic_time() + (gint64)FOLLOW_SECONDS * G_USEC_PER_SEC;
-    for (;; g_usleep(LOOK_AGAIN)) {
+    Waiter waiter = wait_seconds(NULL, FOLLOW_SECONDS, LOOK_AGAIN);
+    for (;;) {
         g_auto(GStrv) lines = read_serving();
         if (!wanted->command || (lines != NULL) == wanted->on)
             return json_pack("{s:s,s:b,s:o,s:o}", "node", wanted->node, "on", lines != NULL,
                              "url", wire_string(lines ? lines[0] : NULL), "fingerprint",
                              wire_string(lines ? lines[1] : NULL));
-        if (g_get_monotonic_time() > end)
+        if (!wait_next(&waiter))
             return wire_fail_null(error, WIRE_ERROR_FAILED,
                                   wanted->on ? "gantry-api was started on %s, but does not "
                                                "serve: see journalctl -u gantry-api there"

@@ -12,6 +12,7 @@
 #include "agent/replication/send.h"
 #include "agent/task/start.h"
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/wire/message.h"
 
 #include <unistd.h>
@@ -190,19 +191,17 @@ gboolean replica_task_begin(const TaskKind *kind, const TaskRequest *request, co
 static gboolean send_to(ReplicaSite *site, const TaskRequest *request, const char *node,
                         json_t *runs, GError **error)
 {
-    gint64 began = g_get_monotonic_time(), deadline = began + BUSY_SECONDS * G_TIME_SPAN_SECOND;
+    gint64 began = g_get_monotonic_time();
+    Waiter waiter = wait_seconds(site->job, BUSY_SECONDS, BUSY_PAUSE_US);
     ReplicaRun run = {node, (guint)replica_document_copy(site->document, node).bandwidth};
-    GError *failure = NULL;
+    g_autoptr(GError) failure = NULL;
     while (!replica_send_run(site, guest_driver_of_id(request->object)->kind, request->native,
                              &run, &failure)) {
-        if (wire_error_code(failure) != WIRE_ERROR_BUSY || g_get_monotonic_time() > deadline) {
-            g_propagate_error(error, failure);
-            return FALSE;
-        }
+        if (wire_error_code(failure) != WIRE_ERROR_BUSY)
+            return wire_pass(error, &failure);
+        if (!wait_next(&waiter))
+            return wait_pass(&waiter, error, &failure);
         g_clear_error(&failure);
-        if (!job_continue(site->job, error))
-            return FALSE;
-        g_usleep(BUSY_PAUSE_US);
         began = g_get_monotonic_time();
     }
     json_array_append_new(

@@ -6,6 +6,7 @@
 
 #include "agent/replication/survey.h"
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/storage/block/blocks.h"
 #include "backend/storage/handle.h"
 #include "backend/storage/image/copy.h"
@@ -79,10 +80,11 @@ gboolean replica_settle(ReplicaSite *site, GError **error)
                          g_strerror(problem));
     }
     /* The qemu-nbd of a process that was killed holds its image a moment longer. */
-    int tries = APPLY_TRIES;
-    while (--tries && job_continue(site->job, NULL) && !apply(site, file, NULL))
-        g_usleep(APPLY_PAUSE_US);
-    gboolean good = job_continue(site->job, error) && (tries || apply(site, file, error));
+    Waiter waiter = wait_tries(site->job, APPLY_TRIES, APPLY_PAUSE_US);
+    g_autoptr(GError) failure = NULL;
+    while (!apply(site, file, &failure) && wait_next(&waiter))
+        g_clear_error(&failure);
+    gboolean good = !failure || wait_pass(&waiter, error, &failure);
     (void)close(file);
     record.journal = NULL;
     if (!good || !replica_site_write(site, &record, error))

@@ -1,6 +1,7 @@
 #include "agent/task/ask.h"
 
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/wire/message.h"
 
 #include <gio/gio.h>
@@ -47,7 +48,7 @@ static GSocketConnection *connect_agent(const char *path, GError **error)
 {
     g_autoptr(GSocketClient) client = g_socket_client_new();
     g_autoptr(GSocketAddress) address = g_unix_socket_address_new(path);
-    gint64 deadline = g_get_monotonic_time() + (gint64)AGENT_SECONDS * G_USEC_PER_SEC;
+    Waiter waiter = wait_seconds(NULL, AGENT_SECONDS, AGAIN_US);
     g_socket_client_set_timeout(client, ANSWER_SECONDS);
     for (;;) {
         g_autoptr(GError) failure = NULL;
@@ -55,10 +56,9 @@ static GSocketConnection *connect_agent(const char *path, GError **error)
             g_socket_client_connect(client, G_SOCKET_CONNECTABLE(address), NULL, &failure);
         if (made)
             return made;
-        if (g_get_monotonic_time() > deadline)
+        if (!wait_next(&waiter))
             return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE,
                                   "gantryd does not answer at %s: %s", path, failure->message);
-        g_usleep(AGAIN_US);
     }
 }
 

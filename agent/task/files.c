@@ -4,6 +4,7 @@
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/text.h"
+#include "backend/base/wait.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>
@@ -261,10 +262,9 @@ static gboolean kill_once(pid_t session, const char *id)
 
 void task_files_kill_session(pid_t session, const char *id)
 {
-    enum { PATIENCE_US = 2000000, PAUSE_US = 5000 };
-    gint64 end = g_get_monotonic_time() + PATIENCE_US;
-    while (kill_once(session, id) && g_get_monotonic_time() < end)
-        g_usleep(PAUSE_US);
+    Waiter waiter = wait_seconds(NULL, 2, 5 * G_TIME_SPAN_MILLISECOND);
+    while (kill_once(session, id) && wait_next(&waiter))
+        continue;
 }
 
 /* Removal. */

@@ -2,6 +2,7 @@
 
 #include "agent/migration/route.h"
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/updates/downtime.h"
 #include "backend/updates/health.h"
 #include "backend/wire/params/ha.h"
@@ -184,22 +185,18 @@ static char *find_problem(const UpdateTask *task, const json_t *baseline, gboole
 gboolean update_await_health(const UpdateTask *task, const json_t *baseline, gboolean whole,
                              gint64 seconds, GError **error)
 {
-    const gint64 end = g_get_monotonic_time() + seconds * G_USEC_PER_SEC;
+    Waiter waiter = wait_seconds(task->job, seconds, LOOK_US);
     g_autofree char *told = NULL;
-    while (job_continue(task->job, error)) {
+    do {
         g_autofree char *problem = find_problem(task, baseline, whole);
         if (!problem)
             return TRUE;
-        if (g_get_monotonic_time() > end)
-            return wire_fail(error, WIRE_ERROR_TIMEOUT, "not healthy after %d s: %s",
-                             (int)seconds, problem);
         if (g_strcmp0(problem, told) != 0) {
             job_log(task->job, "waiting: %s", problem);
             job_progress(task->job, -1, problem);
             g_free(told);
             told = g_steal_pointer(&problem);
         }
-        g_usleep(LOOK_US);
-    }
-    return FALSE;
+    } while (wait_next(&waiter));
+    return wait_fail(&waiter, error, "not healthy after %d s: %s", (int)seconds, told);
 }

@@ -3,6 +3,7 @@
 #include "agent/updates/steps.h"
 #include "backend/base/error.h"
 #include "backend/base/proc.h"
+#include "backend/base/wait.h"
 #include "backend/updates/apt.h"
 #include "backend/updates/downtime.h"
 #include "backend/updates/packages.h"
@@ -52,7 +53,7 @@ G_GNUC_PRINTF(2, 3) static void warn(Turn *turn, const char *format, ...)
 /* Waits for a store that can't be written: after a boot it has no majority at first. */
 static gboolean record(Turn *turn, const char *failure, GError **error)
 {
-    const gint64 end = g_get_monotonic_time() + turn->timeout * G_USEC_PER_SEC;
+    Waiter waiter = wait_seconds(turn->task.job, turn->timeout, LOOK_US);
     const NodeUpgradeRecordParams params = {turn->run, turn->entry, failure};
     for (;;) {
         g_autoptr(GError) refusal = NULL;
@@ -60,11 +61,10 @@ static gboolean record(Turn *turn, const char *failure, GError **error)
                                           node_upgrade_record_params_json(&params), &refusal);
         if (done)
             return TRUE;
-        if (g_strcmp0(wire_error_field(refusal), "run") == 0 || g_get_monotonic_time() > end)
+        if (g_strcmp0(wire_error_field(refusal), "run") == 0)
             return wire_pass(error, &refusal);
-        if (!job_continue(turn->task.job, error))
-            return FALSE;
-        g_usleep(LOOK_US);
+        if (!wait_next(&waiter))
+            return wait_pass(&waiter, error, &refusal);
     }
 }
 
@@ -78,18 +78,15 @@ static gboolean wants_reboot(const Turn *turn, gboolean needed)
  * outlasts the timeout is named by the task that comes next. */
 static gboolean await_apt(Turn *turn, GError **error)
 {
-    const gint64 end = g_get_monotonic_time() + turn->timeout * G_USEC_PER_SEC;
-    for (gboolean told = FALSE; job_continue(turn->task.job, error); told = TRUE) {
-        g_autoptr(GError) lock = NULL;
-        if (apt_check_unlocked(&lock) || g_get_monotonic_time() > end)
-            return TRUE;
-        if (!told) {
-            job_log(turn->task.job, "waiting: %s", lock->message);
-            job_progress(turn->task.job, -1, "waiting for another program's apt");
-        }
-        g_usleep(LOOK_US);
+    Waiter waiter = wait_seconds(turn->task.job, turn->timeout, LOOK_US);
+    g_autoptr(GError) lock = NULL;
+    if (!apt_check_unlocked(&lock)) {
+        job_log(turn->task.job, "waiting: %s", lock->message);
+        job_progress(turn->task.job, -1, "waiting for another program's apt");
+        while (wait_next(&waiter) && !apt_check_unlocked(NULL))
+            continue;
     }
-    return FALSE;
+    return job_continue(turn->task.job, error);
 }
 
 static json_t *run_apt(Turn *turn, gboolean plan, GError **error)
@@ -174,16 +171,15 @@ static gboolean upgrade(Turn *turn, GError **error)
 /* A backup that has begun is worth the wait. What still runs then, node.reboot refuses. */
 static gboolean await_other_tasks(Turn *turn, GError **error)
 {
-    const gint64 end = g_get_monotonic_time() + turn->timeout * G_USEC_PER_SEC;
-    while (job_continue(turn->task.job, error)) {
+    Waiter waiter = wait_seconds(turn->task.job, turn->timeout, LOOK_US);
+    do {
         g_autoptr(json_t) all = update_list(&turn->task, "task.list", "tasks", NULL);
         g_autoptr(json_t) running = downtime_tasks(all, NULL);
-        if ((all && json_array_size(running) == 0) || g_get_monotonic_time() > end)
-            return TRUE;
+        if (all && json_array_size(running) == 0)
+            break;
         job_progress(turn->task.job, -1, "waiting for the node's other tasks");
-        g_usleep(LOOK_US);
-    }
-    return FALSE;
+    } while (wait_next(&waiter));
+    return job_continue(turn->task.job, error);
 }
 
 static gboolean prepare_reboot(Turn *turn, GError **error)

@@ -5,6 +5,7 @@
 #include "backend/base/io.h"
 #include "backend/base/lock.h"
 #include "backend/base/program.h"
+#include "backend/base/wait.h"
 #include "backend/vnet/apply.h"
 #include "backend/wire/message.h"
 #include "conf/agent.h"
@@ -139,16 +140,14 @@ static gboolean waits_for_parent(const GString *text, const json_t *outcome)
 /* The plan is read under the lock: the agent may be applying a newer one. */
 static json_t *apply_file(const char *path, GError **error)
 {
-    gint64 end = g_get_monotonic_time() + (gint64)PARENT_SECONDS * G_USEC_PER_SEC;
+    Waiter waiter = wait_seconds(NULL, PARENT_SECONDS, G_USEC_PER_SEC);
     if (!take_lock(error))
         return NULL;
     g_autoptr(GString) text = io_read_file(AT_FDCWD, path, PLAN_MAX);
     json_t *outcome;
     while ((outcome = apply_text(text, NULL, error)) && waits_for_parent(text, outcome) &&
-           g_get_monotonic_time() < end) {
+           wait_next(&waiter))
         json_decref(outcome);
-        g_usleep(G_USEC_PER_SEC);
-    }
     return outcome;
 }
 

@@ -1,6 +1,7 @@
 #include "backend/backup/copy.h"
 
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 
 /* In "unprotected" of a backup that was encrypted on the way: the signature that its original
  * would have. It proves which chunk of the one is which of the other. */
@@ -8,18 +9,18 @@
 /* There too, in every copy. */
 #define COPY "gantry-copy"
 
-enum { THREADS = 4, PAUSE_US = 100000 };
+enum { THREADS = 4 };
 
 typedef struct {
     const BackupCopy *copy;
     BackupReader *reader;
     BackupWriter writer; /* its session has a key if the backup is encrypted on the way */
-    gint64 began;        /* monotonic */
-    BackupIndex *index;  /* that is being copied; its digests become the target's */
-    gint next;           /* atomic: the place in it that a thread takes next */
-    GMutex mutex;        /* over all below */
-    GHashTable *copied;  /* the target's ChunkDigest by the source's */
-    double done;         /* bytes of data */
+    JobLimit limit;
+    BackupIndex *index; /* that is being copied; its digests become the target's */
+    gint next;          /* atomic: the place in it that a thread takes next */
+    GMutex mutex;       /* over all below */
+    GHashTable *copied; /* the target's ChunkDigest by the source's */
+    double done;        /* bytes of data */
     BackupCopyStats stats;
     GError *failure;
 } Copying;
@@ -103,7 +104,8 @@ static gboolean send_chunk(Copying *copying, ChunkDigest *digest, size_t length,
         return FALSE;
     if (data)
         backup_key_digest(session->key, data, length, &chunk.digest);
-    if (!session->store->ops->put_chunk(session, &chunk, &put, error))
+    if (!session->store->ops->put_chunk(session, &chunk, &put, error) ||
+        !wait_for_rate(copying->copy->job, &copying->limit, put.stored, error))
         return FALSE;
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&copying->mutex);
     chunk_table_add(copying->copied, digest, &chunk.digest, sizeof chunk.digest);
@@ -113,7 +115,6 @@ static gboolean send_chunk(Copying *copying, ChunkDigest *digest, size_t length,
     return TRUE;
 }
 
-/* Tells of progress, and waits for as long as the limit asks. */
 static gboolean go_on(Copying *copying, size_t length, GError **error)
 {
     const BackupCopy *copy = copying->copy;
@@ -121,12 +122,8 @@ static gboolean go_on(Copying *copying, size_t length, GError **error)
     copying->done += (double)length;
     double share =
         copying->done / (double)MAX(backup_file_size(copying->reader->manifest, NULL), 1);
-    double seconds = copy->limit ? (double)copying->stats.bytes / (double)copy->limit : 0;
     job_progress(copy->job, copy->start + (copy->end - copy->start) * share, copy->name);
     g_mutex_unlock(&copying->mutex);
-    while (g_get_monotonic_time() < copying->began + (gint64)(seconds * G_USEC_PER_SEC) &&
-           job_continue(copy->job, NULL))
-        g_usleep(PAUSE_US);
     return job_continue(copy->job, error);
 }
 
@@ -225,8 +222,7 @@ gboolean backup_copy(const BackupCopy *copy, BackupCopyStats *stats, GError **er
     session->key = backup_is_encrypted(reader->manifest) ? NULL : copy->to->key;
     g_autoptr(json_t) files = json_array();
     g_autoptr(GHashTable) copied = chunk_table_new();
-    Copying copying = {
-        copy, reader, {session, files}, g_get_monotonic_time(), .copied = copied};
+    Copying copying = {copy, reader, {session, files}, {.rate = copy->limit}, .copied = copied};
     g_mutex_init(&copying.mutex);
     gboolean good = copy_files(&copying, error);
     g_mutex_clear(&copying.mutex);

@@ -1,6 +1,7 @@
 #include "backend/base/job.h"
 
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 
 void job_progress(const Job *job, double percent, const char *doing)
 {
@@ -48,16 +49,6 @@ Job job_limited(const Job *job, guint64 rate, JobLimit *limit)
 
 void job_pace(const Job *job, guint64 bytes)
 {
-    static GMutex mutex;
-    const gint64 slice = G_USEC_PER_SEC / 5;
-    if (!job || !job->limit)
-        return;
-    JobLimit *limit = job->limit;
-    g_mutex_lock(&mutex);
-    /* A pause earns no more than one slice of credit. */
-    const gint64 due = limit->due = MAX(limit->due, g_get_monotonic_time() - slice) +
-                                    (gint64)(bytes * G_USEC_PER_SEC / limit->rate);
-    g_mutex_unlock(&mutex);
-    for (gint64 left; (left = due - g_get_monotonic_time()) > 0 && job_continue(job, NULL);)
-        g_usleep((gulong)MIN(left, slice));
+    if (job && job->limit)
+        (void)wait_for_rate(job, job->limit, bytes, NULL);
 }

@@ -10,4 +10,5 @@ base_lib = static_library('base',
   'program.c',
   'pump.c',
   'text.c',
+  'wait.c',
   include_directories: root_inc, dependencies: [glib, jansson], pic: true)

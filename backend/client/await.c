@@ -1,6 +1,7 @@
 #include "backend/client/await.h"
 
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/task.h"
 
@@ -64,7 +65,7 @@ gboolean task_await(TaskWatch *watch, guint seconds, const Job *job, GError **er
 {
     const TaskWaitParams params = {.task = watch->id, .timeout = WAIT_SECONDS};
     gint64 deadline = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC;
-    while (job_continue(job, error)) {
+    for (gint64 pause = 0; wait_pause(job, pause, error);) {
         GError *failure = NULL;
         json_t *task =
             watch->call(watch, "task.wait", task_wait_params_json(&params), &failure);
@@ -79,8 +80,7 @@ gboolean task_await(TaskWatch *watch, guint seconds, const Job *job, GError **er
                              "task %s did not end within %u seconds: %s", watch->id, seconds,
                              watch->silent_since ? "its node does not answer"
                                                  : "it still runs");
-        if (watch->silent_since)
-            g_usleep((gulong)WAIT_SECONDS * G_USEC_PER_SEC);
+        pause = watch->silent_since ? WAIT_SECONDS * G_TIME_SPAN_SECOND : 0;
     }
     if (watch->owned)
         task_cancel(watch);

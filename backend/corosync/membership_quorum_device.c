@@ -1,5 +1,6 @@
 /* Removes a stale quorum device registration. */
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/corosync/membership_private.h"
 
 /* The name under which corosync-qdevice registers. */
@@ -9,12 +10,11 @@ enum { TRIES = 50, AGAIN = 100000 /* microseconds */ };
 
 static cs_error_t unregister(votequorum_handle_t handle)
 {
-    cs_error_t code = CS_ERR_TRY_AGAIN;
-    for (int i = 0; i < TRIES && code == CS_ERR_TRY_AGAIN; i++) {
+    Waiter waiter = wait_tries(NULL, TRIES, AGAIN);
+    cs_error_t code;
+    do
         code = votequorum_qdevice_unregister(handle, DEVICE_NAME);
-        if (code == CS_ERR_TRY_AGAIN)
-            g_usleep(AGAIN);
-    }
+    while (code == CS_ERR_TRY_AGAIN && wait_next(&waiter));
     return code;
 }
 

@@ -4,6 +4,7 @@
 #include "backend/base/error.h"
 #include "backend/base/mounts.h"
 #include "backend/base/program.h"
+#include "backend/base/wait.h"
 #include "backend/disk/claim.h"
 #include "backend/disk/fstab.h"
 #include "backend/disk/pools.h"
@@ -107,14 +108,13 @@ static gboolean dir_make(const DiskLayout *layout, const Job *job, GError **erro
 /* What has just been made may be busy for a moment: udev and the agent look at it. */
 static gboolean run_until_free(const char *const *argv, GError **error)
 {
-    enum { TRIES = 10 };
-    for (int tries = 1;; tries++) {
+    Waiter waiter = wait_tries(NULL, 10, G_USEC_PER_SEC);
+    for (;;) {
         g_autoptr(GError) failure = NULL;
         if (program_run(argv, QUICK_SECONDS, NULL, &failure))
             return TRUE;
-        if (tries == TRIES || wire_error_code(failure) != WIRE_ERROR_FAILED)
+        if (wire_error_code(failure) != WIRE_ERROR_FAILED || !wait_next(&waiter))
             return wire_pass(error, &failure);
-        g_usleep(G_USEC_PER_SEC);
     }
 }
 

@@ -4,6 +4,7 @@
 #include "backend/base/io.h"
 #include "backend/base/lock.h"
 #include "backend/base/program.h"
+#include "backend/base/wait.h"
 #include "backend/guest/migration/migration.h"
 #include "backend/guest/migration/mover.h"
 #include "backend/guest/spec/spec.h"
@@ -192,12 +193,10 @@ static Mark mark_open(const char *native)
 static gboolean mark_lock(const Mark *mark, int seconds)
 {
     struct stat status;
-    gint64 end = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC;
-    while (mark->file >= 0 && !lock_descriptor(mark->file, LOCK_EX | LOCK_NB)) {
-        if (g_get_monotonic_time() > end)
+    Waiter waiter = wait_seconds(NULL, seconds, SLICE_MS * G_TIME_SPAN_MILLISECOND);
+    while (mark->file >= 0 && !lock_descriptor(mark->file, LOCK_EX | LOCK_NB))
+        if (!wait_next(&waiter))
             return FALSE;
-        g_usleep((gulong)SLICE_MS * 1000);
-    }
     return mark->file >= 0 && fstat(mark->file, &status) == 0 && status.st_nlink > 0;
 }
 

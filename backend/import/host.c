@@ -1,6 +1,7 @@
 #include "backend/import/host.h"
 
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 
 enum {
     LOOK = 1,       /* s between looks at a guest that shuts down */
@@ -40,12 +41,6 @@ gboolean host_write_zeros(DiskWriter *image, guint64 offset, guint64 length, GEr
         if (!disk_writer_write(image, offset + done, zeros, MIN(length - done, ZEROS), error))
             return FALSE;
     return TRUE;
-}
-
-static gboolean pause_for(const Job *job, guint seconds, GError **error)
-{
-    g_usleep((gulong)seconds * G_USEC_PER_SEC);
-    return job_continue(job, error);
 }
 
 /* *told: the host has got it, though *failure may say that the guest does not listen. A client
@@ -91,7 +86,7 @@ static gboolean shut_down(const HostGuest *guest, GuestSource *source, const Job
                              "it has not shut down within %d minutes%s%s",
                              HOST_SHUTDOWN_PATIENCE / 60, failure ? ": " : "",
                              failure ? failure->message : "");
-        if (!pause_for(job, LOOK, error))
+        if (!wait_pause(job, LOOK * G_TIME_SPAN_SECOND, error))
             return FALSE;
     }
 }
@@ -129,7 +124,7 @@ static gboolean copy_rest(const HostGuest *guest, GuestSource *source,
         if (--tries == 0 || wire_error_code(failure) != WIRE_ERROR_FAILED)
             return wire_pass(error, &failure);
         job_log(read->job, "%s; trying again", failure->message);
-        if (!pause_for(read->job, LAST_PAUSE, error))
+        if (!wait_pause(read->job, LAST_PAUSE * G_TIME_SPAN_SECOND, error))
             return FALSE;
     }
 }

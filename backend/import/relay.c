@@ -4,6 +4,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/wait.h"
 #include "backend/import/relay_origin.h"
 #include "backend/wire/relay.h"
 
@@ -172,14 +173,10 @@ static gboolean fail_cut(GError **error)
 
 static gboolean connect_stream(ImportRelay *relay, GError **error)
 {
-    for (int waited = 0; relay->stream < 0 && !(relay->id && take_offer(relay));
-         waited += SLICE) {
-        if (!relay->id || waited >= RELAY_PULSE * 1000)
-            return fail_cut(error);
-        if (!job_continue(relay->job, error))
-            return FALSE;
-        g_usleep((gulong)SLICE * 1000);
-    }
+    Waiter waiter = wait_seconds(relay->job, RELAY_PULSE, SLICE * G_TIME_SPAN_MILLISECOND);
+    while (relay->stream < 0 && !(relay->id && take_offer(relay)))
+        if (!relay->id || !wait_next(&waiter))
+            return job_continue(relay->job, error) && fail_cut(error);
     return TRUE;
 }
 
@@ -398,9 +395,7 @@ gboolean import_relay_again(ImportRelay *relay, GError **failure)
     job_progress(relay->job, -1,
                  relay->stream < 0 ? "waiting for the client: run the same command again"
                                    : "waiting for the source host");
-    for (int waited = 0; relay->stream >= 0 && waited < PAUSE * 1000; waited += SLICE)
-        g_usleep((gulong)SLICE * 1000);
-    return job_continue(relay->job, failure);
+    return wait_pause(relay->job, relay->stream >= 0 ? PAUSE * G_TIME_SPAN_SECOND : 0, failure);
 }
 
 static gboolean ask_once(ImportRelay *relay, const char *const *words, GString *answer,

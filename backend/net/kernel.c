@@ -2,6 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/program.h"
+#include "backend/base/wait.h"
 #include "backend/net/address.h"
 #include "backend/wire/message.h"
 
@@ -247,7 +248,7 @@ void net_mismatch_pending(NetMismatches *list, const char *format, ...)
 gboolean net_kernel_converge(NetCompare compare, gconstpointer goal, const Job *job,
                              GError **error)
 {
-    gint64 end = g_get_monotonic_time() + (gint64)NET_PENDING_SECONDS * G_USEC_PER_SEC;
+    Waiter waiter = wait_seconds(NULL, NET_PENDING_SECONDS, POLL_MS * G_TIME_SPAN_MILLISECOND);
     for (int rounds = 0;;) {
         g_autoptr(json_t) state = net_kernel_read(error);
         g_autoptr(GString) text = g_string_new(NULL);
@@ -262,9 +263,7 @@ gboolean net_kernel_converge(NetCompare compare, gconstpointer goal, const Job *
         if (repairs->len && rounds++ < REPAIR_ROUNDS) {
             for (guint i = 0; i < repairs->len; i++)
                 (void)net_kernel_run(g_strdupv(repairs->pdata[i]), job);
-        } else if (list.pending && g_get_monotonic_time() < end) {
-            g_usleep((gulong)POLL_MS * 1000);
-        } else {
+        } else if (!list.pending || !wait_next(&waiter)) {
             return wire_fail(error, WIRE_ERROR_FAILED, "%s", text->str);
         }
     }

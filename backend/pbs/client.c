@@ -1,6 +1,7 @@
 #include "backend/pbs/client.h"
 
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -194,18 +195,18 @@ static GBytes *ask(PbsClient *client, PbsRequest request, const char *protocol, 
                                    : g_strdup(client->authorization);
     request.host = client->server;
     request.seconds = client->seconds;
-    for (int tries = 1;; tries++) {
+    Waiter waiter = wait_tries(NULL, LOCK_TRIES, LOCK_PAUSE_US);
+    for (;;) {
         g_auto(PbsAnswer) answer = {0};
         g_autoptr(GError) failure = NULL;
         if (exchange(client, &request, headers, job, &answer, &failure) &&
             check_status(&answer, protocol ? 101 : 200, &failure))
             return take_body(&answer);
-        if (wire_error_code(failure) != WIRE_ERROR_BUSY || tries == LOCK_TRIES) {
+        if (wire_error_code(failure) != WIRE_ERROR_BUSY || !wait_next(&waiter)) {
             g_propagate_error(error, g_steal_pointer(&failure));
             name_server(client, error);
             return NULL;
         }
-        g_usleep(LOCK_PAUSE_US);
     }
 }
 

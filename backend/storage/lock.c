@@ -2,6 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/lock.h"
+#include "backend/base/wait.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>
@@ -53,7 +54,7 @@ static gboolean try_once(StorageLock *lock, gboolean cluster, GError **error)
 StorageLock *storage_lock_take(const char *name, gboolean cluster, GError **error)
 {
     g_autofree char *path = g_build_filename(DIRECTORY, name, NULL);
-    gint64 end = g_get_monotonic_time() + (gint64)WAIT_SECONDS * G_USEC_PER_SEC;
+    Waiter waiter = wait_seconds(NULL, WAIT_SECONDS, 0);
     (void)mkdir(DIRECTORY, 0700);
     int file = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
     if (file < 0)
@@ -65,11 +66,11 @@ StorageLock *storage_lock_take(const char *name, gboolean cluster, GError **erro
         g_autoptr(GError) failure = NULL;
         if (try_once(lock, cluster, &failure))
             return g_steal_pointer(&lock);
-        if (wire_error_code(failure) != WIRE_ERROR_BUSY || g_get_monotonic_time() > end)
+        /* At random, so that no node always asks just after another. */
+        waiter.interval = g_random_int_range(pause, 2 * pause) * G_TIME_SPAN_MILLISECOND;
+        if (wire_error_code(failure) != WIRE_ERROR_BUSY || !wait_next(&waiter))
             return wire_fail_null(error, wire_error_code(failure),
                                   "the lock %s can't be taken: %s", name, failure->message);
-        /* At random, so that no node always asks just after another. */
-        g_usleep((gulong)g_random_int_range(pause, 2 * pause) * 1000);
     }
 }
 

@@ -2,6 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/program.h"
+#include "backend/base/wait.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -25,7 +26,7 @@ StorageStream storage_stream_open(StorageChannel *channel)
 {
     return (StorageStream){.channel = channel,
                            .frame = g_malloc(STORAGE_FRAME_MAX),
-                           .began = g_get_monotonic_time()};
+                           .limit = {.rate = channel->limit}};
 }
 
 void storage_stream_clear(StorageStream *stream)
@@ -92,18 +93,6 @@ static Head head_of(StorageStream *stream, const void *bytes, size_t length)
     return head;
 }
 
-static gboolean keep_pace(const StorageStream *stream, GError **error)
-{
-    guint64 limit = stream->channel->limit;
-    gint64 due = limit ? (gint64)((double)stream->bytes / (double)limit * G_USEC_PER_SEC) : 0;
-    for (gint64 early; (early = stream->began + due - g_get_monotonic_time()) > 0;) {
-        if (!job_continue(stream->channel->job, error))
-            return FALSE;
-        g_usleep((gulong)MIN(early, (gint64)SLICE_MS * 1000));
-    }
-    return TRUE;
-}
-
 gboolean storage_stream_put(StorageStream *stream, const void *bytes, size_t length,
                             GError **error)
 {
@@ -111,7 +100,7 @@ gboolean storage_stream_put(StorageStream *stream, const void *bytes, size_t len
     Head head = head_of(stream, length ? bytes : "", length);
     return move_bytes(stream, descriptor, POLLOUT, (guint8 *)&head, sizeof head, error) &&
            move_bytes(stream, descriptor, POLLOUT, (guint8 *)(gintptr)bytes, length, error) &&
-           keep_pace(stream, error);
+           wait_for_rate(stream->channel->job, &stream->limit, length, error);
 }
 
 gboolean storage_stream_get(StorageStream *stream, size_t *length, GError **error)
@@ -126,8 +115,9 @@ gboolean storage_stream_get(StorageStream *stream, size_t *length, GError **erro
     if (!move_bytes(stream, descriptor, POLLIN, stream->frame, *length, error))
         return FALSE;
     Head found = head_of(stream, stream->frame, *length);
-    return found.sum == sent.sum ? keep_pace(stream, error)
-                                 : storage_stream_refuse(stream, error);
+    return found.sum == sent.sum
+               ? wait_for_rate(stream->channel->job, &stream->limit, *length, error)
+               : storage_stream_refuse(stream, error);
 }
 
 /* ---- JSON ---- */

@@ -17,7 +17,7 @@ struct StorageStream {
     guint8 *frame; /* STORAGE_FRAME_MAX bytes: what get() has read; a writer may use it too */
     guint64 number, bytes;
     guint64 expected; /* bytes that will go through in all; 0: not known */
-    gint64 began;
+    JobLimit limit;
 };
 
 StorageStream storage_stream_open(StorageChannel *channel);

@@ -2,6 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/program.h"
+#include "backend/base/wait.h"
 #include "backend/storage/handle.h"
 #include "backend/storage/image/copy.h"
 
@@ -68,13 +69,12 @@ char *storage_tool_part(const char *volume)
 
 gboolean storage_tool_await_device(const char *device, GError **error)
 {
-    for (int i = 0; i < DEVICE_LOOKS; i++) {
-        if (access(device, W_OK) == 0)
-            return TRUE;
-        g_usleep(DEVICE_PAUSE);
-    }
-    return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
-                     "the device %s does not come: is udev running?", device);
+    Waiter waiter = wait_tries(NULL, DEVICE_LOOKS, DEVICE_PAUSE);
+    while (access(device, W_OK) != 0)
+        if (!wait_next(&waiter))
+            return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                             "the device %s does not come: is udev running?", device);
+    return TRUE;
 }
 
 static gboolean fill(const StorageHandle *part, const StorageAddress *from,

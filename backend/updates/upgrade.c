@@ -1,6 +1,7 @@
 #include "backend/updates/upgrade.h"
 
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/updates/apt.h"
 #include "backend/updates/packages.h"
 #include "backend/updates/reboot.h"
@@ -268,9 +269,8 @@ gboolean upgrade_finish(const char *node, const Job *job, char **outcome, GError
     apt_report_init(&report);
     while (!apt_check_unlocked(NULL)) {
         job_progress(job, -1, "waiting for apt, which goes on");
-        if (!job_continue(job, error))
+        if (!wait_pause(job, LOOK_US, error))
             return FALSE;
-        g_usleep(LOOK_US);
     }
     g_autoptr(json_t) installed = packages_installed(error);
     if (!installed)

@@ -52,6 +52,15 @@ def crowded_folders() -> list[str]:
 TEXT_TEST = r"\b(str(case)?str|strn?cmp|sscanf|g_strrstr|g_strcmp0|g_str_(equal|has_\w+)|g_(regex|pattern)_match\w*)"
 ARGUMENTS = r"""(?:[^;()"]|"(?:\\.|[^"\\])*"|\((?:[^;()]|\([^;()]*\))*\))*"""
 
+# These sleep once for a set time, or poll something that can neither time out nor be cancelled.
+PLAIN_SLEEPS = """
+    agent/backup/dump.c agent/core/launch.c agent/firewall/child.c agent/ha/keeper/flush.c
+    agent/proxmox/routes/guest/lock.c agent/proxmox/tools/dump.c agent/replication/lock.c agent/run.c
+    agent/service/services.c backend/backup/pxar/write.c backend/corosync/membership_thread.c
+    backend/formats/foreign_qemu.c backend/storage/drivers/rbd.c backend/storage/image/server.c
+    backend/storage/lock.c backend/updates/apt.c backend/vnet/apply.c tui/command/guest/rfb.c tui/screen/stop.c
+""".split()
+
 RULES = [
     Rule("the agent's core, requests and tasks know no noun",
          r'#include "(?!agent/(agent\.h|(local|core|store|rpc|task)/)|backend/(base|wire|client|store)/|conf/|config\.h'
@@ -71,6 +80,8 @@ RULES = [
     Rule("the boot ID is read by proc_boot_id()", r'[/"]boot_id"', ("agent/", "backend/"), but=("backend/base/proc.c",)),
     Rule("the mount table is read by mounts_read()", r'"/proc/[\w-]+/mount(s|info)"', but=("backend/base/mounts.c",)),
     Rule("whole files are locked with backend/base/lock.h", r"\bflock\(", but=("backend/base/lock.c",)),
+    Rule("poll and retry with backend/base/wait.h", r"\b(g_usleep|usleep|nanosleep|sleep)\(",
+         but=("backend/base/wait.c", *PLAIN_SLEEPS)),
     Rule("a task is waited for with backend/client/await.h",
          r'"task\.wait"(?!, (serve|"params"))|(strcmp|g_strcmp0|g_str_equal)\([^;]*?"queued"\)',
          ("agent/", "backend/"), but=("backend/client/await.c", "backend/wire/")),  # "params": a step of a sequence

@@ -3,6 +3,7 @@ unit_tests = [
   ['conf/conf', [conf]],
   ['conf/conf_console', [conf]],
   ['base/io', [wire]],
+  ['base/wait', [wire]],
   ['ha/placement', [placement]],
   ['wire/wire', [wire]],
 ]

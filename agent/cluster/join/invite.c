@@ -7,6 +7,7 @@
 #include "agent/rpc/handlers.h"
 #include "agent/task/ask.h"
 #include "agent/task/board.h"
+#include "backend/base/wait.h"
 #include "backend/peer/book.h"
 #include "backend/peer/invitation.h"
 #include "backend/peer/ring.h"
@@ -118,8 +119,7 @@ static gboolean await_member(const Invitation *self, InvitationChannel *channel,
 {
     g_auto(TaskWatch) watch = task_watch(self->request, task);
     g_autoptr(GError) failure = NULL;
-    for (gboolean listening = TRUE, stopped = FALSE; !stopped;
-         g_usleep((gulong)LOOK_EVERY * 1000)) {
+    for (gboolean listening = TRUE, stopped = FALSE; !stopped;) {
         TaskState state = task_poll(&watch, error);
         if (state != TASK_QUEUED && state != TASK_RUNNING)
             return state == TASK_DONE;
@@ -129,7 +129,7 @@ static gboolean await_member(const Invitation *self, InvitationChannel *channel,
         }
         if (!stopped) {
             g_clear_error(&failure);
-            stopped = !job_continue(self->job, &failure);
+            stopped = !wait_pause(self->job, LOOK_EVERY * G_TIME_SPAN_MILLISECOND, &failure);
         }
     }
     task_cancel(&watch);

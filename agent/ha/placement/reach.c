@@ -3,9 +3,10 @@
 #include "agent/cluster/cluster.h"
 #include "agent/ha/manager/private.h"
 #include "agent/peer/session.h"
+#include "backend/base/wait.h"
 #include "backend/wire/params/recovery.h"
 
-enum { DEFINITION_PATIENCE = 15000, ASK_EVERY = 200 }; /* ms */
+enum { DEFINITION_SECONDS = 15, POLL_US = 200000 };
 
 typedef struct {
     HaManager *manager;
@@ -59,14 +60,13 @@ static gpointer run(gpointer data, GError **error)
     const Visit *visit = data;
     g_autoptr(PeerBook) book = peer_book_read(error);
     g_auto(PeerSession) session = {.to = {book, visit->own, visit->node, visit->port, "ha"}};
-    gint64 until = g_get_monotonic_time() + DEFINITION_PATIENCE * G_TIME_SPAN_MILLISECOND;
+    Waiter waiter = wait_seconds(NULL, DEFINITION_SECONDS, POLL_US);
     for (;;) {
         json_t *answer = book ? call_all(&session, visit->calls, error) : NULL;
         if (json_object_size(answer) == 0 || !visit->awaited ||
-            ha_reach_find(answer, visit->awaited) || g_get_monotonic_time() > until)
+            ha_reach_find(answer, visit->awaited) || !wait_next(&waiter))
             return answer;
         json_decref(answer);
-        g_usleep(ASK_EVERY * G_TIME_SPAN_MILLISECOND);
     }
 }
 

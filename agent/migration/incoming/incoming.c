@@ -8,6 +8,7 @@
 #include "agent/migration/tree.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/wait.h"
 #include "backend/guest/hookscript.h"
 #include "backend/guest/migration/activate.h"
 #include "backend/storage/image/copy.h"
@@ -479,13 +480,12 @@ static gboolean ask_source(Incoming *incoming, SourceAnswer *source, GError **er
                     offer->name, failure ? failure->message : "its task is still at work");
         told = TRUE;
         job_progress(incoming->job, -1, "waiting for the other node to say where it is");
-        if (!job_continue(incoming->job, error)) {
+        if (!wait_pause(incoming->job, ASK_AGAIN_US, error)) {
             g_prefix_error(error,
                            "%s waits here, stopped, until %s says whether it has it still; ",
                            offer->name, offer->from);
             return FALSE;
         }
-        g_usleep(ASK_AGAIN_US);
     }
 }
 
@@ -495,9 +495,8 @@ static gboolean shut_door(Incoming *incoming, GError **error)
 {
     while (!move_place_shut(incoming->offer->id)) {
         job_progress(incoming->job, -1, "waiting for libvirt to end what was coming in");
-        if (!job_continue(incoming->job, error))
+        if (!wait_pause(incoming->job, SHUT_US, error))
             return FALSE;
-        g_usleep(SHUT_US);
     }
     return TRUE;
 }
@@ -511,7 +510,8 @@ static gboolean look_here(Incoming *incoming, gboolean *here, GError **error)
     /* The other node named the guest's directory: only one that this task made may be touched.
      */
     gboolean foreign = driver->mover->make && !incoming->journal.directory;
-    for (int waited = 0; waited < SETTLE_SECONDS * 1000000; waited += SETTLE_US) {
+    Waiter waiter = wait_tries(NULL, SETTLE_SECONDS * G_USEC_PER_SEC / SETTLE_US, SETTLE_US);
+    do {
         g_clear_error(&failure);
         if ((foreign ||
              driver->settle(incoming->settings, incoming->offer->native, &failure)) &&
@@ -520,10 +520,8 @@ static gboolean look_here(Incoming *incoming, gboolean *here, GError **error)
             *here = found.defined;
             return TRUE;
         }
-        g_usleep(SETTLE_US);
-    }
-    g_propagate_error(error, g_steal_pointer(&failure));
-    return FALSE;
+    } while (wait_next(&waiter));
+    return wire_pass(error, &failure);
 }
 
 /* libvirt ends by itself what was coming in when the connection breaks. Whichever of the two
@@ -531,7 +529,7 @@ static gboolean look_here(Incoming *incoming, gboolean *here, GError **error)
  * counts, so it is tried until that is nothing. */
 static gboolean remove_all(Incoming *incoming, GError **error)
 {
-    gint64 deadline = g_get_monotonic_time() + (gint64)SETTLE_SECONDS * G_USEC_PER_SEC;
+    Waiter waiter = wait_seconds(NULL, SETTLE_SECONDS, SETTLE_US);
     for (gboolean told = FALSE;; told = TRUE) {
         g_autoptr(GError) failure = NULL;
         if (remove_guest(incoming, &failure) && incoming_release(incoming, &failure))
@@ -539,11 +537,8 @@ static gboolean remove_all(Incoming *incoming, GError **error)
         if (!told)
             job_log(incoming->job, "not all of it could be removed yet: %s",
                     failure ? failure->message : "it is not said why");
-        if (g_get_monotonic_time() > deadline) {
-            g_propagate_error(error, g_steal_pointer(&failure));
-            return FALSE;
-        }
-        g_usleep(SETTLE_US);
+        if (!wait_next(&waiter))
+            return wire_pass(error, &failure);
     }
 }
 

@@ -6,6 +6,7 @@
 #include "agent/migration/place.h"
 #include "agent/migration/withdrawn.h"
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/guest/migration/activate.h"
 #include "backend/storage/handle.h"
 #include "backend/wire/params/migration.h"
@@ -109,7 +110,7 @@ static gboolean look(const Outgoing *outgoing, GuestPresence *here, GError **err
  * is given up. */
 static gboolean look_here(const Outgoing *outgoing, GuestPresence *found, GError **error)
 {
-    gint64 deadline = g_get_monotonic_time() + (gint64)LIBVIRT_SECONDS * G_USEC_PER_SEC;
+    Waiter waiter = wait_seconds(outgoing->job, LIBVIRT_SECONDS, AGAIN_US);
     for (;;) {
         g_autoptr(GError) failure = NULL;
         gboolean told = look(outgoing, found, &failure);
@@ -117,14 +118,11 @@ static gboolean look_here(const Outgoing *outgoing, GuestPresence *found, GError
             return TRUE;
         if (told && outgoing->mode == MIGRATION_LIVE)
             outgoing->driver->mover->abort(outgoing->settings, outgoing->request->native);
-        if (!job_continue(outgoing->job, error))
-            return FALSE;
-        if (g_get_monotonic_time() > deadline)
-            return wire_fail(error, WIRE_ERROR_TIMEOUT,
-                             "it is not known whether %s is here: %s", outgoing->request->name,
-                             failure ? failure->message : "libvirt still works on it");
         job_progress(outgoing->job, -1, "waiting for libvirt");
-        g_usleep(AGAIN_US);
+        if (!wait_next(&waiter))
+            return wait_fail(&waiter, error, "it is not known whether %s is here: %s",
+                             outgoing->request->name,
+                             failure ? failure->message : "libvirt still works on it");
     }
 }
 
@@ -370,12 +368,12 @@ static gboolean migrate(Outgoing *outgoing, GError **error)
  * acts on the guest right after this task would be refused. */
 static void await_target(const Outgoing *outgoing)
 {
-    gint64 deadline = g_get_monotonic_time() + (gint64)ENDING_SECONDS * G_USEC_PER_SEC;
+    Waiter waiter = wait_seconds(NULL, ENDING_SECONDS, ENDING_US);
     MigrationOutcome there;
     while (move_route_outcome(&outgoing->route, outgoing->driver->kind,
                               outgoing->request->native, NULL, &there, NULL) &&
-           there.busy && g_get_monotonic_time() < deadline)
-        g_usleep(ENDING_US);
+           there.busy && wait_next(&waiter))
+        continue;
 }
 
 gboolean outgoing_run(const TaskRequest *request, const Job *job, json_t **result,
@@ -416,7 +414,7 @@ static gboolean is_there(const Outgoing *outgoing, GError **error)
 static gboolean push_through(const Outgoing *outgoing, gboolean *refused, GError **error)
 {
     const MoveRoute *route = &outgoing->route;
-    gint64 deadline = g_get_monotonic_time() + (gint64)TARGET_SECONDS * G_USEC_PER_SEC;
+    Waiter waiter = wait_seconds(outgoing->job, TARGET_SECONDS, AGAIN_US);
     for (;;) {
         g_autoptr(GError) failure = NULL;
         if (is_there(outgoing, &failure))
@@ -431,16 +429,14 @@ static gboolean push_through(const Outgoing *outgoing, gboolean *refused, GError
             return wire_fail(error, WIRE_ERROR_UNREACHABLE,
                              "%s was lost while it received the guest, which starts here again",
                              route->node);
-        if (!job_continue(outgoing->job, error))
-            return FALSE;
-        if (g_get_monotonic_time() > deadline)
-            return wire_fail(error, WIRE_ERROR_UNREACHABLE,
+        job_progress(outgoing->job, -1, "waiting for the other node");
+        if (!wait_next(&waiter))
+            return job_continue(outgoing->job, error) &&
+                   wire_fail(error, WIRE_ERROR_UNREACHABLE,
                              "%s has been given to %s, which does not answer: %s; it will run "
                              "there when the nodes reach each other",
                              outgoing->request->name, route->node,
                              failure ? failure->message : "no answer");
-        job_progress(outgoing->job, -1, "waiting for the other node");
-        g_usleep(AGAIN_US);
     }
 }
 

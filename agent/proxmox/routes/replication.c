@@ -5,6 +5,8 @@
  * schedules only those are taken that are one. */
 #include "agent/proxmox/routes/row.h"
 
+#include "backend/base/wait.h"
+
 #include <string.h>
 
 enum {
@@ -189,15 +191,15 @@ static void await_noted(const ProxmoxCall *call, const json_t *started, GError *
 {
     g_auto(TaskWatch) watch =
         proxmox_task_watch(call->agents, call->node, wire_get_string(started, "task", ""));
-    gint64 end = g_get_monotonic_time() + (gint64)NOTED_SECONDS * G_USEC_PER_SEC;
+    Waiter waiter = wait_seconds(NULL, NOTED_SECONDS, LOOK_US);
     ProxmoxCall here = *call;
     here.node = NULL;
-    for (; g_get_monotonic_time() < end; g_usleep(LOOK_US)) {
+    do {
         g_autoptr(json_t) replica = find(&here, NULL);
         (void)task_poll(&watch, error);
         if (replica || *error)
             return;
-    }
+    } while (wait_next(&waiter));
 }
 
 static json_t *add(const ProxmoxCall *call, GError **error)

@@ -1,5 +1,6 @@
 /* The subcommands that qm and pct share. */
 #include "agent/proxmox/tools/tool.h"
+#include "backend/base/wait.h"
 #include "backend/formats/pveconf/config.h"
 
 #include <string.h>
@@ -165,14 +166,14 @@ static int seconds_for_addresses(const json_t *config, const json_t *interfaces)
 
 void tool_await_addresses(Tool *tool)
 {
-    gint64 started = g_get_monotonic_time();
+    const gint64 started = g_get_monotonic_time();
     g_autoptr(json_t) config = tool_peek(tool, TOOL_GUEST "/config");
-    for (;; g_usleep(G_USEC_PER_SEC / 10)) {
+    Waiter waiter = wait_seconds(NULL, 0, G_USEC_PER_SEC / 10);
+    do {
         g_autoptr(json_t) interfaces = tool_peek(tool, TOOL_GUEST "/interfaces");
-        if (g_get_monotonic_time() - started >=
-            (gint64)seconds_for_addresses(config, interfaces) * G_USEC_PER_SEC)
-            return;
-    }
+        waiter.deadline =
+            started + seconds_for_addresses(config, interfaces) * G_TIME_SPAN_SECOND;
+    } while (wait_next(&waiter));
 }
 
 static int bring_up(Tool *tool, const char *path)

@@ -1,6 +1,8 @@
 /* The subcommands that only qm has. */
 #include "agent/proxmox/tools/tool.h"
 
+#include "backend/base/wait.h"
+
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -71,21 +73,21 @@ static int set(Tool *tool)
 
 /* ---- waiting ---- */
 
-/* The end of --timeout, in monotonic microseconds. */
-static gint64 deadline(const Tool *tool, const char *fallback)
+/* Polls for as long as --timeout says; 0 is no limit. */
+static Waiter wait_for_timeout(const Tool *tool, const char *fallback)
 {
     gint64 seconds = g_ascii_strtoll(tool_option(tool, "timeout", fallback), NULL, 10);
-    return seconds > 0 ? g_get_monotonic_time() + seconds * G_USEC_PER_SEC : G_MAXINT64;
+    return wait_seconds(NULL, seconds > 0 ? seconds : WAIT_FOREVER, POLL_MICROSECONDS);
 }
 
 static int wait_for_stop(Tool *tool)
 {
-    for (gint64 end = deadline(tool, "0"); g_get_monotonic_time() < end;
-         g_usleep(POLL_MICROSECONDS)) {
+    Waiter waiter = wait_for_timeout(tool, "0");
+    do {
         g_autoptr(json_t) status = tool_call(tool, "GET", TOOL_GUEST "/status/current", NULL);
         if (!status || g_str_equal(wire_get_string(status, "status", ""), "stopped"))
             return status ? 0 : TOOL_FAILED;
-    }
+    } while (wait_next(&waiter));
     return tool_fail("wait failed - got timeout");
 }
 
@@ -113,8 +115,8 @@ static int exec(Tool *tool)
     if (!started)
         return TOOL_FAILED;
     gboolean waits = tool_switch(tool, "synchronous", TRUE);
-    for (gint64 end = deadline(tool, "30"); waits && g_get_monotonic_time() < end;
-         g_usleep(POLL_MICROSECONDS)) {
+    Waiter waiter = wait_for_timeout(tool, "30");
+    for (gboolean again = waits; again; again = wait_next(&waiter)) {
         g_autoptr(json_t) status =
             tool_call(tool, "GET", AGENT "exec-status", json_copy(started));
         if (status && !wire_get_integer(status, "exited", 0))

@@ -1,5 +1,6 @@
 /* pvesm, pveam and pveversion. */
 #include "agent/proxmox/tools/tool.h"
+#include "backend/base/wait.h"
 #include "backend/wire/compat.h"
 
 #include <string.h>
@@ -175,11 +176,12 @@ static int add_storage(Tool *tool)
     int status = define_storage(tool, "POST", "/storage");
     if (status || !is_for_this_node(tool))
         return status;
-    for (int i = 0; i < MEASURE_POLLS; i++, g_usleep(POLL_MICROSECONDS)) {
+    Waiter waiter = wait_tries(NULL, MEASURE_POLLS, POLL_MICROSECONDS);
+    do {
         g_autoptr(json_t) listed = tool_peek(tool, "storage/{storage}/status");
         if (listed)
             return 0;
-    }
+    } while (wait_next(&waiter));
     (void)printf("WARN: storage '%s' is added, but this node has not measured it yet\n",
                  tool_option(tool, "storage", ""));
     return 0;

@@ -1,6 +1,7 @@
 #include "backend/backup/datastore/private.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/wait.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -215,9 +216,8 @@ static gboolean take_lock(const Datastore *store, int file, gboolean exclusive, 
             job_progress(job, -1, waiting);
             job_log(job, "%s", waiting);
         }
-        if (!job_continue(job, error))
+        if (!wait_pause(job, LOCK_POLL_US, error))
             return FALSE;
-        g_usleep(LOCK_POLL_US);
     }
     return TRUE;
 }

@@ -2,6 +2,7 @@
 #include "backend/backup/backup.h"
 #include "backend/backup/pbs/server_private.h"
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 
 enum { POLL_FIRST_US = 100000, POLL_MAX_US = 2000000 };
 
@@ -18,9 +19,8 @@ static gboolean run_task(PbsClient *client, const char *path, json_t *params, co
     g_autofree char *status = g_strconcat(task, "/status", NULL);
     job_log(job, "the server runs the task %.200s", json_string_value(id));
     job_progress(job, -1, "waiting for the server's task");
-    for (gulong pause = POLL_FIRST_US; job_continue(job, error);
+    for (gint64 pause = POLL_FIRST_US; wait_pause(job, pause, error);
          pause = MIN(2 * pause, POLL_MAX_US)) {
-        g_usleep(pause);
         g_autoptr(json_t) state = pbs_client_call(client, "GET", status, NULL, error);
         if (!state)
             return FALSE;

@@ -2,6 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/text.h"
+#include "backend/base/wait.h"
 #include "backend/guest/backup/backup.h"
 #include "backend/storage/tree/tree.h"
 
@@ -84,7 +85,7 @@ gboolean boot_test_goes_on(BootTest *test)
     if (!test->started)
         test->started = g_get_monotonic_time();
     else if (!test->verdict.text)
-        g_usleep(POLL_US);
+        (void)wait_pause(test->job, POLL_US, NULL);
     job_progress(test->job, -1, "waiting for the copy to boot");
     if (g_get_monotonic_time() - test->started > (gint64)test->seconds * G_USEC_PER_SEC)
         boot_test_decide(test, FALSE, "no agent and no login prompt");

@@ -3,11 +3,12 @@
 #include "backend/guest/kvm/spec/xml.h"
 
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 
 #include <string.h>
 
 enum { RETRY_US = 500000 };
-static const gint64 PATIENCE_US = 60000000;
+static const gint64 CONNECT_SECONDS = 60;
 
 /* libvirt prints each error to stderr unless told otherwise. */
 static void keep_silent(void *user, virErrorPtr error)
@@ -38,15 +39,14 @@ KvmConnection *kvm_connect(const char *uri, GError **error)
 
 KvmConnection *kvm_connect_patiently(const char *uri, GError **error)
 {
-    gint64 end = g_get_monotonic_time() + PATIENCE_US;
+    Waiter waiter = wait_seconds(NULL, CONNECT_SECONDS, RETRY_US);
     for (;;) {
         g_autoptr(GError) failure = NULL;
         KvmConnection *connection = kvm_connect(uri, &failure);
         if (connection)
             return connection;
-        if (g_get_monotonic_time() >= end)
+        if (!wait_next(&waiter))
             return wire_pass_null(error, &failure);
-        g_usleep(RETRY_US);
     }
 }
 

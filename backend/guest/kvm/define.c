@@ -3,6 +3,7 @@
 #include "backend/guest/kvm/vlans.h"
 
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/storage/credentials.h"
 #include "backend/wire/params/guest.h"
 
@@ -10,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { SETTLE_US = 10000000 };
+enum { SETTLE_SECONDS = 10, SETTLE_POLL_US = 100000 };
 
 /* In /run, as no call outlasts a reboot. NULL for what is no UUID. */
 static char *mark_of(const char *native)
@@ -71,12 +72,12 @@ gboolean kvm_settle(const GuestSettings *settings, const char *native, GError **
      */
     free(virConnectGetCapabilities(connection));
     g_autoptr(KvmDomain) before = kvm_domain_find(connection, native, NULL);
-    for (gint64 end = g_get_monotonic_time() + SETTLE_US; g_get_monotonic_time() < end;) {
+    Waiter waiter = wait_seconds(NULL, SETTLE_SECONDS, SETTLE_POLL_US);
+    while (wait_next(&waiter)) {
         g_autoptr(KvmDomain) appeared =
             before ? NULL : kvm_domain_find(connection, native, NULL);
         if (appeared)
             break;
-        g_usleep(SETTLE_US / 100);
     }
     (void)unlink(mark);
     return TRUE;

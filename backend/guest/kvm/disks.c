@@ -9,6 +9,7 @@
 #include "backend/guest/kvm/snapshot/snapshots.h"
 
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/storage/clone.h"
 #include "backend/storage/credentials.h"
 #include "backend/storage/handle.h"
@@ -218,7 +219,8 @@ static gboolean follow_copy(const Subject *subject, const char *name, const Job 
                             GError **error)
 {
     virDomainBlockJobInfo info = {0};
-    while (job_continue(job, error)) {
+    for (gint64 pause = 0; wait_pause(job, pause, error);
+         pause = POLL * G_TIME_SPAN_MILLISECOND) {
         int known = virDomainGetBlockJobInfo(subject->domain, name, &info, 0);
         if (known != 1) {
             if (known < 0)
@@ -234,7 +236,6 @@ static gboolean follow_copy(const Subject *subject, const char *name, const Job 
             return TRUE;
         if (info.end > 1)
             job_progress(job, (double)info.cur * 100 / (double)info.end, "copying the disk");
-        g_usleep((gulong)POLL * 1000);
     }
     return FALSE;
 }
@@ -242,15 +243,13 @@ static gboolean follow_copy(const Subject *subject, const char *name, const Job 
 /* libvirt answers that the copy is not ready for a moment after it has reached its end. */
 static gboolean pivot(const Subject *subject, const char *name, const Job *job, GError **error)
 {
-    gint64 end = g_get_monotonic_time() + (gint64)RELEASE_SECONDS * G_USEC_PER_SEC;
+    Waiter waiter = wait_seconds(job, RELEASE_SECONDS, POLL * G_TIME_SPAN_MILLISECOND);
     while (virDomainBlockJobAbort(subject->domain, name, VIR_DOMAIN_BLOCK_JOB_ABORT_PIVOT) !=
            0) {
-        if (virGetLastErrorCode() != VIR_ERR_BLOCK_COPY_ACTIVE || g_get_monotonic_time() > end)
-            return kvm_fail(error, "vm %s does not go over to the copy of its disk %s",
+        if (virGetLastErrorCode() != VIR_ERR_BLOCK_COPY_ACTIVE || !wait_next(&waiter))
+            return job_continue(job, error) &&
+                   kvm_fail(error, "vm %s does not go over to the copy of its disk %s",
                             subject->name, name);
-        if (!job_continue(job, error))
-            return FALSE;
-        g_usleep((gulong)POLL * 1000);
     }
     return TRUE;
 }

@@ -7,12 +7,13 @@
 #include "backend/guest/kvm/act.h"
 #include "backend/guest/passthrough.h"
 
+#include "backend/base/wait.h"
 #include "backend/wire/message.h"
 
 enum {
     ASK_PROGRESS_EVERY = G_USEC_PER_SEC / 2,
     ASK_JOB_EVERY = G_USEC_PER_SEC / 5,
-    GIVE_UP_PATIENCE = 120 * G_USEC_PER_SEC, /* for the end of a save nobody wants */
+    ABORT_SECONDS = 120, /* for the end of a save nobody wants */
 };
 
 typedef struct {
@@ -125,13 +126,12 @@ static gboolean has_job(virDomainPtr domain)
 
 gboolean kvm_save_recover(const KvmAct *act, char **outcome, GError **error)
 {
-    gint64 end = g_get_monotonic_time() + GIVE_UP_PATIENCE;
+    Waiter waiter = wait_seconds(NULL, ABORT_SECONDS, ASK_JOB_EVERY);
     if (act->domain && has_job(act->domain))
         job_log(act->job, "libvirt is still saving: it is told to give up");
-    while (act->domain && has_job(act->domain) && g_get_monotonic_time() < end) {
+    for (gboolean again = act->domain != NULL; again && has_job(act->domain);
+         again = wait_next(&waiter))
         (void)virDomainAbortJob(act->domain);
-        g_usleep(ASK_JOB_EVERY);
-    }
     if (act->domain && has_job(act->domain))
         return wire_fail(error, WIRE_ERROR_TIMEOUT,
                          "libvirt is still saving vm %s and does not give up", act->name);

@@ -1,6 +1,7 @@
 #include "backend/guest/lxc/act.h"
 
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/guest/lxc/cpuset.h"
 #include "backend/guest/lxc/observe/inspect.h"
 #include "backend/guest/lxc/ports.h"
@@ -192,15 +193,14 @@ static gint64 in_seconds(gint64 seconds)
 /* Until the monitor is gone too, with the hooks that it runs after the end. */
 static gboolean wait_monitor(const char *path, const char *name, GError **error)
 {
-    for (gint64 deadline = in_seconds(CLEANUP_SECONDS); lxc_monitor_listens(path, name);) {
-        if (g_get_monotonic_time() > deadline)
-            return wire_fail(
-                error, WIRE_ERROR_TIMEOUT,
+    Waiter waiter = wait_seconds(NULL, CLEANUP_SECONDS, SLICE * (gint64)100);
+    while (lxc_monitor_listens(path, name))
+        if (!wait_next(&waiter))
+            return wait_fail(
+                &waiter, error,
                 "container '%s' ended, but its LXC monitor did not within %d s; is a "
                 "hook of it hung?",
                 name, CLEANUP_SECONDS);
-        g_usleep((gulong)SLICE * 100);
-    }
     return TRUE;
 }
 
@@ -337,7 +337,7 @@ static gboolean shut_down(const char *path, const char *name, const json_t *para
 static gboolean wait_running(const char *path, LxcHandle *handle, pid_t before, gint64 deadline,
                              const Job *job, GError **error)
 {
-    while (job_continue(job, error)) {
+    for (gint64 pause = 0; wait_pause(job, pause, error); pause = SLICE * (gint64)500) {
         if (!lxc_monitor_listens(path, handle->name))
             return wire_fail(error, WIRE_ERROR_STATE,
                              "container '%s' stopped instead of rebooting; start it",
@@ -353,7 +353,6 @@ static gboolean wait_running(const char *path, LxcHandle *handle, pid_t before, 
             return wire_fail(error, WIRE_ERROR_TIMEOUT,
                              "container '%s' went down, but did not come up again in time",
                              handle->name);
-        g_usleep((gulong)SLICE * 500);
     }
     return FALSE;
 }

@@ -3,6 +3,7 @@
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/program.h"
+#include "backend/base/wait.h"
 #include "backend/guest/lxc/act.h"
 #include "backend/guest/lxc/pump.h"
 
@@ -43,13 +44,12 @@ static gboolean runs_systemd(LxcHandle *handle)
 /* number: of a tty, or 0 for /dev/console. */
 static int open_console(LxcHandle *handle, int number, gboolean take, int *terminal)
 {
-    gint64 deadline = g_get_monotonic_time() + (gint64)LXC_STREAM_TAKE * G_USEC_PER_SEC;
+    Waiter waiter = wait_seconds(NULL, LXC_STREAM_TAKE, G_USEC_PER_SEC / 10);
     for (;;) {
         int wanted = number;
         int hold = handle->console_getfd(handle, &wanted, terminal);
-        if (hold >= 0 || !take || g_get_monotonic_time() > deadline)
+        if (hold >= 0 || !take || !wait_next(&waiter))
             return hold;
-        g_usleep(G_USEC_PER_SEC / 10);
     }
 }
 

@@ -3,6 +3,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/program.h"
+#include "backend/base/wait.h"
 #include "backend/storage/image/image.h"
 
 #include <errno.h>
@@ -101,12 +102,11 @@ static gboolean follow(GPid process, int archive, const Job *job, int *status, G
     while (waitpid(process, status, WNOHANG) == 0) {
         job_progress(job, 100.0 * (double)lseek(archive, 0, SEEK_CUR) / size,
                      "unpacking the template");
-        if (!job_continue(job, error)) {
+        if (!wait_pause(job, 50 * G_TIME_SPAN_MILLISECOND, error)) {
             (void)kill(process, SIGTERM);
             (void)waitpid(process, status, 0);
             return FALSE;
         }
-        g_usleep(50000);
     }
     return TRUE;
 }

@@ -1,6 +1,7 @@
 #include "backend/storage/block/extents.h"
 
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/storage/handle.h"
 #include "backend/storage/image/server.h"
 
@@ -97,8 +98,8 @@ typedef struct {
 typedef struct {
     Side from, to;
     const GArray *extents;
-    guint64 total, limit; /* bytes, and bytes a second */
-    gint64 began;
+    guint64 total; /* bytes */
+    JobLimit limit;
     const Job *job;
     GMutex lock; /* of the rest */
     guint64 next, taken;
@@ -127,19 +128,16 @@ static gboolean side_connect(const Side *side, Connection **nbd, GError **error)
            side_failed(side, "opened", error);
 }
 
-/* Its length is 0 when nothing is left to do. *due: when the limit lets it begin. The last
+/* Its length is 0 when nothing is left to do. The last
  * extent may reach beyond the disk's size. */
-static StorageExtent take_piece(Copy *copy, guint64 size, gint64 *due)
+static StorageExtent take_piece(Copy *copy, guint64 size)
 {
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&copy->lock);
     const StorageExtent *extent = find_from(copy->extents, copy->next);
     guint64 begin = extent ? MAX(extent->offset, copy->next) : size;
     if (copy->failure || !extent || begin >= size)
         return (StorageExtent){0};
-    *due =
-        copy->limit
-            ? copy->began + (gint64)((double)copy->taken * G_USEC_PER_SEC / (double)copy->limit)
-            : 0;
+
     copy->next = MIN(MIN(end_of(extent), size), (begin / PIECE + 1) * PIECE);
     copy->taken += copy->next - begin;
     job_progress(copy->job, 100.0 * (double)copy->taken / (double)copy->total,
@@ -169,16 +167,14 @@ static gboolean copy_pieces(Copy *copy, GError **error)
 {
     g_autoptr(Connection) from = NULL, to = NULL;
     g_autofree guint8 *bytes = g_malloc(PIECE);
-    gint64 due = 0;
+
     if (!side_connect(&copy->from, &from, error) || !side_connect(&copy->to, &to, error))
         return FALSE;
     gint64 size = nbd_get_size(from);
     if (size < 0)
         return side_failed(&copy->from, "opened", error);
-    for (StorageExtent piece; (piece = take_piece(copy, (guint64)size, &due)).length;) {
-        while (g_get_monotonic_time() < due && job_continue(copy->job, NULL))
-            g_usleep(PAUSE_US);
-        if (!job_continue(copy->job, error))
+    for (StorageExtent piece; (piece = take_piece(copy, (guint64)size)).length;) {
+        if (!wait_for_rate(copy->job, &copy->limit, piece.length, error))
             return FALSE;
         if (nbd_pread(from, bytes, piece.length, piece.offset, 0) < 0)
             return side_failed(&copy->from, "read", error);
@@ -204,7 +200,7 @@ static gboolean run_copiers(Copy *copy, GError **error)
 {
     GThread *threads[COPIERS];
     g_mutex_init(&copy->lock);
-    copy->began = g_get_monotonic_time();
+
     for (size_t i = 0; i < COPIERS; i++)
         threads[i] = g_thread_new("copy", run_copier, copy);
     for (size_t i = 0; i < COPIERS; i++)
@@ -228,7 +224,7 @@ gboolean storage_extents_copy(const StorageAddress *from, const GArray *extents,
 {
     Copy copy = {.extents = extents,
                  .total = storage_extents_bytes(extents),
-                 .limit = storage_place_limit(&to->place),
+                 .limit = {.rate = storage_place_limit(&to->place)},
                  .job = job};
     gboolean good = side_start(&copy.from, from, TRUE, error) &&
                     side_start(&copy.to, &to->address, FALSE, error) &&

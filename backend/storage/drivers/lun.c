@@ -4,6 +4,7 @@
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/program.h"
+#include "backend/base/wait.h"
 #include "backend/storage/device.h"
 #include "backend/wire/message.h"
 
@@ -119,8 +120,9 @@ void lun_scan(const LunSession *session)
     if (!session->up || !*hosts)
         return;
     write_word(*hosts, "- - -");
-    for (int i = 0; i < LOOKS && !has_all_disks(session); i++)
-        g_usleep(PAUSE_US);
+    Waiter waiter = wait_tries(NULL, LOOKS, PAUSE_US);
+    while (!has_all_disks(session) && wait_next(&waiter))
+        continue;
 }
 
 /* ---- LUNs ---- */

@@ -10,6 +10,7 @@
  */
 #include "backend/base/error.h"
 #include "backend/base/program.h"
+#include "backend/base/wait.h"
 #include "backend/storage/block/extents.h"
 #include "backend/storage/credentials.h"
 #include "backend/storage/handle.h"
@@ -400,11 +401,11 @@ static gboolean rbd_sweep(const StoragePlace *place, const char *volume, GError 
     g_autoptr(GError) failure = NULL;
     if (!storage_tool_check_name(place, volume, error))
         return FALSE;
-    for (int tries = 0; !remove_image(place, part, &failure); tries++) {
-        if (wire_error_code(failure) != WIRE_ERROR_BUSY || tries == WATCH_TRIES)
+    Waiter waiter = wait_tries(NULL, WATCH_TRIES + 1, WATCH_PAUSE);
+    while (!remove_image(place, part, &failure)) {
+        if (wire_error_code(failure) != WIRE_ERROR_BUSY || !wait_next(&waiter))
             return wire_pass(error, &failure);
         g_clear_error(&failure);
-        g_usleep(WATCH_PAUSE);
     }
     return TRUE;
 }

@@ -13,6 +13,7 @@
  */
 #include "backend/base/error.h"
 #include "backend/base/program.h"
+#include "backend/base/wait.h"
 #include "backend/storage/drivers/zfs_extents.h"
 #include "backend/storage/handle.h"
 #include "backend/storage/stream.h"
@@ -267,7 +268,8 @@ static char *mark_name(const StoragePlace *place, const char *volume, const char
 static gboolean await_device(const char *path, GError **error)
 {
     (void)program_run((const char *const[]){"udevadm", "settle", NULL}, SETTLE, NULL, NULL);
-    for (int i = 0; i < DEVICE_LOOKS; i++, g_usleep(DEVICE_PAUSE)) {
+    Waiter waiter = wait_tries(NULL, DEVICE_LOOKS, DEVICE_PAUSE);
+    do {
         char name[DATASET_MAX + 1] = "";
         int device = open(path, O_RDONLY | O_CLOEXEC);
         if (device < 0)
@@ -276,7 +278,7 @@ static gboolean await_device(const char *path, GError **error)
         (void)close(device);
         if (known_name && g_str_equal(name, path + strlen(DEVICES)))
             return TRUE;
-    }
+    } while (wait_next(&waiter));
     return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
                      "the device %s does not come: is udev running?", path);
 }
@@ -340,9 +342,9 @@ static gboolean destroy(const StoragePlace *place, const char *name, GError **er
     g_autofree char *full = dataset(place, name);
     g_autoptr(GError) failure = NULL;
     /* udev opens a disk for a moment after each writer. */
-    for (int tries = 0; !RUN(place, CHANGE, NULL, &failure, "destroy", "-r", full) &&
-                        g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_BUSY) && tries < 10;
-         tries++, g_usleep(G_USEC_PER_SEC / 2))
+    Waiter waiter = wait_tries(NULL, 11, G_USEC_PER_SEC / 2);
+    while (!RUN(place, CHANGE, NULL, &failure, "destroy", "-r", full) &&
+           g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_BUSY) && wait_next(&waiter))
         g_clear_error(&failure);
     if (!failure || g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND)) {
         remove_mount_point(place, name);

@@ -4,6 +4,7 @@
 #include "backend/base/io.h"
 #include "backend/base/lock.h"
 #include "backend/base/program.h"
+#include "backend/base/wait.h"
 #include "backend/storage/drivers/files.h"
 #include "backend/storage/image/checksum.h"
 #include "backend/storage/image/image.h"
@@ -228,7 +229,7 @@ gboolean storage_part_is_at(int file, const char *path)
 
 int storage_part_take(const char *part, const Job *job, GError **error)
 {
-    for (; job_continue(job, error); g_usleep(WAIT)) {
+    for (gint64 pause = 0; wait_pause(job, pause, error); pause = WAIT) {
         int file = lock_file(part, LOCK_EX | LOCK_NB);
         int problem = file < 0 ? errno : 0;
         if (!problem && storage_part_is_at(file, part))

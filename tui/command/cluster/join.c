@@ -3,6 +3,7 @@
  * (cluster.accept); when the joiner can't, the member takes it back. */
 #include "tui/command/cluster/join.h"
 
+#include "backend/base/wait.h"
 #include "backend/wire/params/cluster.h"
 #include "backend/wire/params/guest.h"
 #include "tui/command/act.h"
@@ -16,7 +17,7 @@
 
 enum {
     LINKS = 2,
-    SETTLE = 10000000, /* microseconds that a cluster may take to be quorate */
+    SETTLE_SECONDS = 10, /* that a cluster may take to be quorate */
     ASK_AGAIN = 250000
 };
 
@@ -77,15 +78,14 @@ static gboolean choose_all(const Join *join, Joiner *joiner, const json_t *conne
 /* A cluster that was just made or changed takes a moment to be seen as quorate. */
 static json_t *ask_settled(const Join *join, GError **error)
 {
-    gint64 end = g_get_monotonic_time() + SETTLE;
+    Waiter waiter = wait_seconds(NULL, SETTLE_SECONDS, ASK_AGAIN);
     for (;;) {
         g_autoptr(json_t) status =
             steps_ask(join->act, join->member, "cluster.status", NULL, error);
         if (!status || wire_get_boolean(status, "quorate", FALSE) ||
             g_strcmp0(wire_get_string(status, "state", NULL), "none") == 0 ||
-            g_get_monotonic_time() > end)
+            !wait_next(&waiter))
             return g_steal_pointer(&status);
-        g_usleep(ASK_AGAIN);
     }
 }
 

@@ -1,5 +1,6 @@
 /* Saving a VM: running ones through frozen.h, others from their images. */
 #include "backend/backup/disk.h"
+#include "backend/base/wait.h"
 #include "backend/guest/backup/boot_test.h"
 #include "backend/guest/backup/guard.h"
 #include "backend/guest/backup/restore.h"
@@ -434,7 +435,7 @@ static gboolean kvm_thaw(const GuestSettings *settings, const char *native, cons
                          GError **error)
 {
     job_progress(job, -1, "waiting for the guest's agent");
-    for (; job_continue(job, error); g_usleep(G_USEC_PER_SEC)) {
+    for (gint64 pause = 0; wait_pause(job, pause, error); pause = G_USEC_PER_SEC) {
         g_autoptr(KvmConnection) connection =
             kvm_connect_patiently(settings->libvirt_uri, error);
         g_autoptr(KvmDomain) domain =

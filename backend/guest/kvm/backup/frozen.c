@@ -1,6 +1,7 @@
 #include "backend/guest/kvm/backup/frozen.h"
 
 #include "backend/base/error.h"
+#include "backend/base/wait.h"
 #include "backend/guest/kvm/backup/nbd.h"
 #include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/monitor.h"
@@ -428,12 +429,12 @@ static void remove_node(KvmDomain *domain, const char *kind, const char *target,
 {
     g_autofree char *name = kvm_frozen_node(kind, target);
     g_autoptr(GError) error = NULL;
-    for (int i = 0; i < TRIES && has_node(domain, name); i++) {
+    Waiter waiter = wait_tries(NULL, TRIES, PAUSE_US);
+    for (gboolean again = TRUE; again && has_node(domain, name); again = wait_next(&waiter)) {
         g_clear_error(&error);
         if (kvm_monitor_do(domain, "blockdev-del", json_pack("{s:s}", "node-name", name),
                            &error))
             return;
-        g_usleep(PAUSE_US);
     }
     if (error)
         job_log(job, "%s", error->message);

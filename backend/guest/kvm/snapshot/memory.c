@@ -8,6 +8,7 @@
 #include "backend/guest/kvm/snapshot/snapshots.h"
 
 #include "backend/base/io.h"
+#include "backend/base/wait.h"
 #include "backend/guest/kvm/monitor.h"
 #include "backend/wire/message.h"
 
@@ -123,10 +124,10 @@ static void be_less_patient(const KvmAct *act, const json_t *state, gint64 *roun
 static gboolean wait_for(const KvmAct *act, const char *wanted, gboolean may_stop,
                          GError **error)
 {
-    for (gint64 round = 0;; g_usleep(LOOK_EVERY)) {
+    for (gint64 round = 0;;) {
         g_autoptr(json_t) state = kvm_monitor(act->domain, "query-migrate", NULL, -1, error);
         const char *status = wire_get_string(state, "status", "none");
-        if (!state || (may_stop && !job_continue(act->job, error)))
+        if (!state)
             return FALSE;
         if (strcmp(status, wanted) == 0)
             return TRUE;
@@ -135,13 +136,16 @@ static gboolean wait_for(const KvmAct *act, const char *wanted, gboolean may_sto
                              wire_get_string(state, "error-desc", "it gives no reason"));
         report(act, state);
         be_less_patient(act, state, &round);
+        if (!wait_pause(may_stop ? act->job : NULL, LOOK_EVERY, error))
+            return FALSE;
     }
 }
 
 /* Ends a migration that is not wanted any more, and sees to it that the guest runs. */
 static void let_go_on(KvmDomain *domain)
 {
-    for (int tries = 0; tries < 500; tries++, g_usleep(LOOK_EVERY)) {
+    Waiter waiter = wait_tries(NULL, 500, LOOK_EVERY);
+    do {
         g_autoptr(json_t) state = kvm_monitor(domain, "query-migrate", NULL, -1, NULL);
         const char *status = wire_get_string(state, "status", "none");
         if (!state || strcmp(status, "none") == 0 || strcmp(status, "completed") == 0 ||
@@ -149,16 +153,17 @@ static void let_go_on(KvmDomain *domain)
             break;
         if (strcmp(status, "cancelling") != 0)
             (void)kvm_monitor_do(domain, "migrate_cancel", NULL, NULL);
-    }
+    } while (wait_next(&waiter));
     /* QEMU reports the end before it has left finish-migrate, and refuses to go on until then.
      */
-    for (int tries = 0; tries < 500; tries++, g_usleep(LOOK_EVERY)) {
+    waiter = wait_tries(NULL, 500, LOOK_EVERY);
+    do {
         g_autoptr(json_t) now = kvm_monitor(domain, "query-status", NULL, -1, NULL);
         const char *status = wire_get_string(now, "status", "running");
         if ((strcmp(status, "finish-migrate") != 0 && strcmp(status, "postmigrate") != 0) ||
             kvm_monitor_do(domain, "cont", NULL, NULL))
             break;
-    }
+    } while (wait_next(&waiter));
 }
 
 void kvm_memory_recover(KvmDomain *domain, const Job *job)

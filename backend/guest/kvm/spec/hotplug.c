@@ -1,5 +1,6 @@
 /* Giving a running VM as much of a change as it takes: GuestDriver.hotplug. Each step looks at
  * what the VM has now, so all of it can be done again. */
+#include "backend/base/wait.h"
 #include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/monitor.h"
 #include "backend/guest/kvm/spec/spec.h"
@@ -81,8 +82,8 @@ static gboolean plug(const Hotplug *work, Part part, GError **error)
 /* The system inside has to let go of it, takes its time, and may refuse. */
 static gboolean unplug(const Hotplug *work, Part part, GError **error)
 {
-    gint64 end = g_get_monotonic_time() +
-                 (gint64)(part.kind == NIC ? NIC_SECONDS : DISK_SECONDS) * G_USEC_PER_SEC;
+    Waiter waiter =
+        wait_seconds(work->job, part.kind == NIC ? NIC_SECONDS : DISK_SECONDS, POLL_US);
     for (gboolean asked = FALSE; job_continue(work->job, error); asked = TRUE) {
         g_autoptr(KvmXml) live = kvm_domain_xml(work->domain, 0, error);
         xmlNode *element = find_device(live, part);
@@ -91,13 +92,12 @@ static gboolean unplug(const Hotplug *work, Part part, GError **error)
         if (!asked && !tell_qemu(work, element, virDomainDetachDeviceFlags))
             return kvm_fail(error, "vm %s keeps the %s %s", work->old->name, nouns[part.kind],
                             part.name);
-        if (g_get_monotonic_time() > end)
-            return wire_fail(error, WIRE_ERROR_TIMEOUT,
+        job_progress(work->job, -1, "waiting for the guest to part with a device");
+        if (asked && !wait_next(&waiter))
+            return wait_fail(&waiter, error,
                              "the system in vm %s does not part with the %s %s: stop using it "
                              "there, or shut the VM down",
                              work->old->name, nouns[part.kind], part.name);
-        job_progress(work->job, -1, "waiting for the guest to part with a device");
-        g_usleep(asked ? POLL_US : 0);
     }
     return FALSE;
 }

@@ -1,0 +1,63 @@
+#include "backend/base/wait.h"
+
+#include "backend/base/error.h"
+
+enum {
+    SLICE_US = 100000,
+    CREDIT_US = 200000, /* an idle transfer may catch up by no more than this */
+};
+
+Waiter wait_seconds(const Job *job, gint64 seconds, gint64 interval_us)
+{
+    gint64 deadline = g_get_monotonic_time() + MIN(seconds, WAIT_FOREVER) * G_USEC_PER_SEC;
+    return (Waiter){job, interval_us, deadline, G_MAXUINT64};
+}
+
+Waiter wait_tries(const Job *job, guint tries, gint64 interval_us)
+{
+    return (Waiter){job, interval_us, G_MAXINT64, tries ? tries - 1 : 0};
+}
+
+gboolean wait_next(Waiter *waiter)
+{
+    if (waiter->retries == 0 || g_get_monotonic_time() >= waiter->deadline)
+        return FALSE;
+    waiter->retries--;
+    return wait_pause(waiter->job, waiter->interval, NULL);
+}
+
+void wait_error_set(const Waiter *waiter, GError **error, const char *format, ...)
+{
+    if (!job_continue(waiter->job, error))
+        return;
+    va_list arguments;
+    va_start(arguments, format);
+    g_autofree char *text = g_strdup_vprintf(format, arguments);
+    va_end(arguments);
+    wire_error_set(error, WIRE_ERROR_TIMEOUT, "%s", text);
+}
+
+gboolean wait_pause(const Job *job, gint64 microseconds, GError **error)
+{
+    const gint64 end = g_get_monotonic_time() + microseconds;
+    while (job_continue(job, error)) {
+        gint64 left = end - g_get_monotonic_time();
+        if (left <= 0)
+            return TRUE;
+        g_usleep((gulong)MIN(left, SLICE_US));
+    }
+    return FALSE;
+}
+
+gboolean wait_for_rate(const Job *job, JobLimit *limit, guint64 bytes, GError **error)
+{
+    static GMutex mutex;
+    if (!limit->rate)
+        return job_continue(job, error);
+    g_mutex_lock(&mutex);
+    const gint64 now = g_get_monotonic_time();
+    const gint64 due = limit->due = (limit->due ? MAX(limit->due, now - CREDIT_US) : now) +
+                                    (gint64)(bytes * G_USEC_PER_SEC / limit->rate);
+    g_mutex_unlock(&mutex);
+    return wait_pause(job, due - now, error);
+}

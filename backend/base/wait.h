@@ -1,0 +1,49 @@
+/* base/wait - polling for a condition, retrying, and pacing a transfer.
+ *
+ *     Waiter waiter = wait_seconds(job, 30, POLL_US);
+ *     while (!device_exists())
+ *         if (!wait_next(&waiter))
+ *             return wait_fail(&waiter, error, "the device did not appear within 30 s");
+ *
+ * All of these block, so they are not for a main loop. They notice a cancelled job within
+ * 100 ms. With a NULL job they cannot be cancelled, which clean-up and recovery rely on.
+ */
+#pragma once
+
+#include "backend/base/job.h"
+
+#define WAIT_FOREVER G_MAXINT32 /* seconds */
+
+typedef struct {
+    const Job *job;
+    gint64 interval; /* microseconds between attempts */
+    gint64 deadline; /* monotonic time */
+    guint64 retries; /* attempts that are left */
+} Waiter;
+
+/* Allows attempts for that long from now. The last one begins after the deadline. */
+Waiter wait_seconds(const Job *job, gint64 seconds, gint64 interval_us);
+/* Allows that many attempts, including the first, however long each takes. */
+Waiter wait_tries(const Job *job, guint tries, gint64 interval_us);
+
+/* Sleeps until the next attempt is due. Returns FALSE if no attempt is left or the job is
+ * cancelled. */
+gboolean wait_next(Waiter *waiter);
+
+/* For use after wait_next() has returned FALSE. Both are FALSE, and set WIRE_ERROR_CANCELLED if
+ * the job is cancelled. Otherwise wait_fail() sets WIRE_ERROR_TIMEOUT with the message, and
+ * wait_pass() takes over the error of the last attempt. */
+#define wait_fail(...) (wait_error_set(__VA_ARGS__), FALSE)
+#define wait_pass(waiter, error, failure)                                                      \
+    (job_continue((waiter)->job, error) ? g_propagate_error(error, g_steal_pointer(failure))   \
+                                        : (void)0,                                             \
+     FALSE)
+void wait_error_set(const Waiter *waiter, GError **error, const char *format, ...)
+    G_GNUC_PRINTF(3, 4);
+
+/* Sleeps in a loop that has no deadline. Fails with WIRE_ERROR_CANCELLED. */
+gboolean wait_pause(const Job *job, gint64 microseconds, GError **error);
+
+/* Accounts for bytes that were transferred, and sleeps for as long as the limit requires. A
+ * rate of 0 is no limit. Threads may share a limit. Fails with WIRE_ERROR_CANCELLED. */
+gboolean wait_for_rate(const Job *job, JobLimit *limit, guint64 bytes, GError **error);
