@@ -117,7 +117,8 @@ Connection *act_find_connection(const Act *act, GError **error)
         return act->connection;
     const char *look_up = NULL;
     const WireParameter *parameter = object_parameter(act, &look_up);
-    gboolean named = parameter && json_object_get(act->params, parameter->name);
+    gboolean named = parameter && json_object_get(act->params, parameter->name) &&
+                     !(act->command->takes_over && client_count(act->client) == 1);
     if (named && in_cluster(act))
         return search_cluster(act, parameter, look_up, error);
     if (named && client_count(act->client) > 1)

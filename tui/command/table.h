@@ -51,6 +51,7 @@ typedef struct {
     /* Filled in by command_table(): */
     const WireParameter *parameters; /* all of them; never NULL */
     bool at_node;                    /* its parameter `node` says which node is asked */
+    bool takes_over;  /* it is sent to that node, although another one has the guest */
     const char *type; /* of the nouns vm and ct: the only guests that it is for */
 } Command;
 
