@@ -231,21 +231,17 @@ static void say_progress(const All *all)
 {
     double sum = 0;
     guint ended = count(all, SAVED) + count(all, FAILED);
-    for (guint i = 0; i < all->saves->len; i++) {
-        const Save *save = all->saves->pdata[i];
+    PTR_EACH (const Save, save, all->saves)
         sum += save->state == RUNS ? save->watch.percent : save->state == WAITS ? 0 : 100;
-    }
     g_autofree char *doing = g_strdup_printf("%u of %u guests", ended, all->saves->len);
     job_progress(all->job, sum / all->saves->len, doing);
 }
 
 static void cancel(const All *all)
 {
-    for (guint i = 0; i < all->saves->len; i++) {
-        const Save *save = all->saves->pdata[i];
+    PTR_EACH (const Save, save, all->saves)
         if (save->state == RUNS)
             task_cancel(&save->watch);
-    }
 }
 
 static gboolean write_journal(const All *all, GError **error)
@@ -253,11 +249,9 @@ static gboolean write_journal(const All *all, GError **error)
     if (!unless_empty(all->params.hook))
         return TRUE;
     g_autoptr(json_t) tasks = json_array();
-    for (guint i = 0; i < all->saves->len; i++) {
-        const Save *save = all->saves->pdata[i];
+    PTR_EACH (const Save, save, all->saves)
         if (save->state == RUNS)
             json_array_append_new(tasks, json_string(save->task));
-    }
     g_autoptr(json_t) journal = all_journal_json(
         &(AllJournal){.directory = all->directory, .tasks = wire_strings(tasks)});
     return job_note(all->job, journal, error);
@@ -267,8 +261,7 @@ static gboolean save_all(All *all, GError **error)
 {
     while (count(all, WAITS) + count(all, RUNS) > 0) {
         guint running = count(all, RUNS);
-        for (guint i = 0; i < all->saves->len; i++) {
-            Save *save = all->saves->pdata[i];
+        PTR_EACH (Save, save, all->saves) {
             if (save->state == RUNS) {
                 look(all, save);
             } else if (save->state == WAITS && running < MAX(all->params.parallel, 1)) {

@@ -50,11 +50,9 @@ static gboolean is_good(const Backup *backup)
 
 static const Backup *find_at(const GPtrArray *backups, gint64 time)
 {
-    for (guint i = 0; i < backups->len; i++) {
-        const Backup *backup = backups->pdata[i];
+    PTR_EACH (const Backup, backup, backups)
         if (backup->time == time && (backup->manifest || backup->problem))
             return backup;
-    }
     return NULL;
 }
 
@@ -68,8 +66,7 @@ static gint newest_first(gconstpointer a, gconstpointer b)
 static GPtrArray *find_lacking(const Run *run, const GPtrArray *ours, const GPtrArray *theirs)
 {
     GPtrArray *lacking = g_ptr_array_new();
-    for (guint i = 0; i < ours->len; i++) {
-        Backup *backup = ours->pdata[i];
+    PTR_EACH (Backup, backup, ours) {
         const Backup *copy = find_at(theirs, backup->time);
         if (copy && !is_good(copy) && is_good(backup))
             job_warn(run->copy.job,

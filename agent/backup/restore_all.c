@@ -31,8 +31,7 @@ static GPtrArray *choose(const BackupRestoreAllParams *params, const json_t *row
     for (size_t i = 0; i < json_array_size(rows); i++)
         g_ptr_array_add(sorted, json_array_get(rows, i));
     g_ptr_array_sort(sorted, newest_first);
-    for (guint i = 0; i < sorted->len; i++) {
-        json_t *row = sorted->pdata[i];
+    PTR_EACH (json_t, row, sorted) {
         const char *group = wire_get_string(row, "guest", "");
         const char *id = g_str_has_prefix(group, prefix) ? group + strlen(prefix) : "";
         const char *state = wire_get_string(row, "state", "");

@@ -127,8 +127,7 @@ json_t *backup_settings_read(BackupStore *store, const BackupRestoreSettingsPara
     if (!all)
         return NULL;
     g_ptr_array_sort(all, newest_first);
-    for (guint i = 0; i < all->len; i++) {
-        const Backup *backup = all->pdata[i];
+    PTR_EACH (const Backup, backup, all) {
         const char *node = backup_info(backup->manifest).node;
         if (!is_meant(backup, params) || !node || !backup_word_is_good(node, strlen(node)) ||
             !g_hash_table_add(nodes, (gpointer)(gintptr)node))

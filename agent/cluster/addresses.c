@@ -80,8 +80,7 @@ static gboolean is_host_only_bridge(const GPtrArray *links, const NetLink *bridg
 {
     if (bridge->vnet || bridge->type != NET_LINK_BRIDGE)
         return bridge->vnet;
-    for (guint i = 0; i < links->len; i++) {
-        const NetLink *port = links->pdata[i];
+    PTR_EACH (const NetLink, port, links) {
         /* The kernel does not say to which of Open vSwitch's bridges a port belongs. */
         gboolean is_port = g_strcmp0(port->master, bridge->name) == 0 ||
                            (g_strcmp0(port->master, "ovs-system") == 0 &&

@@ -116,8 +116,7 @@ static void tell_alarms(ClusterPart *part, const ClusterFacts *facts)
     g_autoptr(GPtrArray) problems = cluster_problems(facts);
     g_autoptr(GHashTable) before = g_steal_pointer(&part->alarms);
     part->alarms = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
-    for (guint i = 0; i < problems->len; i++) {
-        const ClusterProblem *problem = problems->pdata[i];
+    PTR_EACH (const ClusterProblem, problem, problems) {
         alarms_raise_told(part->agent->alarms, problem->severity, problem->key, problem->object,
                           is_told(problem->key), "%s", problem->text);
         g_hash_table_add(part->alarms, g_strdup(problem->key));

@@ -4,11 +4,9 @@
 static char *members_of(const MembershipView *view)
 {
     GString *names = g_string_new(NULL);
-    for (guint i = 0; i < view->nodes->len; i++) {
-        const MembershipNode *node = view->nodes->pdata[i];
+    PTR_EACH (const MembershipNode, node, view->nodes)
         if (node->member)
             g_string_append_printf(names, "%s%s", names->len ? ", " : "", node->name);
-    }
     return g_string_free(names, FALSE);
 }
 
@@ -66,18 +64,15 @@ static gboolean was_alone(const MembershipView *before, const MembershipView *no
 static void tell_nodes(EventLog *log, const MembershipView *before, const MembershipView *now,
                        const ClusterChange *change)
 {
-    for (guint i = 0; i < now->nodes->len; i++) {
-        const MembershipNode *node = now->nodes->pdata[i];
+    PTR_EACH (const MembershipNode, node, now->nodes) {
         const MembershipNode *old = membership_view_named(before, node->name);
         gboolean back = old && !old->member && node->member;
         if (*node->name && !(back && was_alone(before, now)))
             tell_node(log, old, node, change);
     }
-    for (guint i = 0; i < before->nodes->len; i++) {
-        const MembershipNode *node = before->nodes->pdata[i];
+    PTR_EACH (const MembershipNode, node, before->nodes)
         if (*node->name && !membership_view_named(now, node->name))
             tell_node(log, node, NULL, change);
-    }
 }
 
 static const MembershipLink *link_of(const MembershipNode *node, guint number)
@@ -102,8 +97,7 @@ static gboolean is_broken(const MembershipNode *node, guint number)
 
 static void tell_links(EventLog *log, const MembershipView *before, const MembershipView *now)
 {
-    for (guint i = 0; i < now->nodes->len; i++) {
-        const MembershipNode *node = now->nodes->pdata[i];
+    PTR_EACH (const MembershipNode, node, now->nodes) {
         const MembershipNode *old = membership_view_named(before, node->name);
         for (guint l = 0; *node->name && old && l < node->links->len; l++) {
             const MembershipLink *link = &g_array_index(node->links, MembershipLink, l);

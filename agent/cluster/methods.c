@@ -216,8 +216,7 @@ static gboolean rest_is_quorate(const Request *request, GError **error)
 {
     const MembershipView *view = cluster_view_of(request);
     guint alive = 0, all = 0;
-    for (guint i = 0; i < view->nodes->len; i++) {
-        const MembershipNode *node = view->nodes->pdata[i];
+    PTR_EACH (const MembershipNode, node, view->nodes) {
         if (node->id == view->own || !is_configured(request, node->name))
             continue;
         all += node->votes;
@@ -277,8 +276,7 @@ static gboolean names_the_lost(const Request *request, WireStrings confirm, GErr
     const MembershipView *view = cluster_view_of(request);
     g_autoptr(GString) lost = g_string_new(NULL);
     guint count = 0, named = 0;
-    for (guint i = 0; i < view->nodes->len; i++) {
-        const MembershipNode *node = view->nodes->pdata[i];
+    PTR_EACH (const MembershipNode, node, view->nodes) {
         if (node->member)
             continue;
         count++;

@@ -66,11 +66,9 @@ static void judge_engine(const ClusterFacts *facts, GPtrArray *list)
 static char *join_lost(const MembershipView *view, const char *between)
 {
     GString *names = g_string_new(NULL);
-    for (guint i = 0; i < view->nodes->len; i++) {
-        const MembershipNode *node = view->nodes->pdata[i];
+    PTR_EACH (const MembershipNode, node, view->nodes)
         if (!node->member)
             g_string_append_printf(names, "%s%s", names->len ? between : "", node->name);
-    }
     return g_string_free(names, FALSE);
 }
 
@@ -171,8 +169,7 @@ static void judge_host(const ClusterFacts *facts, const MembershipNode *node, GP
 static void judge_nodes(const ClusterFacts *facts, GPtrArray *list)
 {
     const MembershipView *view = facts->view;
-    for (guint i = 0; i < view->nodes->len; i++) {
-        const MembershipNode *node = view->nodes->pdata[i];
+    PTR_EACH (const MembershipNode, node, view->nodes) {
         g_autofree char *addresses = addresses_of(facts, node);
         judge_links(node, list);
         judge_clock(facts, node, list);
@@ -227,8 +224,7 @@ static void judge_orphans(const ClusterFacts *facts, GPtrArray *list)
 {
     g_autoptr(GPtrArray) dead =
         facts->documents && facts->conf ? cluster_nodes_dead(facts->documents) : NULL;
-    for (guint i = 0; dead && i < dead->len; i++) {
-        const char *node = dead->pdata[i];
+    PTR_EACH (const char, node, dead) {
         g_autoptr(GString) names = g_string_new(NULL);
         Orphans orphans = {node, names, 0};
         store_each(facts->documents, GUEST_DOCUMENTS_FOLDER, gather_orphan, &orphans);

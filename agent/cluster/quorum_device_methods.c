@@ -117,8 +117,7 @@ static gboolean rest_is_quorate(const Request *request, GError **error)
 {
     const MembershipView *view = cluster_view_of(request);
     guint alive = 0, all = 0;
-    for (guint i = 0; i < view->nodes->len; i++) {
-        const MembershipNode *node = view->nodes->pdata[i];
+    PTR_EACH (const MembershipNode, node, view->nodes) {
         all += node->votes;
         alive += node->member ? node->votes : 0;
     }

@@ -81,8 +81,7 @@ gboolean cluster_reconcile_next(const ReplicaMembers *members, const GPtrArray *
         *change = (ReplicaChange){.node = member->node, .birth = member->birth, .remove = TRUE};
         return TRUE;
     }
-    for (guint i = 0; i < nodes->len; i++) {
-        const CorosyncNode *node = nodes->pdata[i];
+    PTR_EACH (const CorosyncNode, node, nodes) {
         const ClusterCandidate *candidate = find_candidate(candidates, count, node->id);
         if (candidate && take_in(members, node, candidate, change))
             return TRUE;

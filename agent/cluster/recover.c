@@ -17,11 +17,9 @@ enum { WITHIN = 30 /* seconds, for the store to work */ };
 static char *name_of(const ClusterStore *part, guint32 number)
 {
     g_autoptr(GPtrArray) nodes = part->conf ? corosync_conf_nodes(part->conf) : NULL;
-    for (guint i = 0; nodes && i < nodes->len; i++) {
-        const CorosyncNode *node = nodes->pdata[i];
+    PTR_EACH (const CorosyncNode, node, nodes)
         if (node->id == number && node->name)
             return g_strdup(node->name);
-    }
     char *name = cluster_nodes_name(part->agent->store, number);
     return name ? name : g_strdup_printf("%u", number);
 }

@@ -27,8 +27,7 @@ json_t *cluster_roster(const ClusterFacts *facts)
         return json_null();
     json_t *list = json_array();
     g_autoptr(GPtrArray) nodes = corosync_conf_nodes(facts->conf);
-    for (guint i = 0; i < nodes->len; i++) {
-        const CorosyncNode *node = nodes->pdata[i];
+    PTR_EACH (const CorosyncNode, node, nodes) {
         if (!node->name || !*node->name)
             continue;
         gint64 since = cluster_lost_since(facts->lost, node->name);

@@ -93,8 +93,7 @@ static json_t *link_json(const MembershipNode *node, const MembershipLink *link)
 static json_t *links_json(const MembershipView *view)
 {
     json_t *list = json_array();
-    for (guint i = 0; i < view->nodes->len; i++) {
-        const MembershipNode *node = view->nodes->pdata[i];
+    PTR_EACH (const MembershipNode, node, view->nodes) {
         for (guint l = 0; l < node->links->len; l++)
             json_array_append_new(
                 list, link_json(node, &g_array_index(node->links, MembershipLink, l)));
@@ -159,13 +158,11 @@ static json_t *problems_json(const ClusterFacts *facts)
 {
     g_autoptr(GPtrArray) problems = cluster_problems(facts);
     json_t *list = json_array();
-    for (guint i = 0; i < problems->len; i++) {
-        const ClusterProblem *problem = problems->pdata[i];
+    PTR_EACH (const ClusterProblem, problem, problems)
         json_array_append_new(
             list, json_pack("{s:s,s:o,s:o}", "severity",
                             problem->severity == EVENT_ERROR ? "error" : "warning", "object",
                             wire_string(problem->object), "text", wire_string(problem->text)));
-    }
     add_other_agents(list, facts);
     return list;
 }

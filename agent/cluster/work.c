@@ -78,11 +78,9 @@ gboolean cluster_work_remove(ClusterWork *work, GError **error)
 
 static gboolean qdevice_votes(const MembershipView *view, gconstpointer user)
 {
-    for (guint i = 0; i < view->nodes->len; i++) {
-        const MembershipNode *node = view->nodes->pdata[i];
+    PTR_EACH (const MembershipNode, node, view->nodes)
         if (node->member && !node->qdevice_votes)
             return FALSE;
-    }
     return TRUE;
 }
 
@@ -121,8 +119,7 @@ gboolean cluster_work_quorum_device_remove(ClusterWork *work, GError **error)
 static gboolean is_connected(const MembershipView *view, gconstpointer user)
 {
     guint link = GPOINTER_TO_UINT(user);
-    for (guint i = 0; i < view->nodes->len; i++) {
-        const MembershipNode *node = view->nodes->pdata[i];
+    PTR_EACH (const MembershipNode, node, view->nodes) {
         gboolean up = !node->member || node->id == view->own;
         for (guint l = 0; l < node->links->len && !up; l++) {
             const MembershipLink *one = &g_array_index(node->links, MembershipLink, l);
@@ -157,8 +154,7 @@ static GPtrArray *addresses_of(const CorosyncText *conf, guint link, const char 
 {
     g_autoptr(GPtrArray) nodes = corosync_conf_nodes(conf);
     GPtrArray *addresses = g_ptr_array_new_with_free_func(g_free);
-    for (guint i = 0; i < nodes->len; i++) {
-        const CorosyncNode *node = nodes->pdata[i];
+    PTR_EACH (const CorosyncNode, node, nodes) {
         char *address = g_strdup(node->addresses[link]);
         for (const char *const *word = given; word && *word; word++) {
             size_t length = strlen(node->name);
@@ -207,12 +203,10 @@ static json_t *link_journal(const CorosyncText *conf, guint link)
 {
     g_autoptr(GPtrArray) nodes = corosync_conf_nodes(conf);
     json_t *words = json_array();
-    for (guint i = 0; i < nodes->len; i++) {
-        const CorosyncNode *node = nodes->pdata[i];
+    PTR_EACH (const CorosyncNode, node, nodes)
         if (node->addresses[link])
             json_array_append_new(words,
                                   json_sprintf("%s=%s", node->name, node->addresses[link]));
-    }
     return json_pack("{s:o}", "addresses", words);
 }
 

@@ -190,8 +190,7 @@ static void flush_now(Inventory *inventory)
     /* Consoles all watch the same kinds, so the same pieces usually serve them all. */
     g_autoptr(GPtrArray) pieces = NULL;
     unsigned kinds = 0;
-    for (guint i = 0; i < inventory->watches->len; i++) {
-        InventoryWatch *watch = inventory->watches->pdata[i];
+    PTR_EACH (InventoryWatch, watch, inventory->watches) {
         if (!pieces || kinds != watch->kinds) {
             g_clear_pointer(&pieces, g_ptr_array_unref);
             pieces = changes_of(inventory, watch->kinds);

@@ -159,8 +159,7 @@ static json_t *plans_json(const Drain *drain)
 static json_t *result_json(const Drain *drain)
 {
     json_t *rows = json_array();
-    for (guint i = 0; i < drain->guests->len; i++) {
-        const DrainGuest *guest = drain->guests->pdata[i];
+    PTR_EACH (const DrainGuest, guest, drain->guests) {
         gboolean moved = guest->state == DRAIN_MOVED || guest->taken;
         json_t *row =
             json_pack("{s:o,s:o,s:o,s:b}", "guest", wire_string(guest->id), "name",
@@ -190,8 +189,7 @@ static gboolean tell_failures(const Drain *drain, GError **error)
 {
     g_autoptr(GString) named = g_string_new(NULL);
     guint failed = 0;
-    for (guint i = 0; i < drain->guests->len; i++) {
-        const DrainGuest *guest = drain->guests->pdata[i];
+    PTR_EACH (const DrainGuest, guest, drain->guests) {
         if (guest->state != DRAIN_FAILED || !guest->tried)
             continue;
         if (failed++ < NAMED_MAX)

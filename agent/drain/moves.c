@@ -28,14 +28,12 @@ guint drain_count(const Drain *drain, DrainState state)
 static gboolean note_moves(const Drain *drain, GError **error)
 {
     json_t *moves = json_array();
-    for (guint i = 0; i < drain->guests->len; i++) {
-        const DrainGuest *guest = drain->guests->pdata[i];
+    PTR_EACH (const DrainGuest, guest, drain->guests)
         if (guest->state == DRAIN_MOVES && guest->task)
             json_array_append_new(moves,
                                   json_pack("{s:O,s:o,s:o}", "object", guest->object, "node",
                                             wire_string(drain_doer(drain, guest)), "task",
                                             wire_string(guest->task)));
-    }
     g_autoptr(json_t) note = json_pack("{s:o}", "moves", moves);
     return job_note(drain->job, json_array_size(moves) ? note : NULL, error);
 }
@@ -45,8 +43,7 @@ static void say_progress(const Drain *drain)
 {
     guint64 total = 0, moved = 0;
     guint count = 0, done = 0;
-    for (guint i = 0; i < drain->guests->len; i++) {
-        const DrainGuest *guest = drain->guests->pdata[i];
+    PTR_EACH (const DrainGuest, guest, drain->guests) {
         if (guest->state == DRAIN_FAILED && !guest->tried)
             continue;
         count++;
@@ -237,12 +234,10 @@ static gboolean begin_some(Drain *drain, GError **error)
 
 static gboolean look_at_all(Drain *drain, GError **error)
 {
-    for (guint i = 0; i < drain->guests->len; i++) {
-        DrainGuest *guest = drain->guests->pdata[i];
+    PTR_EACH (DrainGuest, guest, drain->guests)
         if (guest->state == DRAIN_MOVES && look(drain, guest) &&
             (!drain_update_list(drain, guest, error) || !note_moves(drain, error)))
             return FALSE;
-    }
     return TRUE;
 }
 
@@ -251,13 +246,11 @@ static gboolean look_at_all(Drain *drain, GError **error)
 static void cancel_all(Drain *drain)
 {
     Waiter waiter = wait_seconds(NULL, CANCEL_SECONDS, LOOK_US);
-    for (guint i = 0; i < drain->guests->len; i++) {
-        const DrainGuest *guest = drain->guests->pdata[i];
+    PTR_EACH (const DrainGuest, guest, drain->guests)
         if (guest->state == DRAIN_MOVES)
             json_decref(drain_call(drain, guest->from, "migration.cancel",
                                    json_pack("{s:o}", "task", wire_string(guest->task)), NULL,
                                    NULL));
-    }
     while (look_at_all(drain, NULL) && drain_count(drain, DRAIN_MOVES) && wait_next(&waiter))
         continue;
 }

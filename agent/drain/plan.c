@@ -48,11 +48,9 @@ static GPtrArray *other_nodes(const Drain *drain, GError **error)
     if (!book)
         return NULL;
     GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
-    for (guint i = 0; i < book->nodes->len; i++) {
-        const CorosyncNode *node = book->nodes->pdata[i];
+    PTR_EACH (const CorosyncNode, node, book->nodes)
         if (node->name && strcmp(node->name, drain->own) != 0)
             g_ptr_array_add(names, g_strdup(node->name));
-    }
     return names;
 }
 
@@ -60,11 +58,9 @@ static GPtrArray *other_nodes(const Drain *drain, GError **error)
 static json_t *place_all(Drain *drain, const char *from, GError **error)
 {
     g_autoptr(json_t) ids = json_array();
-    for (guint i = 0; i < drain->guests->len; i++) {
-        const DrainGuest *guest = drain->guests->pdata[i];
+    PTR_EACH (const DrainGuest, guest, drain->guests)
         if (guest->state == DRAIN_WAITS)
             json_array_append_new(ids, wire_string(guest->id));
-    }
     if (json_array_size(ids) == 0)
         return json_array();
     const GuestPlaceParams params = {.from = from,
@@ -260,8 +256,7 @@ static gboolean plan_away(Drain *drain, GError **error)
 static json_t *list_cluster(Drain *drain, const GPtrArray *names, gboolean *silent)
 {
     json_t *lists = json_object();
-    for (guint i = 0; i < names->len; i++) {
-        const char *name = names->pdata[i];
+    PTR_EACH (const char, name, names) {
         g_autoptr(GError) failure = NULL;
         g_autoptr(json_t) list = drain_ask(drain, name, "guest.list", NULL, &failure);
         if (list) {

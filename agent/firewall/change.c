@@ -83,11 +83,9 @@ static void compare_guest(int number, const char *text, gpointer user)
 static gboolean loses_names(const FirewallFile *old, const FirewallFile *file)
 {
     const FirewallSection *aliases = firewall_section_find(file, FIREWALL_ALIASES, NULL);
-    for (guint i = 0; i < old->sections->len; i++) {
-        const FirewallSection *section = old->sections->pdata[i];
+    PTR_EACH (const FirewallSection, section, old->sections)
         if (section->name && !firewall_section_find(file, section->kind, section->name))
             return TRUE;
-    }
     FIREWALL_EACH_LINE (alias, firewall_section_find(old, FIREWALL_ALIASES, NULL))
         if (!firewall_line_find(aliases, alias->name))
             return TRUE;

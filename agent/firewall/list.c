@@ -177,8 +177,7 @@ static json_t *lines_json(const FirewallSection *section)
 static json_t *sections_json(const FirewallFile *file, FirewallSectionKind kind)
 {
     json_t *list = json_array();
-    for (guint i = 0; i < file->sections->len; i++) {
-        const FirewallSection *section = file->sections->pdata[i];
+    PTR_EACH (const FirewallSection, section, file->sections) {
         gboolean is_set = kind == FIREWALL_IPSET;
         if (section->kind == kind)
             json_array_append_new(

@@ -54,8 +54,7 @@ static const NetLink *find_default_route(const GPtrArray *links)
     g_autofree char *routes = NULL;
     if (!g_file_get_contents("/proc/net/route", &routes, NULL, NULL))
         return NULL;
-    for (guint i = 0; i < links->len; i++) {
-        const NetLink *link = links->pdata[i];
+    PTR_EACH (const NetLink, link, links) {
         g_autofree char *line = g_strconcat("\n", link->name, "\t00000000\t", NULL);
         if (strstr(routes, line))
             return link;

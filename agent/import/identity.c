@@ -88,8 +88,7 @@ static void take_tasks(const Agent *agent, json_t *taken)
     const WireMethod *method = wire_method_find("import.guest");
     g_autoptr(GPtrArray) tasks =
         task_engine_list(task_board_engine(agent->tasks), TASK_KEPT_IN_MEMORY);
-    for (guint i = 0; i < tasks->len; i++) {
-        const TaskInfo *task = tasks->pdata[i];
+    PTR_EACH (const TaskInfo, task, tasks) {
         if (task_info_ended(task) || wire_method_find(task->method) != method)
             continue;
         const ImportGuestParams params = import_guest_params(task->params);

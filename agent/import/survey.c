@@ -39,8 +39,7 @@ static gboolean list_run(const TaskRequest *request, const Job *job, json_t **re
     g_autoptr(GPtrArray) entries = import_format_list(place.format, &place.from, job, error);
     if (!entries)
         return FALSE;
-    for (guint i = 0; i < entries->len; i++) {
-        const ImportEntry *entry = entries->pdata[i];
+    PTR_EACH (const ImportEntry, entry, entries) {
         json_t *row = json_pack("{s:o,s:s,s:s,s:o*}", "id", wire_string(entry->id), "type",
                                 guest_kind_name(entry->kind), "state",
                                 entry->running ? "running" : "stopped", "size",
@@ -63,8 +62,7 @@ static const ImportEntry *find_entry(const GPtrArray *entries, const char *sourc
 {
     const ImportEntry *found = NULL;
     guint count = 0;
-    for (guint i = 0; i < entries->len; i++) {
-        const ImportEntry *entry = entries->pdata[i];
+    PTR_EACH (const ImportEntry, entry, entries) {
         if (g_str_equal(entry->id, word))
             return entry;
         if (g_strcmp0(entry->name, word) == 0 && ++count)

@@ -42,8 +42,7 @@ void legacy_check_target(const GuestDriver *driver, const MigrationOffer *offer,
     gboolean has_snapshots = json_array_size(offer->snapshots) > 0;
     /* A container's record of them is not in its definition. */
     gboolean loses_snapshots = has_snapshots && migration_offer_tree(offer);
-    for (guint i = 0; i < offer->disks->len; i++) {
-        const MigrationDisk *disk = offer->disks->pdata[i];
+    PTR_EACH (const MigrationDisk, disk, offer->disks) {
         if (!migration_verdict_copy(verdict, disk->target))
             continue;
         loses_snapshots |= (has_snapshots && !migration_target_goes_along(disk->target)) ||

@@ -22,8 +22,7 @@ static double measured_pace(const TaskStart *start, const GuestMigrateParams *pa
 {
     const TaskEngine *engine = task_board_engine(start->agent->tasks);
     g_autoptr(GPtrArray) tasks = task_engine_list(engine, PACE_TASKS);
-    for (guint i = 0; i < tasks->len; i++) {
-        const TaskInfo *info = tasks->pdata[i];
+    PTR_EACH (const TaskInfo, info, tasks) {
         const MigrationResult result = migration_result(info->result);
         const GuestMigrateParams then = guest_migrate_params(info->params);
         double ms = result.ms ? (double)result.ms : (info->ended - info->started) * 1000;

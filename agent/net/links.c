@@ -76,8 +76,7 @@ static void on_changed(gpointer user)
     }
     g_autoptr(GHashTable) before = g_steal_pointer(&table->names);
     table->names = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
-    for (guint i = 0; i < links->len; i++) {
-        const NetLink *link = links->pdata[i];
+    PTR_EACH (const NetLink, link, links) {
         inventory_update(table->agent->inventory, OBJECT_LINK, link->name,
                          link_json(table, links, link));
         check_carrier(table, link);

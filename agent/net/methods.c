@@ -57,8 +57,7 @@ static gboolean is_secret(const char *option)
 static json_t *options_json(const InterfaceStanza *stanza, gboolean is_admin)
 {
     json_t *options = json_array();
-    for (guint i = 0; i < stanza->options->len; i++) {
-        const InterfaceLine *option = stanza->options->pdata[i];
+    PTR_EACH (const InterfaceLine, option, stanza->options) {
         const char *value = is_admin || !is_secret(option->name) ? option->value : "(secret)";
         g_autofree char *text = g_strconcat(option->name, "=", value, NULL);
         json_array_append_new(options, wire_string(text));
@@ -70,8 +69,7 @@ static json_t *networks_json(const NetConfig *config, const Ask *ask)
 {
     const GPtrArray *files = config->files;
     json_t *networks = json_array();
-    for (guint f = 0; f < files->len; f++) {
-        const NetConfigFile *file = files->pdata[f];
+    PTR_EACH (const NetConfigFile, file, files) {
         for (guint s = 0; s < file->read->stanzas->len; s++) {
             const InterfaceStanza *stanza = file->read->stanzas->pdata[s];
             json_array_append_new(networks,

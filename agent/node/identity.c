@@ -35,8 +35,7 @@ char *node_identity_name(const CorosyncText *conf, const char *wanted, const cha
 {
     g_autoptr(GPtrArray) nodes = conf ? corosync_conf_nodes(conf) : NULL;
     const char *name = wanted;
-    for (guint i = 0; nodes && i < nodes->len; i++) {
-        const CorosyncNode *node = nodes->pdata[i];
+    PTR_EACH (const CorosyncNode, node, nodes) {
         if (node->name && *node->name && is_at(node, addresses))
             return g_strdup(node->name);
         if (known && g_strcmp0(node->name, known) == 0)
@@ -51,8 +50,7 @@ static GStrv read_addresses(void)
 {
     g_autoptr(GPtrArray) links = net_links_read(NULL);
     g_autoptr(GStrvBuilder) addresses = g_strv_builder_new();
-    for (guint i = 0; links && i < links->len; i++) {
-        const NetLink *link = links->pdata[i];
+    PTR_EACH (const NetLink, link, links) {
         for (char **address = link->addresses; *address; address++) {
             g_autofree char *plain = g_strndup(*address, strcspn(*address, "/"));
             g_strv_builder_add(addresses, plain);

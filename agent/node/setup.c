@@ -23,11 +23,9 @@ static gpointer read_setup(gpointer data, GError **error)
     g_autofree char *zone = node_zone_read();
     g_autoptr(GPtrArray) keys = node_keys_read(NODE_ROOT_KEYS);
     json_t *list = json_array();
-    for (guint i = 0; i < keys->len; i++) {
-        const SshKey *key = keys->pdata[i];
+    PTR_EACH (const SshKey, key, keys)
         json_array_append_new(list, json_pack("{s:s,s:s,s:s}", "type", key->type, "print",
                                               key->print, "comment", key->comment));
-    }
     g_autofree char *keyboard = net_file_read(KEYBOARD_FILE, NULL);
     g_autofree char *layout = keyboard_value(keyboard ? keyboard : "", "XKBLAYOUT");
     g_autofree char *variant = keyboard_value(keyboard ? keyboard : "", "XKBVARIANT");
@@ -44,8 +42,7 @@ static gpointer offer_keys(gpointer data, GError **error)
 {
     g_autoptr(GPtrArray) keys = node_keys_read(NODE_ROOT_KEYS);
     json_t *list = json_array();
-    for (guint i = 0; i < keys->len; i++) {
-        const SshKey *key = keys->pdata[i];
+    PTR_EACH (const SshKey, key, keys) {
         g_autofree char *choice = g_strconcat(key->print, " ", key->comment, NULL);
         json_array_append_new(list, wire_string(choice));
     }

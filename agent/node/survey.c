@@ -94,15 +94,13 @@ static gpointer ask_disks(gpointer data, GError **error)
 {
     g_autoptr(GPtrArray) disks = node_disks_read();
     json_t *list = json_array();
-    for (guint i = 0; i < disks->len; i++) {
-        const NodeDisk *disk = disks->pdata[i];
+    PTR_EACH (const NodeDisk, disk, disks)
         json_array_append_new(
             list,
             json_pack("{s:o,s:o,s:o,s:I,s:b,s:b,s:b}", "name", wire_string(disk->name), "model",
                       wire_string(disk->model), "serial", wire_string(disk->serial), "size",
                       (json_int_t)disk->size, "rotational", disk->rotational, "removable",
                       disk->removable, "read_only", disk->read_only));
-    }
     return json_pack("{s:o}", "disks", list);
 }
 
@@ -234,8 +232,7 @@ static gboolean on_measure_all(gpointer user)
     g_autoptr(GHashTable) before = survey->filesystems;
     survey->filesystems = g_hash_table_new_full(g_str_hash, g_str_equal, NULL, filesystem_free);
     g_ptr_array_set_free_func(mounts, NULL);
-    for (guint i = 0; i < mounts->len; i++) {
-        NodeMount *mount = mounts->pdata[i];
+    PTR_EACH (NodeMount, mount, mounts) {
         gpointer present = NULL;
         FileSystem *filesystem;
         if (g_hash_table_steal_extended(before, mount->path, NULL, &present)) {

@@ -158,8 +158,7 @@ static void add_lines(const Notifier *notifier, Target *target, gboolean grave_o
     g_autoptr(GDateTime) now = g_date_time_new_now_local();
     g_autofree char *clock = g_date_time_format(now, "%Y-%m-%d %H:%M");
     g_autofree char *own = alarm_key(target);
-    for (guint i = 0; i < lines->len; i++) {
-        const OutboxLine *line = lines->pdata[i];
+    PTR_EACH (const OutboxLine, line, lines) {
         if ((grave_only && !line->grave && !line->info) || !is_ours(notifier, line->key) ||
             strcmp(line->key, own) == 0)
             continue;

@@ -304,8 +304,7 @@ static void take_ring(Peers *peers, const GPtrArray *ring)
 {
     GArray *wanted = g_array_new(FALSE, TRUE, sizeof(PeerAddress));
     g_hash_table_remove_all(peers->known);
-    for (guint i = 0; i < ring->len; i++) {
-        const PeerMember *member = ring->pdata[i];
+    PTR_EACH (const PeerMember, member, ring) {
         gboolean own = g_str_equal(member->name, peers->agent->node);
         for (guint link = 0; link < COROSYNC_LINKS_MAX; link++) {
             const GArray *addresses = member->links[link];

@@ -113,11 +113,9 @@ static Session *open_session(ApiAgents *agents, const char *node, GError **error
 /* The one with the agent here, once it is greeted. */
 static const Session *own_session(const ApiAgents *agents)
 {
-    for (guint i = 0; i < agents->sessions->len; i++) {
-        const Session *session = agents->sessions->pdata[i];
+    PTR_EACH (const Session, session, agents->sessions)
         if (!session->node && session->greeting)
             return session;
-    }
     return NULL;
 }
 
@@ -138,11 +136,9 @@ static Session *find_session(ApiAgents *agents, const char *node, GError **error
     const Session *own = own_session(agents);
     if (own && g_strcmp0(node, wire_get_string(own->greeting, "node", NULL)) == 0)
         node = NULL;
-    for (guint i = 0; i < agents->sessions->len; i++) {
-        Session *session = agents->sessions->pdata[i];
+    PTR_EACH (Session, session, agents->sessions)
         if (g_strcmp0(session->node, node) == 0)
             return session;
-    }
     if (!node || api_silence_may_ask(node, !agents->listing))
         return open_session(agents, node, error);
     return wire_fail_null(error, WIRE_ERROR_TIMEOUT, "%s does not answer", node);

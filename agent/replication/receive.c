@@ -177,13 +177,11 @@ static json_t *list_snapshots(const Receiver *receiver, const StorageHandle *vol
     const json_t *had = replica_moment(replica_record(receiver->site->record).moment).snapshots;
     g_autoptr(GPtrArray) names = volume->driver->snapshots(volume, error);
     json_t *same = names ? json_array() : NULL;
-    for (guint i = 0; names && i < names->len; i++) {
-        const char *name = names->pdata[i];
+    PTR_EACH (const char, name, names)
         if (g_str_has_prefix(name, STORAGE_REPLICA_SNAPSHOT) ||
             json_equal(json_object_get(had, name),
                        json_object_get(receiver->offer.snapshots, name)))
             json_array_append_new(same, wire_string(name));
-    }
     return same;
 }
 

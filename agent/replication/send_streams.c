@@ -126,8 +126,7 @@ static GPtrArray *list_snapshots(const Sender *sender, guint index, GError **err
     g_autoptr(GPtrArray) all = volume->driver->snapshots(volume, error);
     GPtrArray *names = all ? g_ptr_array_new_with_free_func(g_free) : NULL;
     for (int rank = 0; all && rank <= (volume->driver->discards ? 0 : 4); rank++)
-        for (guint i = 0; i < all->len; i++) {
-            const char *name = all->pdata[i];
+        PTR_EACH (const char, name, all) {
             gboolean matters =
                 is_of_run(name) ? is_needed(sender, name) || wire_strings_contain(there, name)
                                 : is_guests(sender, name);

@@ -348,8 +348,7 @@ static json_t *add(const json_t *catalog, const char *name, GError **error)
 json_t *storage_listing_json(const StorageListing *listing)
 {
     json_t *volumes = json_array();
-    for (guint i = 0; i < listing->volumes->len; i++) {
-        const StorageVolume *volume = listing->volumes->pdata[i];
+    PTR_EACH (const StorageVolume, volume, listing->volumes)
         json_array_append_new(
             volumes,
             json_pack("{s:o,s:o,s:I,s:I,s:o,s:o,s:b,s:b,s:I}", "name",
@@ -358,7 +357,6 @@ json_t *storage_listing_json(const StorageListing *listing)
                       "modified", figure_known(volume->modified), "backing",
                       wire_string(volume->backing), "damaged", volume->damaged, "encrypted",
                       volume->encrypted, "file_size", (json_int_t)volume->file_size));
-    }
     return json_pack("{s:o,s:b}", "volumes", volumes, "more", listing->more);
 }
 

@@ -150,8 +150,7 @@ static void search_storage(Search *search, const StorageDriver *driver,
     StorageListing listing = {0};
     if (!driver->activate(place, NULL) || !driver->list(place, &listing, NULL))
         return;
-    for (guint i = 0; i < listing.volumes->len; i++) {
-        const StorageVolume *volume = listing.volumes->pdata[i];
+    PTR_EACH (const StorageVolume, volume, listing.volumes) {
         g_auto(StorageAddress) at = {0};
         if (!is_meant(volume->name, search->text, search->content) ||
             !driver->locate(place, volume->name, &at, NULL) || at.format == STORAGE_TREE)

@@ -373,8 +373,7 @@ static void on_pools(gpointer result, const GError *error, gpointer user)
         return;
     }
     alarm_pools(table, FALSE);
-    for (guint i = 0; i < pools->len; i++) {
-        const Storage *pool = pools->pdata[i];
+    PTR_EACH (const Storage, pool, pools) {
         const Entry *present = g_hash_table_lookup(table->entries, pool->name);
         /* A storage of the catalog of the same name is the one that is shown. */
         if (!present || is_pool(present))
@@ -426,8 +425,7 @@ const TaskInfo *storage_find_user(const Agent *agent, const char *storage)
 {
     const TaskEngine *engine = agent->tasks ? task_board_engine(agent->tasks) : NULL;
     g_autoptr(GPtrArray) tasks = engine ? task_engine_list(engine, G_MAXUINT) : NULL;
-    for (guint i = 0; tasks && i < tasks->len; i++) {
-        const TaskInfo *task = tasks->pdata[i];
+    PTR_EACH (const TaskInfo, task, tasks) {
         const WireMethod *method =
             task_info_ended(task) ? NULL : wire_method_find(task->method);
         for (const WireParameter *row = method ? method->parameters : NULL; row && row->name;

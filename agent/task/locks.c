@@ -45,8 +45,7 @@ GPtrArray *locks_wanted(const TaskKind *kind, const TaskInfo *info)
 void locks_take(Task *task)
 {
     task->locks = locks_wanted(task->kind, task->info);
-    for (guint i = 0; i < task->locks->len; i++) {
-        const char *object = task->locks->pdata[i];
+    PTR_EACH (const char, object, task->locks) {
         GPtrArray *holders = g_hash_table_lookup(task->engine->holders, object);
         if (!holders) {
             holders = g_ptr_array_new();
@@ -75,8 +74,7 @@ const Task *locks_find_conflict(const TaskEngine *engine, const TaskKind *kind,
 {
     for (guint i = 0; i < objects->len; i++) {
         const GPtrArray *holders = g_hash_table_lookup(engine->holders, objects->pdata[i]);
-        for (guint j = 0; holders && j < holders->len; j++) {
-            Task *holder = holders->pdata[j];
+        PTR_EACH (Task, holder, holders) {
             if (!is_in_way(holder, kind, info, objects->pdata[i]) || overtakes(kind, holder))
                 continue;
             *contested = objects->pdata[i];
@@ -102,13 +100,11 @@ gboolean locks_are_free(const Task *task)
     for (guint i = 0; i < task->locks->len; i++) {
         const GPtrArray *holders =
             g_hash_table_lookup(task->engine->holders, task->locks->pdata[i]);
-        for (guint j = 0; holders && j < holders->len; j++) {
-            const Task *other = holders->pdata[j];
+        PTR_EACH (const Task, other, holders)
             if (other != task &&
                 is_in_way(other, task->kind, task->info, task->locks->pdata[i]) &&
                 is_before(other, task))
                 return FALSE;
-        }
     }
     return TRUE;
 }

@@ -64,8 +64,7 @@ json_t *vnet_addresses_here(void)
 {
     g_autoptr(GPtrArray) links = net_links_read(NULL);
     json_t *addresses = json_array();
-    for (guint i = 0; links && i < links->len; i++) {
-        const NetLink *link = links->pdata[i];
+    PTR_EACH (const NetLink, link, links) {
         for (char **address = link->addresses; !link->vnet && *address; address++)
             if (!subnet_overlaps(*address, "127.0.0.0/8") &&
                 !subnet_overlaps(*address, "::1") && !g_str_has_prefix(*address, "fe80:"))
@@ -128,12 +127,10 @@ json_t *vnet_limits_here(const Agent *agent, const json_t *config)
                 ? vnet_member_address(json_object_get(members, agent->node), vnet.link)
                 : NULL;
         guint overhead = kind->overhead + (own && strchr(own, ':') ? IPV6_EXTRA : 0);
-        for (guint i = 0; i < links->len; i++) {
-            const NetLink *link = links->pdata[i];
+        PTR_EACH (const NetLink, link, links)
             if (!link->vnet &&
                 (g_strcmp0(link->name, vnet.parent) == 0 || has_address(link, own)))
                 json_object_set_new(limits, name, json_integer(link->mtu - (int)overhead));
-        }
     }
     return limits;
 }
@@ -175,8 +172,7 @@ json_t *vnet_hosts_read(const Agent *agent, const json_t *config)
     g_autoptr(VnetLeases) leases = vnet_leases_read(agent, config);
     g_autoptr(GPtrArray) held = vnet_leases_held(leases);
     json_t *hosts = json_array();
-    for (guint i = 0; i < held->len; i++) {
-        const VnetLease *lease = held->pdata[i];
+    PTR_EACH (const VnetLease, lease, held) {
         json_t *host = vnet_guest_read(agent, lease->guest);
         const VnetHost facts = {
             .vnet = lease->vnet,

@@ -128,8 +128,7 @@ GPtrArray *vnet_leases_held(const VnetLeases *leases)
 {
     g_autoptr(GHashTable) oldest = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     GPtrArray *held = g_ptr_array_new();
-    for (guint i = 0; i < leases->all->len; i++) {
-        VnetLease *lease = leases->all->pdata[i];
+    PTR_EACH (VnetLease, lease, leases->all) {
         if (!lease->guest)
             continue;
         g_autofree char *nic = nic_of(lease);
@@ -227,8 +226,7 @@ static gboolean is_orphan(const Asking *asking, const VnetLease *lease)
 static VnetLease *find_own(const Asking *asking, VnetFamily family)
 {
     VnetLease *former = NULL, *orphan = NULL;
-    for (guint i = 0; i < asking->leases->all->len; i++) {
-        VnetLease *lease = asking->leases->all->pdata[i];
+    PTR_EACH (VnetLease, lease, asking->leases->all) {
         gboolean fits = g_str_equal(lease->mac, asking->mac);
         if (!(fits || is_orphan(asking, lease)) || family_of(lease->address) != family ||
             !g_str_equal(lease->vnet, asking->nic.bridge) ||
@@ -299,13 +297,11 @@ static gboolean check_mac(const Asking *asking, GError **error)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "mac",
                                "%s needs a MAC address of its own in %s: set one with --mac",
                                asking->name, asking->nic.bridge);
-    for (guint i = 0; i < asking->leases->all->len; i++) {
-        const VnetLease *lease = asking->leases->all->pdata[i];
+    PTR_EACH (const VnetLease, lease, asking->leases->all)
         if (lease->guest && lease->guest != asking->guest &&
             g_str_equal(lease->mac, asking->mac) &&
             g_str_equal(lease->vnet, asking->nic.bridge))
             return refuse_taken(asking, lease, asking->mac, "mac", error);
-    }
     return TRUE;
 }
 
@@ -342,8 +338,7 @@ static gboolean is_among(const char *address, const char *const *addresses)
 gboolean vnet_leases_prune(VnetLeases *leases, int guest, const char *const *used)
 {
     gboolean is_done = TRUE;
-    for (guint i = 0; i < leases->all->len; i++) {
-        VnetLease *lease = leases->all->pdata[i];
+    PTR_EACH (VnetLease, lease, leases->all) {
         if (lease->guest != guest)
             continue;
         if (!lease->wanted && used && !is_among(lease->address, used))
@@ -361,8 +356,7 @@ StoreTransaction *vnet_leases_transaction(const VnetLeases *leases)
     const Store *store = leases->agent->store;
     g_autoptr(StoreTransaction) transaction = store_transaction_new();
     guint count = 0;
-    for (guint i = 0; i < leases->all->len; i++) {
-        const VnetLease *lease = leases->all->pdata[i];
+    PTR_EACH (const VnetLease, lease, leases->all) {
         if (lease->edit == VNET_LEASE_SAME || (count >= TIDY_MAX && !lease->wanted))
             continue;
         g_autofree char *path = path_of(lease->vnet, lease->address);

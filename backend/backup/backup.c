@@ -20,11 +20,9 @@ BackupWriter *backup_writer_new(BackupStore *store, const char *group, const Job
     gint64 earliest = 0;
     if (!present)
         return NULL;
-    for (guint i = 0; i < present->len; i++) {
-        const Backup *other = present->pdata[i];
+    PTR_EACH (const Backup, other, present)
         if (!other->future)
             earliest = MAX(earliest, other->time + 1);
-    }
     BackupSession *session = store->ops->open_writer(store, group, earliest, job, error);
     if (session)
         session->key = store->key;

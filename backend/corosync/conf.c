@@ -175,8 +175,7 @@ guint corosync_conf_free_id(const CorosyncText *conf)
 
 static gboolean is_free(const GPtrArray *nodes, const CorosyncNode *node, GError **error)
 {
-    for (guint i = 0; i < nodes->len; i++) {
-        const CorosyncNode *other = nodes->pdata[i];
+    PTR_EACH (const CorosyncNode, other, nodes) {
         if (g_str_equal(other->name, node->name) || other->id == node->id)
             return wire_fail(error, WIRE_ERROR_BUSY,
                              "the cluster has a node %s with number %u already", other->name,

@@ -259,8 +259,7 @@ static void add_names(const GPtrArray *all)
 {
     g_autoptr(json_t) links = index_paths("/dev/disk/by-*/*", FALSE);
     g_autoptr(json_t) loops = index_paths(BLOCK "/loop*/loop/backing_file", TRUE);
-    for (guint i = 0; i < all->len; i++) {
-        json_t *device = all->pdata[i];
+    PTR_EACH (json_t, device, all) {
         const char *file = json_string_value(
             json_array_get(json_object_get(loops, disk_device_name(device)), 0));
         const char *loop = file ? file + strlen(BLOCK "/") : NULL;

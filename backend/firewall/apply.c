@@ -206,8 +206,7 @@ static json_t *index_links(const GPtrArray *links)
 {
     json_t *present = json_object();
     char key[16];
-    for (guint i = 0; i < links->len; i++) {
-        const NetLink *link = links->pdata[i];
+    PTR_EACH (const NetLink, link, links) {
         key_of(key, link->index);
         json_object_set_new(present, key, json_true());
     }
@@ -247,8 +246,7 @@ static gboolean is_apart(const NetLink *bridge)
 static GArray *find_bridges(const Work *work)
 {
     GArray *bridges = g_array_new(FALSE, FALSE, sizeof(FirewallBridge));
-    for (guint i = 0; i < work->links->len; i++) {
-        const NetLink *link = work->links->pdata[i];
+    PTR_EACH (const NetLink, link, work->links) {
         if (link->type != NET_LINK_BRIDGE)
             continue;
         const FirewallBridge bridge = {link->name, link->index, is_apart(link)};

@@ -455,8 +455,7 @@ static void add_ports(const Compiler *compiler, FirewallDirection direction)
     nft_add(block, "%s vmap @%s", port, name);
     if (compiler->kernel->open)
         nft_add(block, "%s != @fw-open drop", port);
-    for (guint g = 0; g < compiler->policy->guests->len; g++) {
-        const FirewallGuest *guest = compiler->policy->guests->pdata[g];
+    PTR_EACH (const FirewallGuest, guest, compiler->policy->guests) {
         add_chain(compiler, guest->chains[direction]);
         for (guint i = 0; i < guest->ports->len; i++) {
             const FirewallPort *one = &g_array_index(guest->ports, FirewallPort, i);

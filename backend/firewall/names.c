@@ -75,8 +75,7 @@ char *firewall_rule_problem(const FirewallFile *cluster, const FirewallFile *fil
 void firewall_check_names(const FirewallFile *cluster, const FirewallFile *file,
                           GPtrArray *problems)
 {
-    for (guint i = 0; i < file->sections->len; i++) {
-        const FirewallSection *section = file->sections->pdata[i];
+    PTR_EACH (const FirewallSection, section, file->sections) {
         FIREWALL_EACH_LINE (line, section) {
             g_autofree char *problem = line->type ? firewall_rule_problem(cluster, file, line)
                                        : section->kind == FIREWALL_IPSET

@@ -178,12 +178,10 @@ json_t *nft_rules_records(const NftRules *rules, GError **error)
     if (rules->refusal)
         return wire_fail_null(error, WIRE_ERROR_PARAMS, "%s", rules->refusal->message);
     json_t *records = json_object();
-    for (guint i = 0; i < rules->blocks->len; i++) {
-        const NftBlock *block = rules->blocks->pdata[i];
+    PTR_EACH (const NftBlock, block, rules->blocks)
         json_object_set_new(
             records, block->key,
             nft_record_json(&(NftRecord){block->kind, block->head, block->body->str}));
-    }
     return records;
 }
 

@@ -451,8 +451,7 @@ static void list_pci(const char *root, json_t *list)
 static void list_usb(const char *root, json_t *list)
 {
     g_autoptr(GPtrArray) devices = find_usb_devices(root, NULL);
-    for (guint i = 0; i < devices->len; i++) {
-        const char *device = devices->pdata[i];
+    PTR_EACH (const char, device, devices) {
         g_autofree char *id = read_id(device, "idVendor", "idProduct");
         g_autofree char *maker = read_value(device, "manufacturer");
         g_autofree char *product = read_value(device, "product");

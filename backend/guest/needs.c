@@ -365,8 +365,7 @@ static void add_directory(GuestNeeds *needs, const GPtrArray *paths, const char 
 void guest_needs_add_images(GuestNeeds *needs, const GPtrArray *paths)
 {
     g_autoptr(GHashTable) seen = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
-    for (guint i = 0; i < paths->len; i++) {
-        const char *path = paths->pdata[i];
+    PTR_EACH (const char, path, paths) {
         g_autofree char *directory = g_path_get_dirname(path);
         int left = BESIDE_MAX;
         if (volume_name_folder(path))

@@ -165,11 +165,9 @@ static const char *find_collision(const GuestSpec *spec, const char *kind, const
 static const GuestSpec *find_user(const GPtrArray *running, const char *kind,
                                   const char *source, const char *except_uuid)
 {
-    for (guint i = 0; i < running->len; i++) {
-        const GuestSpec *spec = running->pdata[i];
+    PTR_EACH (const GuestSpec, spec, running)
         if (!is(spec->uuid, except_uuid) && find_collision(spec, kind, source, NULL))
             return spec;
-    }
     return NULL;
 }
 
@@ -541,8 +539,7 @@ json_t *guest_passthrough_given(const GuestSettings *settings)
 {
     g_autoptr(GPtrArray) specs = read_specs(settings, TRUE);
     json_t *list = json_array();
-    for (guint i = 0; i < specs->len; i++) {
-        const GuestSpec *spec = specs->pdata[i];
+    PTR_EACH (const GuestSpec, spec, specs) {
         for (const GuestDeviceSpec *one = spec->devices; one; one = one->next) {
             g_auto(GStrv) sources = g_strsplit(one->source ? one->source : "", ";", -1);
             for (char **source = sources; *source; source++)

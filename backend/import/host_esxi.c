@@ -148,8 +148,7 @@ static void describe_entry(ImportEntry *entry, ImportRelay *relay, const Row *ro
 static gboolean list(const ImportFrom *from, GPtrArray *entries, const Job *job, GError **error)
 {
     g_autoptr(GPtrArray) rows = ask_rows(from->relay, error);
-    for (guint i = 0; rows && i < rows->len; i++) {
-        const Row *row = rows->pdata[i];
+    PTR_EACH (const Row, row, rows) {
         const char *problem = row->problem;
         g_autoptr(GError) failure = NULL;
         ImportEntry *entry = import_entry_add(entries, row->id, row->name, GUEST_KIND_VM);

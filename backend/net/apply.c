@@ -47,10 +47,8 @@ static gboolean run_manager(const NetTransition *step, const char *const *comman
     g_autofree char *output = NULL;
     for (; *command; command++)
         g_ptr_array_add(argv, g_strdup(*command));
-    for (guint i = 0; i < names->len; i++) {
-        const char *name = names->pdata[i];
+    PTR_EACH (const char, name, names)
         g_ptr_array_add(argv, g_strndup(name, strcspn(name, is_classic(step) ? "" : ":")));
-    }
     if (names->len && !program_feed((const char *const *)argv->pdata, input, NET_APPLY_SECONDS,
                                     &output, error))
         return FALSE;

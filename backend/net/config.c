@@ -102,8 +102,7 @@ static gboolean load_source(NetConfig *config, const NetConfigFile *file,
 GStrv net_config_strays(const NetConfig *config)
 {
     g_autoptr(GPtrArray) strays = g_ptr_array_new_null_terminated(1, g_free, TRUE);
-    for (guint f = 0; f < config->files->len; f++) {
-        const NetConfigFile *file = config->files->pdata[f];
+    PTR_EACH (const NetConfigFile, file, config->files) {
         for (guint i = 0; i < file->read->directives->len; i++) {
             g_auto(GStrv) paths = sourced_by(file, file->read->directives->pdata[i]);
             for (char **path = paths; *path; path++)
@@ -120,8 +119,7 @@ NetConfig *net_config_load(const char *path, GError **error)
     g_autoptr(NetConfig) config = net_config_new();
     if (!load_file(config, path, FALSE, error))
         return NULL;
-    for (guint f = 0; f < config->files->len; f++) {
-        const NetConfigFile *file = config->files->pdata[f];
+    PTR_EACH (const NetConfigFile, file, config->files) {
         for (guint i = 0; i < file->read->directives->len; i++)
             if (!load_source(config, file, file->read->directives->pdata[i], error))
                 return NULL;
@@ -139,8 +137,7 @@ NetConfig *net_config_from_text(const char *text)
 NetConfig *net_config_copy(const NetConfig *config)
 {
     NetConfig *copy = net_config_new();
-    for (guint i = 0; i < config->files->len; i++) {
-        const NetConfigFile *file = config->files->pdata[i];
+    PTR_EACH (const NetConfigFile, file, config->files) {
         (void)net_config_add_file(copy, file->path, file->text, file->by_directory);
     }
     return copy;
@@ -151,14 +148,11 @@ NetConfig *net_config_copy(const NetConfig *config)
 GPtrArray *net_config_stanzas(const NetConfig *config, const char *name, const char *family)
 {
     GPtrArray *found = g_ptr_array_new();
-    for (guint f = 0; f < config->files->len; f++) {
-        const NetConfigFile *file = config->files->pdata[f];
-        for (guint i = 0; i < file->read->stanzas->len; i++) {
-            InterfaceStanza *stanza = file->read->stanzas->pdata[i];
+    PTR_EACH (const NetConfigFile, file, config->files) {
+        PTR_EACH (InterfaceStanza, stanza, file->read->stanzas)
             if ((!name || strcmp(stanza->name, name) == 0) &&
                 (!family || strcmp(stanza->family, family) == 0))
                 g_ptr_array_add(found, stanza);
-        }
     }
     return found;
 }
@@ -214,8 +208,7 @@ GStrv net_config_addresses(const NetConfig *config, const char *name, const char
 {
     g_autoptr(GPtrArray) stanzas = net_config_stanzas(config, name, NULL);
     g_autoptr(GStrvBuilder) addresses = g_strv_builder_new();
-    for (guint s = 0; s < stanzas->len; s++) {
-        const InterfaceStanza *stanza = stanzas->pdata[s];
+    PTR_EACH (const InterfaceStanza, stanza, stanzas) {
         gboolean is_static = !*stanza->method || strcmp(stanza->method, "static") == 0;
         for (guint i = 0; is_static && i < stanza->options->len; i++) {
             const InterfaceLine *line = stanza->options->pdata[i];
@@ -248,10 +241,8 @@ const NetConfigFile *net_config_file_of(const NetConfig *config, const Interface
 gboolean net_config_is_automatic(const NetConfig *config, const char *name)
 {
     static const char *const starters[] = {"auto", "allow-auto", "allow-hotplug", NULL};
-    for (guint f = 0; f < config->files->len; f++) {
-        const NetConfigFile *file = config->files->pdata[f];
-        for (guint i = 0; i < file->read->directives->len; i++) {
-            const InterfaceLine *line = file->read->directives->pdata[i];
+    PTR_EACH (const NetConfigFile, file, config->files) {
+        PTR_EACH (const InterfaceLine, line, file->read->directives) {
             g_auto(GStrv) names = interfaces_words(line->value);
             if (g_strv_contains(starters, line->name) &&
                 g_strv_contains((const char *const *)names, name))
@@ -309,8 +300,7 @@ GStrv net_config_ports(const NetConfig *config, const char *name)
 {
     g_autoptr(GPtrArray) stanzas = net_config_stanzas(config, NULL, NULL);
     g_autoptr(GStrvBuilder) ports = g_strv_builder_new();
-    for (guint s = 0; s < stanzas->len; s++) {
-        const InterfaceStanza *stanza = stanzas->pdata[s];
+    PTR_EACH (const InterfaceStanza, stanza, stanzas) {
         if (g_strcmp0(interface_stanza_value(stanza, "bond-master"), name) == 0)
             g_strv_builder_add(ports, stanza->name);
         for (guint i = 0; i < stanza->options->len && strcmp(stanza->name, name) == 0; i++) {
@@ -335,8 +325,7 @@ char *net_config_parent(const NetConfig *config, const char *name)
 const char *net_config_master(const NetConfig *config, const char *port)
 {
     g_autoptr(GPtrArray) stanzas = net_config_stanzas(config, NULL, NULL);
-    for (guint i = 0; i < stanzas->len; i++) {
-        const InterfaceStanza *stanza = stanzas->pdata[i];
+    PTR_EACH (const InterfaceStanza, stanza, stanzas) {
         g_auto(GStrv) ports = net_config_ports(config, stanza->name);
         if (g_strv_contains((const char *const *)ports, port))
             return stanza->name;
@@ -477,8 +466,6 @@ void net_config_remove_stanza(NetConfig *config, const InterfaceStanza *stanza)
 
 void net_config_remove(NetConfig *config, const char *name)
 {
-    for (guint i = 0; i < config->files->len; i++) {
-        NetConfigFile *file = config->files->pdata[i];
+    PTR_EACH (NetConfigFile, file, config->files)
         set_text(file, interfaces_remove(file->text, name));
-    }
 }

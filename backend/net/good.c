@@ -55,8 +55,7 @@ static NetConfig *config_of(const json_t *kept)
 static json_t *files_json(const NetConfig *config)
 {
     json_t *files = json_array();
-    for (guint i = 0; i < config->files->len; i++) {
-        const NetConfigFile *file = config->files->pdata[i];
+    PTR_EACH (const NetConfigFile, file, config->files) {
         g_autofree char *path = g_base64_encode((const guchar *)file->path, strlen(file->path));
         g_autofree char *text = g_base64_encode((const guchar *)file->text, strlen(file->text));
         const KeptFile kept = {path, text, file->by_directory,
@@ -124,12 +123,10 @@ static GPtrArray *automatic_names(const NetConfig *config)
 {
     g_autoptr(GPtrArray) stanzas = net_config_stanzas(config, NULL, NULL);
     GPtrArray *names = g_ptr_array_new();
-    for (guint i = 0; i < stanzas->len; i++) {
-        const InterfaceStanza *stanza = stanzas->pdata[i];
+    PTR_EACH (const InterfaceStanza, stanza, stanzas)
         if (!g_str_equal(stanza->name, "lo") && net_config_is_automatic(config, stanza->name) &&
             stanza == net_config_stanza(config, stanza->name, NULL, 0))
             g_ptr_array_add(names, stanza->name);
-    }
     return names;
 }
 
@@ -166,8 +163,7 @@ gboolean net_good_works(const NetConfig *config, const json_t *kernel, const jso
 {
     g_autoptr(GPtrArray) names = automatic_names(config);
     gboolean reachable = FALSE, routed = FALSE, answered = FALSE;
-    for (guint i = 0; i < names->len; i++) {
-        const char *name = names->pdata[i];
+    PTR_EACH (const char, name, names) {
         if (!is_in_kernel(config, kernel, name))
             return FALSE;
         reachable |= is_reachable(net_kernel_link(kernel, name));

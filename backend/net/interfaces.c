@@ -192,11 +192,9 @@ Interfaces *interfaces_read(const char *text)
 
 const char *interface_stanza_value(const InterfaceStanza *stanza, const char *option)
 {
-    for (guint i = 0; i < stanza->options->len; i++) {
-        const InterfaceLine *line = stanza->options->pdata[i];
+    PTR_EACH (const InterfaceLine, line, stanza->options)
         if (strcmp(line->name, option) == 0)
             return line->value;
-    }
     return NULL;
 }
 

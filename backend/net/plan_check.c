@@ -298,15 +298,13 @@ static void warn_of_directives(NetPlan *plan, const NetConfigFile *file)
     const char *known = plan->manager == NET_MANAGER_IFUPDOWN2
                             ? "^(auto|allow-.*|source|vlan)$"
                             : "^(auto|allow-.*|source(-directory)?|mapping|no-.*|rename)$";
-    for (guint i = 0; i < file->read->directives->len; i++) {
-        const InterfaceLine *line = file->read->directives->pdata[i];
+    PTR_EACH (const InterfaceLine, line, file->read->directives)
         if (!g_regex_match_simple(known, line->name, G_REGEX_RAW, 0))
             net_plan_warn(plan,
                           "%s, line %u: %s does not understand '%s' and reports an error "
                           "at boot.",
                           file->path, line->number, net_manager_name(plan->manager),
                           line->name);
-    }
 }
 
 static void warn_of_oddities(NetPlan *plan)

@@ -51,11 +51,9 @@ static void append_option(NetPlan *plan, const char *family, guint nth, const ch
 {
     const InterfaceStanza *stanza = net_config_stanza(plan->after, plan->network, family, nth);
     g_autoptr(GPtrArray) values = g_ptr_array_new_null_terminated(1, NULL, TRUE);
-    for (guint i = 0; i < stanza->options->len; i++) {
-        InterfaceLine *line = stanza->options->pdata[i];
+    PTR_EACH (InterfaceLine, line, stanza->options)
         if (strcmp(line->name, option) == 0)
             g_ptr_array_add(values, line->value);
-    }
     g_ptr_array_add(values, (gpointer)(gintptr)value);
     net_config_set_all(plan->after, stanza, option, (const char *const *)values->pdata);
 }
@@ -96,8 +94,7 @@ static void copy_stanza(NetPlan *plan, const InterfaceStanza *from, const char *
         net_config_set_method(plan->after, net_config_stanza(plan->after, master, family, nth),
                               *from->method ? from->method : "static");
     g_autoptr(NetConfig) had = net_config_copy(plan->after); /* an option may occur twice */
-    for (guint i = 0; i < from->options->len; i++) {
-        const InterfaceLine *line = from->options->pdata[i];
+    PTR_EACH (const InterfaceLine, line, from->options) {
         gboolean given = !net_option_is_hook(line->name) && !is_address_option(line->name) &&
                          net_config_value(had, master, family, line->name) &&
                          !(nth && interface_stanza_value(from, "metric"));
@@ -118,14 +115,11 @@ static void copy_stanza(NetPlan *plan, const InterfaceStanza *from, const char *
 static void strip_stanza(NetPlan *plan, const char *port, guint nth)
 {
     const InterfaceStanza *old = net_config_stanza(plan->before, port, NULL, nth);
-    for (guint i = 0; i < old->options->len; i++) {
-        const InterfaceLine *line = old->options->pdata[i];
+    PTR_EACH (const InterfaceLine, line, old->options) {
         g_autoptr(GStrvBuilder) kept = g_strv_builder_new();
-        for (guint k = 0; k < old->options->len; k++) {
-            const InterfaceLine *other = old->options->pdata[k];
+        PTR_EACH (const InterfaceLine, other, old->options)
             if (strcmp(other->name, line->name) == 0 && stays_on_port(other))
                 g_strv_builder_add(kept, other->value);
-        }
         g_auto(GStrv) values = g_strv_builder_end(kept);
         net_config_set_all(plan->after, net_config_stanza(plan->after, port, NULL, nth),
                            line->name, (const char *const *)values);
@@ -180,8 +174,7 @@ static gboolean adopt(NetPlan *plan, const char *port, gboolean inet, gboolean i
     g_autofree char *alias = g_strconcat(port, ":", NULL);
     g_auto(GStrv) live = net_kernel_addresses(net_kernel_link(plan->kernel, port), "inet");
     gboolean moved = FALSE;
-    for (guint i = 0; i < all->len; i++) {
-        const InterfaceStanza *stanza = all->pdata[i];
+    PTR_EACH (const InterfaceStanza, stanza, all) {
         gboolean is_alias = g_str_has_prefix(stanza->name, alias);
         if ((!is_alias && strcmp(stanza->name, port) != 0) || !net_stanza_has_address(stanza))
             continue;

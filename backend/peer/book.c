@@ -52,11 +52,9 @@ void peer_book_free(PeerBook *book)
 
 static const CorosyncNode *find(const PeerBook *book, const char *name)
 {
-    for (guint i = 0; i < book->nodes->len; i++) {
-        const CorosyncNode *node = book->nodes->pdata[i];
+    PTR_EACH (const CorosyncNode, node, book->nodes)
         if (g_strcmp0(node->name, name) == 0)
             return node;
-    }
     return NULL;
 }
 

@@ -56,8 +56,7 @@ static void member_free(gpointer data)
 GPtrArray *peer_ring_look_up(const GPtrArray *nodes, guint port)
 {
     GPtrArray *ring = g_ptr_array_new_with_free_func(member_free);
-    for (guint i = 0; i < nodes->len; i++) {
-        const CorosyncNode *node = nodes->pdata[i];
+    PTR_EACH (const CorosyncNode, node, nodes) {
         PeerMember *member = g_new0(PeerMember, 1);
         member->id = node->id;
         member->name = g_strdup(node->name ? node->name : "");
@@ -70,11 +69,9 @@ GPtrArray *peer_ring_look_up(const GPtrArray *nodes, guint port)
 
 const PeerMember *peer_ring_find(const GPtrArray *ring, const char *name)
 {
-    for (guint i = 0; i < ring->len; i++) {
-        const PeerMember *member = ring->pdata[i];
+    PTR_EACH (const PeerMember, member, ring)
         if (g_str_equal(member->name, name))
             return member;
-    }
     return NULL;
 }
 

@@ -263,8 +263,7 @@ static gint compare_units(gconstpointer a, gconstpointer b)
 static void find_candidates(Search *search, GPtrArray *units)
 {
     g_ptr_array_sort(units, compare_units);
-    for (guint i = 0; i < units->len; i++) {
-        PlacementUnit *unit = units->pdata[i];
+    PTR_EACH (PlacementUnit, unit, units) {
         guint32 nodes = placement_unit_nodes(unit);
         guint home = (guint)__builtin_ctz(nodes);
         if (unit->pinned || unit->load <= 0 || nodes != 1U << home ||

@@ -20,11 +20,9 @@ static const PlacementMember *group_of(const PlacementRules *rules, const Placem
 /* Adds the group's rules of that kind. */
 static void blame(GPtrArray *blamed, const PlacementMember *group, PlacementRuleKind kind)
 {
-    for (guint i = 0; i < group->rules->len; i++) {
-        PlacementRule *rule = group->rules->pdata[i];
+    PTR_EACH (PlacementRule, rule, group->rules)
         if (rule->kind == kind && !g_ptr_array_find(blamed, rule, NULL))
             g_ptr_array_add(blamed, rule);
-    }
 }
 
 /* Frees why. */
@@ -48,21 +46,17 @@ static char *tell(const GPtrArray *blamed, char *why)
 static guint32 allowed_nodes(const PlacementCluster *cluster, const PlacementMember *group)
 {
     guint32 nodes = (guint32)((G_GUINT64_CONSTANT(1) << cluster->count) - 1);
-    for (guint i = 0; i < group->rules->len; i++) {
-        const PlacementRule *rule = group->rules->pdata[i];
+    PTR_EACH (const PlacementRule, rule, group->rules)
         nodes &= rule->kind == PLACEMENT_REQUIRE ? rule->nodes : G_MAXUINT32;
-    }
     return nodes;
 }
 
 static char *check_nodes(const PlacementCluster *cluster, const PlacementMember *group)
 {
     guint32 allowed = allowed_nodes(cluster, group), best = allowed;
-    for (guint i = 0; i < group->rules->len; i++) {
-        const PlacementRule *rule = group->rules->pdata[i];
+    PTR_EACH (const PlacementRule, rule, group->rules)
         if (placement_rule_has_nodes(rule->kind))
             best &= placement_rule_best(rule, allowed);
-    }
     if (best)
         return NULL;
     g_autoptr(GPtrArray) blamed = g_ptr_array_new();
@@ -113,10 +107,8 @@ static void add_group(GPtrArray *groups, const PlacementMember *group)
 
 static void add_rivals(Colouring *colouring)
 {
-    for (guint next = 0; next < colouring->groups->len; next++) {
-        const PlacementMember *group = colouring->groups->pdata[next];
-        for (guint i = 0; i < group->rules->len; i++) {
-            const PlacementRule *rule = group->rules->pdata[i];
+    PTR_EACH (const PlacementMember, group, colouring->groups) {
+        PTR_EACH (const PlacementRule, rule, group->rules) {
             for (guint k = 0; rule->kind == PLACEMENT_APART && k < rule->members->len; k++)
                 add_group(colouring->groups, group_of(colouring->cluster->rules, rule, k));
         }
@@ -130,8 +122,7 @@ static gboolean colour(Colouring *colouring, guint next)
         return TRUE;
     const PlacementMember *group = colouring->groups->pdata[next];
     guint32 nodes = allowed_nodes(colouring->cluster, group);
-    for (guint i = 0; i < group->rules->len; i++) {
-        const PlacementRule *rule = group->rules->pdata[i];
+    PTR_EACH (const PlacementRule, rule, group->rules) {
         for (guint k = 0; rule->kind == PLACEMENT_APART && k < rule->members->len; k++)
             nodes &= ~colouring->taken[group_of(colouring->cluster->rules, rule, k)->group];
     }

@@ -167,8 +167,7 @@ static char *why_split(const PlacementCluster *cluster, const PlacementUnit *uni
     const PlacementMember *group = placement_rules_group(
         cluster->rules, (guint)placement_rules_find(cluster->rules, unit->whole.number));
     gboolean is_hard;
-    for (guint i = 0; i < group->rules->len; i++) {
-        const PlacementRule *rule = group->rules->pdata[i];
+    PTR_EACH (const PlacementRule, rule, group->rules) {
         g_autofree char *breach = placement_rule_breach(cluster, rule, &is_hard);
         if (rule->kind == PLACEMENT_TOGETHER && breach)
             return g_strdup_printf("the rule %s is broken: %s", rule->name, breach);
@@ -381,8 +380,7 @@ GArray *placement_move_group(PlacementCluster *cluster, const PlacementMover *gu
 {
     g_autoptr(GPtrArray) units = placement_units(cluster, guests, count);
     GArray *moves = placement_moves_new();
-    for (guint i = 0; i < units->len; i++) {
-        PlacementUnit *unit = units->pdata[i];
+    PTR_EACH (PlacementUnit, unit, units) {
         for (guint k = 0; k < unit->members->len; k++)
             if (member_of(unit, k)->number == number && count_elsewhere(unit, node) > 0)
                 move_group(cluster, unit, node, copies, moves);

@@ -143,8 +143,7 @@ static guint root_of(const PlacementRules *rules, guint index)
 
 void placement_rules_seal(PlacementRules *rules)
 {
-    for (guint i = 0; i < rules->rules->len; i++) {
-        const PlacementRule *rule = rules->rules->pdata[i];
+    PTR_EACH (const PlacementRule, rule, rules->rules) {
         for (guint k = 1; rule->kind == PLACEMENT_TOGETHER && k < rule->members->len; k++) {
             guint one = root_of(rules, g_array_index(rule->members, guint, 0));
             guint other = root_of(rules, g_array_index(rule->members, guint, k));
@@ -240,8 +239,7 @@ PlacementRuling placement_rules_judge(const PlacementCluster *cluster,
     if (index < 0)
         return ruling;
     const PlacementMember *first = placement_rules_group(cluster->rules, (guint)index);
-    for (guint i = 0; i < first->rules->len; i++) {
-        const PlacementRule *rule = first->rules->pdata[i];
+    PTR_EACH (const PlacementRule, rule, first->rules) {
         const PlacementMember *rival = rule->kind == PLACEMENT_APART
                                            ? find_rival(cluster, rule, first->group, node)
                                            : NULL;
@@ -272,8 +270,7 @@ const PlacementRule *placement_rules_failback(const PlacementRules *rules, int n
     int index = placement_rules_find(rules, number);
     const GPtrArray *all = index < 0 ? NULL : placement_rules_group(rules, (guint)index)->rules;
     const PlacementRule *found = NULL;
-    for (guint i = 0; all && i < all->len; i++) {
-        const PlacementRule *rule = all->pdata[i];
+    PTR_EACH (const PlacementRule, rule, all) {
         if (!has_better_nodes(rule))
             continue;
         if (!rule->failback)

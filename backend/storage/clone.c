@@ -251,11 +251,9 @@ gboolean storage_data_size(const StorageHandle *volume, guint64 *bytes, GError *
         return storage_image_data(&volume->address, bytes, error);
     if (!volume->driver->list(&volume->place, &listing, error))
         return FALSE;
-    for (guint i = 0; i < listing.volumes->len; i++) {
-        const StorageVolume *one = listing.volumes->pdata[i];
+    PTR_EACH (const StorageVolume, one, listing.volumes)
         if (g_str_equal(one->name, volume->volume))
             *bytes = one->allocation;
-    }
     storage_listing_clear(&listing);
     return TRUE;
 }

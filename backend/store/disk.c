@@ -119,8 +119,7 @@ static gboolean write_entries(sqlite3 *handle, const GPtrArray *entries, GError 
         error);
     if (!statement)
         return FALSE;
-    for (guint i = 0; i < entries->len; i++) {
-        const ReplicaEntry *entry = g_ptr_array_index(entries, i);
+    PTR_EACH (const ReplicaEntry, entry, entries) {
         bind_number(statement, 1, entry->index);
         bind_number(statement, 2, entry->epoch);
         bind_number(statement, 3, entry->origin);

@@ -35,8 +35,7 @@ json_t *vnet_hairpins_find(const VnetPlan *plan, VnetLocal *local, const GPtrArr
             json_object_set_new(bridges, name, json_object());
     }
     local->hairpins = json_array();
-    for (guint i = 0; i < links->len; i++) {
-        const NetLink *port = links->pdata[i];
+    PTR_EACH (const NetLink, port, links) {
         json_t *ports = json_object_get(bridges, port->master);
         if (ports)
             (void)json_object_set_new(ports, port->name, json_true());

@@ -68,11 +68,9 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Link, link_clear)
 
 static gboolean is_ours(const Links *links, const char *name)
 {
-    for (guint i = 0; i < links->links->len; i++) {
-        const NetLink *link = links->links->pdata[i];
+    PTR_EACH (const NetLink, link, links->links)
         if (g_str_equal(link->name, name))
             return link->vnet;
-    }
     return FALSE;
 }
 
@@ -430,18 +428,15 @@ static gboolean ensure_transit(Links *links, const char *zone, gboolean has_ipv6
 
 static const char *find_guest_port(const Links *links, const char *bridge)
 {
-    for (guint i = 0; i < links->links->len; i++) {
-        const NetLink *port = links->links->pdata[i];
+    PTR_EACH (const NetLink, port, links->links)
         if (!port->vnet && g_strcmp0(port->master, bridge) == 0)
             return port->name;
-    }
     return NULL;
 }
 
 static void remove_others(Links *links)
 {
-    for (guint i = 0; i < links->links->len; i++) {
-        const NetLink *link = links->links->pdata[i];
+    PTR_EACH (const NetLink, link, links->links) {
         if (!link->vnet || g_hash_table_contains(links->wanted, link->name) ||
             !if_nametoindex(link->name))
             continue;

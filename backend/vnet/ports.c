@@ -65,8 +65,7 @@ static GArray *read_sockets(const char *protocol, const char *state)
 
 static gboolean is_gateway(const char *address, const GPtrArray *links)
 {
-    for (guint i = 0; i < links->len; i++) {
-        const NetLink *link = links->pdata[i];
+    PTR_EACH (const NetLink, link, links) {
         for (char **own = link->addresses; link->vnet && *own; own++)
             if (net_address_equal(*own, address))
                 return TRUE;
@@ -110,11 +109,9 @@ static void add_route(json_t *routes, struct rtnl_route *route, const GPtrArray 
                    sizeof address))
         return;
     g_autofree char *subnet = g_strdup_printf("%s/%u", address, nl_addr_get_prefixlen(target));
-    for (guint i = 0; i < links->len; i++) {
-        const NetLink *link = links->pdata[i];
+    PTR_EACH (const NetLink, link, links)
         if (link->index == rtnl_route_nh_get_ifindex(hop) && !link->vnet)
             wire_set_text(routes, subnet, link->name);
-    }
 }
 
 json_t *vnet_own_routes(void)

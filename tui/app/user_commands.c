@@ -265,8 +265,7 @@ void console_user_command_run(Console *console, const ConsoleCommand *command,
     order->console = console;
     order->name = g_strdup(command->name);
     order->argvs = g_ptr_array_new_with_free_func((GDestroyNotify)g_strfreev);
-    for (guint i = 0; i < targets->len; i++) {
-        const ModelObject *object = targets->pdata[i];
+    PTR_EACH (const ModelObject, object, targets) {
         const ModelNode *node = model_node(model, object->node);
         if (object->kind != kind_of(command))
             continue;

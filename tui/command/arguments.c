@@ -298,8 +298,7 @@ static gboolean place_words(Parser *parser, GError **error)
     const char *optional = parser->command->optional;
     guint at = 0;
     place_guests(parser);
-    for (guint i = 0; i < parser->required->len; i++) {
-        const WireParameter *p = parser->required->pdata[i];
+    PTR_EACH (const WireParameter, p, parser->required) {
         if (at == words->len)
             return refuse_words(parser, p, NULL, error);
         if (p->type != WIRE_TYPE_STRINGS && !put(parser, p, words->pdata[at++], error))

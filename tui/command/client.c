@@ -293,12 +293,10 @@ static void peer_free(gpointer data)
 
 static gboolean is_known(const Client *client, const char *name)
 {
-    for (guint i = 0; i < client->nodes->len; i++) {
-        const ClientNode *node = client->nodes->pdata[i];
+    PTR_EACH (const ClientNode, node, client->nodes)
         if (g_strcmp0(node->name, name) == 0 ||
             (node->connection && g_strcmp0(connection_name(node->connection), name) == 0))
             return TRUE;
-    }
     return FALSE;
 }
 
@@ -451,11 +449,9 @@ gboolean client_focus(Client *client, const char *name, const CommandOptions *op
 
 gboolean client_speaks(const Client *client, int minor)
 {
-    for (guint i = 0; i < client->nodes->len; i++) {
-        const ClientNode *node = client->nodes->pdata[i];
+    PTR_EACH (const ClientNode, node, client->nodes)
         if (!node->error && connection_peer(node->connection)->minor < minor)
             return FALSE;
-    }
     return TRUE;
 }
 

@@ -147,8 +147,7 @@ const char *spelling_nearest(const char *word, const GPtrArray *candidates)
 {
     const char *nearest = NULL;
     size_t length = strlen(word), least = G_MAXSIZE;
-    for (guint i = 0; i < candidates->len; i++) {
-        const char *candidate = candidates->pdata[i];
+    PTR_EACH (const char, candidate, candidates) {
         size_t slips = distance(word, candidate);
         /* A part of a word counts as less than two slips: mem, resize. */
         size_t cost =

@@ -342,11 +342,9 @@ static void advance_all(gpointer user)
 static gboolean on_second(gpointer user)
 {
     RelayServer *relay = user;
-    for (guint i = 0; i < relay->streams->len; i++) {
-        Stream *stream = relay->streams->pdata[i];
+    PTR_EACH (Stream, stream, relay->streams)
         if (++stream->quiet >= RELAY_PULSE && stream->out->len == 0)
             relay_frame_append(stream->out, RELAY_ALIVE, NULL, 0);
-    }
     advance_all(relay);
     offer(relay);
     return G_SOURCE_CONTINUE;

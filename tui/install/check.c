@@ -71,15 +71,12 @@ gboolean install_check(const Install *install, GError **error)
 {
     static void (*const rounds[])(const Install *, Machine *) = {log_in, probe, resolve};
     for (size_t round = 0; round < G_N_ELEMENTS(rounds); round++) {
-        for (guint i = 0; i < install->machines->len; i++) {
-            Machine *machine = install->machines->pdata[i];
+        PTR_EACH (Machine, machine, install->machines)
             if (round == 0 || machine->shell)
                 rounds[round](install, machine);
-        }
         if (!install_wait(install, error))
             return FALSE;
-        for (guint i = 0; i < install->machines->len; i++) {
-            Machine *machine = install->machines->pdata[i];
+        PTR_EACH (Machine, machine, install->machines) {
             g_autoptr(GError) failure = NULL;
             if (!machine->shell || shell_result(machine->shell, &failure))
                 continue;

@@ -539,10 +539,8 @@ static void warn_of_unnamed(const Plan *plan, PlanMachine *first)
 {
     for (const char *const *member = facts_all(first->facts, "member"); *member; member++) {
         gboolean named = FALSE;
-        for (guint i = 0; i < plan->machines->len; i++) {
-            const PlanMachine *machine = plan->machines->pdata[i];
+        PTR_EACH (const PlanMachine, machine, plan->machines)
             named |= !HAS(machine, "probed") || lists(machine, "name", *member);
-        }
         if (!named)
             plan_warn(first, "%s is in its cluster too, and is not upgraded unless you name it",
                       *member);

@@ -30,8 +30,7 @@ void install_set_progress(Machine *machine, char *text)
 static char *progress_line(const Install *install)
 {
     g_autoptr(GString) line = NULL;
-    for (guint i = 0; i < install->machines->len; i++) {
-        const Machine *machine = install->machines->pdata[i];
+    PTR_EACH (const Machine, machine, install->machines) {
         if (!machine->shell || !shell_is_busy(machine->shell))
             continue;
         line = line ? line : g_string_new(NULL);

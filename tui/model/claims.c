@@ -280,8 +280,7 @@ gboolean claims_is_told(const Model *model, ModelEvent *event)
     const GPtrArray *events = model->objects[OBJECT_EVENT];
     if (!cluster_of(model, event->base.node) || !is_about_cluster(model, event))
         return FALSE;
-    for (guint i = 0; i < events->len; i++) {
-        ModelEvent *other = events->pdata[i];
+    PTR_EACH (ModelEvent, other, events) {
         double between = other->time - event->time;
         if (other->base.node == event->base.node || other->object != event->object ||
             other->text != event->text || between > SAME_EVENT || between < -SAME_EVENT)

@@ -213,8 +213,7 @@ void model_counts(const Model *model, ModelCounts *out)
     memset(out, 0, sizeof *out);
     const GPtrArray *nodes = model->objects[OBJECT_NODE];
     out->nodes = nodes->len;
-    for (guint i = 0; i < nodes->len; i++) {
-        const ModelNode *node = nodes->pdata[i];
+    PTR_EACH (const ModelNode, node, nodes) {
         out->nodes_up += node->connection == MODEL_CONNECTION_UP;
         out->nodes_ready += node->connection == MODEL_CONNECTION_UP && node->ready;
         out->running += (guint)node->running;

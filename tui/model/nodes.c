@@ -59,11 +59,9 @@ ModelNode *model_node(const Model *model, guint node)
 ModelNode *model_node_by_name(const Model *model, const char *name)
 {
     const GPtrArray *nodes = model->objects[OBJECT_NODE];
-    for (guint i = 0; i < nodes->len; i++) {
-        ModelNode *node = nodes->pdata[i];
+    PTR_EACH (ModelNode, node, nodes)
         if (g_strcmp0(node->name, name) == 0)
             return node;
-    }
     return NULL;
 }
 

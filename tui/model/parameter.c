@@ -60,8 +60,7 @@ char *parameter_command_line(const char *command, const WireParameter *rows,
     static const char plain[] = G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "-_=./:,@+";
     g_autoptr(GPtrArray) words = parameter_words(rows, params, assigns);
     GString *line = g_string_new(command);
-    for (guint i = 0; i < words->len; i++) {
-        const char *word = words->pdata[i];
+    PTR_EACH (const char, word, words) {
         g_autofree char *quoted = g_shell_quote(word);
         g_string_append_printf(line, " %s",
                                *word && !word[strspn(word, plain)] ? word : quoted);

@@ -24,8 +24,7 @@ bool task_is_whole(const ModelObject *object, gpointer model)
     if (!method_of(task)->receives)
         return true;
     const GPtrArray *all = model_objects(model, OBJECT_TASK);
-    for (guint i = 0; i < all->len; i++) {
-        const ModelTask *other = all->pdata[i];
+    PTR_EACH (const ModelTask, other, all) {
         bool ended = !isnan(other->ended) && other->ended < task->created;
         if (!ended && g_strcmp0(other->object, task->object) == 0 && task_migrates(other))
             return false;

@@ -115,10 +115,8 @@ guint consoles_count(const Consoles *consoles)
 guint consoles_count_running(const Consoles *consoles)
 {
     guint count = 0;
-    for (guint i = 0; i < consoles->tabs->len; i++) {
-        const ConsoleTab *tab = consoles->tabs->pdata[i];
+    PTR_EACH (const ConsoleTab, tab, consoles->tabs)
         count += tab->state == TAB_OPENING || tab->state == TAB_OPEN;
-    }
     return count;
 }
 

@@ -45,8 +45,7 @@ static void on_tasks(char *buffer, size_t size, gpointer user)
     const Panes *panes = user;
     const GPtrArray *tasks = model_objects(cluster_model(panes->cluster), OBJECT_TASK);
     *buffer = '\0';
-    for (guint i = 0; i < tasks->len; i++) {
-        const ModelTask *task = tasks->pdata[i];
+    PTR_EACH (const ModelTask, task, tasks) {
         char one[128];
         if (g_strcmp0(task->state, "running") != 0)
             continue;

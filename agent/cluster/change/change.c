@@ -114,8 +114,7 @@ static void on_members(guint group, const MembershipPeer *peers, guint count, gp
     Lead *lead = user;
     if (!lead->gathered)
         return;
-    for (guint i = 0; i < lead->voters->len; i++) {
-        Voter *voter = lead->voters->pdata[i];
+    PTR_EACH (Voter, voter, lead->voters) {
         gboolean there = FALSE;
         for (guint p = 0; p < count && !there; p++)
             there =
@@ -160,11 +159,9 @@ ALL(committed)
 
 static gboolean all_of_undone(const Lead *lead, gboolean kept)
 {
-    for (guint i = 0; i < lead->voters->len; i++) {
-        const Voter *voter = lead->voters->pdata[i];
+    PTR_EACH (const Voter, voter, lead->voters)
         if (!(kept ? voter->kept : voter->undone))
             return FALSE;
-    }
     return TRUE;
 }
 
@@ -246,8 +243,7 @@ static gboolean check_agents(const Lead *lead, GError **error)
 {
     g_autofree char *text = corosync_text_dump(lead->change->base);
     g_autofree char *hash = change_hash(text);
-    for (guint i = 0; i < lead->voters->len; i++) {
-        Voter *voter = lead->voters->pdata[i];
+    PTR_EACH (Voter, voter, lead->voters) {
         if (strcmp(voter->hash, hash) == 0)
             continue;
         return wire_fail(error, WIRE_ERROR_STATE,

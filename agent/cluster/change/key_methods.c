@@ -64,8 +64,7 @@ static void serve_accept(Request *request)
 static gboolean sees_all(const Request *request, GError **error)
 {
     const MembershipView *view = cluster_view_of(request);
-    for (guint i = 0; i < view->nodes->len; i++) {
-        const MembershipNode *node = view->nodes->pdata[i];
+    PTR_EACH (const MembershipNode, node, view->nodes) {
         if (node->member)
             continue;
         return wire_fail(

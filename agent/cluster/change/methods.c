@@ -33,8 +33,7 @@ static gboolean needs_spare_link(const Request *request, guint link, GError **er
 static gboolean others_carry(const Request *request, guint link, GError **error)
 {
     const MembershipView *view = cluster_view_of(request);
-    for (guint i = 0; i < view->nodes->len; i++) {
-        const MembershipNode *node = view->nodes->pdata[i];
+    PTR_EACH (const MembershipNode, node, view->nodes) {
         gboolean up = !node->member || node->id == view->own;
         for (guint l = 0; l < node->links->len && !up; l++) {
             const MembershipLink *one = &g_array_index(node->links, MembershipLink, l);
@@ -83,12 +82,10 @@ static gboolean connects_the_rest(const Request *request, const ClusterAddressPa
     g_autoptr(GString) missing = g_string_new(NULL);
     if (g_str_equal(name, request->agent->node) || is_given(also, request->agent->node))
         return TRUE;
-    for (guint i = 0; i < view->nodes->len; i++) {
-        const MembershipNode *node = view->nodes->pdata[i];
+    PTR_EACH (const MembershipNode, node, view->nodes)
         if (node->member && node->id != view->own && !g_str_equal(node->name, name) &&
             !is_given(also, node->name) && !is_connected(node, link))
             g_string_append_printf(missing, "%s%s", missing->len ? ", " : "", node->name);
-    }
     if (missing->len == 0)
         return TRUE;
     return wire_fail_field(
@@ -170,8 +167,7 @@ static void serve_address(Request *request)
 static gboolean names_all_nodes(const Request *request, WireStrings list, GError **error)
 {
     g_autoptr(GPtrArray) nodes = corosync_conf_nodes(cluster_conf_of(request));
-    for (guint i = 0; i < nodes->len; i++) {
-        const CorosyncNode *node = nodes->pdata[i];
+    PTR_EACH (const CorosyncNode, node, nodes) {
         size_t length = strlen(node->name);
         guint found = 0;
         const char *text;

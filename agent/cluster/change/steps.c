@@ -59,8 +59,7 @@ static gpointer step_copy(const Step *step)
 static gboolean link_changes(const CorosyncText *present, const CorosyncText *fresh, guint link)
 {
     g_autoptr(GPtrArray) nodes = corosync_conf_nodes(fresh);
-    for (guint i = 0; i < nodes->len; i++) {
-        const CorosyncNode *after = nodes->pdata[i];
+    PTR_EACH (const CorosyncNode, after, nodes) {
         g_autoptr(CorosyncNode) before = corosync_conf_node(present, after->name);
         if (before && g_strcmp0(before->addresses[link], after->addresses[link]) != 0)
             return TRUE;

@@ -69,11 +69,9 @@ static gboolean is_any_astray(const ClusterStore *part)
  * one that is astray, or, when that is it, all the others. */
 static gboolean is_speaker(const ClusterStore *part)
 {
-    for (guint i = 0; i < part->peers->len; i++) {
-        const ClusterStoreProcess *peer = part->peers->pdata[i];
+    PTR_EACH (const ClusterStoreProcess, peer, part->peers)
         if (peer->known && peer->peer.node < part->own)
             return FALSE;
-    }
     return TRUE;
 }
 

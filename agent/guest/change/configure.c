@@ -488,8 +488,7 @@ guint32 guest_firewall_nics(const Agent *agent, const Guest *guest)
     g_autoptr(FirewallFile) file =
         firewall_file_parse(wire_get_string(document, "firewall", NULL), FIREWALL_GUEST, NULL);
     guint32 named = 0;
-    for (guint i = 0; i < file->sections->len; i++) {
-        const FirewallSection *section = file->sections->pdata[i];
+    PTR_EACH (const FirewallSection, section, file->sections) {
         if (section->name && g_ascii_strncasecmp(section->name, filter, strlen(filter)) == 0)
             named |= bit_of_nic(section->name + strlen(filter));
         FIREWALL_EACH_LINE (line, section)

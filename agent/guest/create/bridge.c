@@ -41,8 +41,7 @@ static gboolean refuse(const GPtrArray *links, const char *missing, GError **err
 {
     g_autoptr(GString) others = g_string_new(NULL);
     const char *nic = NULL;
-    for (guint i = 0; i < links->len; i++) {
-        const NetLink *link = links->pdata[i];
+    PTR_EACH (const NetLink, link, links) {
         if (link->type == NET_LINK_BRIDGE)
             g_string_append_printf(others, "%s%s", others->len ? ", " : "choose ", link->name);
         else if (!nic && link->type != NET_LINK_LOOPBACK && !link->master && has_address(link))
@@ -63,8 +62,7 @@ static char *find_bridge(const char *name, GError **error)
     g_autoptr(GPtrArray) links = net_links_read(error);
     const char *best = NULL;
     int best_rank = 0;
-    for (guint i = 0; links && i < links->len; i++) {
-        const NetLink *link = links->pdata[i];
+    PTR_EACH (const NetLink, link, links) {
         int rank = name ? link->type == NET_LINK_BRIDGE && strcmp(link->name, name) == 0
                         : rank_of(link);
         if (rank > best_rank) {

@@ -49,11 +49,9 @@ guint64 guest_volumes_size(const json_t *catalog, const char *name)
         return driver->size(&place, names[1]);
     if (!driver || !driver->list(&place, &listing, NULL))
         return 0;
-    for (guint i = 0; i < listing.volumes->len; i++) {
-        const StorageVolume *volume = listing.volumes->pdata[i];
+    PTR_EACH (const StorageVolume, volume, listing.volumes)
         if (g_strcmp0(volume->name, names[1]) == 0)
             size = volume->size;
-    }
     storage_listing_clear(&listing);
     return size;
 }

@@ -87,8 +87,7 @@ static void list_storage(const GuestOwner *guest, const char *storage, const jso
     const StorageDriver *driver = storage_place_find(guest->catalog, storage, &place, NULL);
     if (!driver || !driver->activate(&place, NULL) || !driver->list(&place, &listing, NULL))
         return;
-    for (guint i = 0; i < listing.volumes->len; i++) {
-        const StorageVolume *one = listing.volumes->pdata[i];
+    PTR_EACH (const StorageVolume, one, listing.volumes) {
         StorageFormat format = STORAGE_RAW;
         g_autofree char *volume = g_strdup_printf("%s:%s", storage, one->name);
         if (!guest_volumes_is_owned(volume, guest->id) ||

@@ -132,12 +132,10 @@ void guest_table_observe(GuestTable *table)
     const Agent *agent = table->agent;
     const GuestSettings settings = {agent->config->libvirt_uri,
                                     (const char *const *)agent->config->lxc_paths};
-    for (guint i = 0; i < table->drivers->len; i++) {
-        GuestTableDriver *driver = table->drivers->pdata[i];
+    PTR_EACH (GuestTableDriver, driver, table->drivers)
         if (!driver->observer)
             driver->observer = driver->driver->observe(&settings, g_main_context_default(),
                                                        &guest_driver_events, driver);
-    }
 }
 
 void guest_table_free(GuestTable *table)
@@ -191,8 +189,7 @@ static gboolean lacks_recorded_guest(const GuestTable *table, const GuestDriver 
 json_t *guest_table_warnings(const GuestTable *table)
 {
     json_t *warnings = json_array();
-    for (guint i = 0; i < table->drivers->len; i++) {
-        const GuestTableDriver *driver = table->drivers->pdata[i];
+    PTR_EACH (const GuestTableDriver, driver, table->drivers) {
         if (driver->health == GUEST_DRIVER_OK ||
             (driver->known && driver->health == GUEST_DRIVER_ABSENT &&
              !lacks_recorded_guest(table, driver->driver)))
@@ -302,8 +299,7 @@ static void set_not_found(const GuestTable *table, const char *text, GError **er
     if (guest_left_explain(table, text, error))
         return;
     gboolean has_kind = guest_id_parse(text, &kind, &number);
-    for (guint i = 0; i < table->drivers->len; i++) {
-        const GuestTableDriver *driver = table->drivers->pdata[i];
+    PTR_EACH (const GuestTableDriver, driver, table->drivers) {
         if (driver->known || (has_kind && driver->driver->kind != kind))
             continue;
         wire_error_set_field(error, WIRE_ERROR_UNAVAILABLE, "guest",
@@ -359,11 +355,9 @@ Guest *guest_table_resolve(const GuestTable *table, const char *text, GError **e
 
 void guest_table_look(GuestTable *table, const Guest *guest)
 {
-    for (guint i = 0; i < table->drivers->len; i++) {
-        const GuestTableDriver *driver = table->drivers->pdata[i];
+    PTR_EACH (const GuestTableDriver, driver, table->drivers)
         if (driver->driver == guest->driver)
             driver->driver->observe_look(driver->observer, guest->summary->native);
-    }
 }
 
 /* Of a guest that was just made the store knows already, and the table not yet. */
@@ -391,8 +385,7 @@ gboolean guest_table_look_then(GuestTable *table, const char *id, void (*done)(g
     if (!native)
         return FALSE;
     guest_table_observe(table);
-    for (guint i = 0; i < table->drivers->len; i++) {
-        const GuestTableDriver *driver = table->drivers->pdata[i];
+    PTR_EACH (const GuestTableDriver, driver, table->drivers) {
         if (driver->driver->kind != kind)
             continue;
         gboolean silent = driver->known && driver->health != GUEST_DRIVER_OK;
@@ -434,14 +427,12 @@ json_t *guest_table_drivers(const GuestTable *table)
 {
     static const char *const states[] = {"ok", "stale", "absent"};
     json_t *list = json_array();
-    for (guint i = 0; i < table->drivers->len; i++) {
-        const GuestTableDriver *driver = table->drivers->pdata[i];
+    PTR_EACH (const GuestTableDriver, driver, table->drivers)
         json_array_append_new(
             list,
             json_pack("{s:s,s:s,s:o,s:o}", "name", driver->driver->name, "state",
                       states[driver->health], "since", figure_known(driver->since), "reason",
                       driver->known ? wire_string(driver->reason)
                                     : json_string("it has not been reached yet")));
-    }
     return list;
 }

@@ -182,12 +182,10 @@ static void publish_hours(GuestTableDriver *driver)
     if (driver->hours && now - driver->hours < (gint64)HISTORY_HOUR_EVERY * G_USEC_PER_SEC)
         return;
     driver->hours = now;
-    for (guint i = 0; i < driver->measured->len; i++) {
-        const Guest *guest = driver->measured->pdata[i];
+    PTR_EACH (const Guest, guest, driver->measured)
         if (guest && inventory_find(driver->table->agent->inventory, OBJECT_GUEST, guest->id))
             inventory_update(driver->table->agent->inventory, OBJECT_GUEST, guest->id,
                              history_keeper_hour(driver->table->agent->history, guest->id));
-    }
 }
 
 static void on_figures(const GuestFigures *figures, size_t count, gpointer user)

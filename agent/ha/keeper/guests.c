@@ -292,8 +292,7 @@ guint keeper_guests_find(GPtrArray *guests, gboolean kills_all, gint64 now)
                      sockets};
     gboolean has_machines = FALSE, has_containers = FALSE;
     guint count = 0;
-    for (guint i = 0; i < guests->len; i++) {
-        KeeperGuest *guest = guests->pdata[i];
+    PTR_EACH (KeeperGuest, guest, guests) {
         guest->is_alive = FALSE;
         visit_known(&search, guest);
         *(guest->is_container ? &has_containers : &has_machines) = TRUE;
@@ -301,8 +300,7 @@ guint keeper_guests_find(GPtrArray *guests, gboolean kills_all, gint64 now)
     if (has_containers)
         find_sockets(&search);
     visit_processes(&search, has_machines);
-    for (guint i = 0; i < guests->len; i++) {
-        KeeperGuest *guest = guests->pdata[i];
+    PTR_EACH (KeeperGuest, guest, guests) {
         if (guest->is_alive || now > guest->begins + LEASE_S(PATIENCE))
             guest->begins = 0;
         count += guest->is_alive || guest->begins ? 1 : 0;

@@ -84,8 +84,7 @@ static guint search(Keeper *keeper, gboolean kills_all)
     g_autoptr(json_t) cgroups = json_object();
     keeper->has_processes = count > 0;
     keeper->is_awaiting = count > 0 && !keeper->needed && keeper->lease.phase == LEASE_HELD;
-    for (guint i = 0; i < keeper->guests->len; i++) {
-        const KeeperGuest *guest = keeper->guests->pdata[i];
+    PTR_EACH (const KeeperGuest, guest, keeper->guests) {
         keeper->is_awaiting |=
             guest->begins > 0 || (guest->is_alive && (guest->is_stray || !guest->runs));
         if (guest->cgroup)
@@ -408,11 +407,9 @@ static gboolean lets_start(Keeper *keeper, const char *native)
 static json_t *list_lingering(const Keeper *keeper)
 {
     json_t *natives = json_array();
-    for (guint i = 0; i < keeper->guests->len; i++) {
-        const KeeperGuest *guest = keeper->guests->pdata[i];
+    PTR_EACH (const KeeperGuest, guest, keeper->guests)
         if (guest->is_alive && !guest->runs)
             json_array_append_new(natives, json_string(guest->native));
-    }
     return natives;
 }
 

@@ -45,8 +45,7 @@ static gboolean is_migrating(const Agent *agent, gboolean with_plans)
 {
     g_autoptr(GPtrArray) tasks =
         task_engine_list(task_board_engine(agent->tasks), TASK_KEPT_IN_MEMORY);
-    for (guint i = 0; i < tasks->len; i++) {
-        const TaskInfo *task = tasks->pdata[i];
+    PTR_EACH (const TaskInfo, task, tasks) {
         const TaskKind *kind =
             task_info_ended(task) ? NULL : task_board_hooks(agent->tasks)->find(task->method);
         if (kind && kind->migrates && !node_drain_params(task->params).plan &&

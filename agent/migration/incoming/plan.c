@@ -105,8 +105,7 @@ static void reserve_in_directory(const Planner *planner, const char *directory, 
 
 static void check_spaces(const Planner *planner)
 {
-    for (guint i = 0; i < planner->spaces->len; i++) {
-        const Space *space = planner->spaces->pdata[i];
+    PTR_EACH (const Space, space, planner->spaces) {
         g_autofree char *needed = g_format_size_full(space->needed, G_FORMAT_SIZE_IEC_UNITS);
         g_autofree char *free = g_format_size_full(space->free, G_FORMAT_SIZE_IEC_UNITS);
         if (space->free < space->needed)

@@ -26,8 +26,7 @@ void outgoing_write_probes(Outgoing *outgoing)
 {
     g_autoptr(GHashTable) tokens =
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
-    for (guint i = 0; i < outgoing->offer->disks->len; i++) {
-        MigrationDisk *disk = outgoing->offer->disks->pdata[i];
+    PTR_EACH (MigrationDisk, disk, outgoing->offer->disks) {
         g_autofree char *directory = g_path_get_dirname(disk->path);
         g_autofree char *name = g_strconcat(PROBE, outgoing->id, NULL);
         g_autofree char *path = g_build_filename(directory, name, NULL);

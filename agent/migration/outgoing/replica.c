@@ -37,8 +37,7 @@ gboolean outgoing_check_replica(Outgoing *outgoing, GError **error)
     if (survey.has_snapshots && !survey.streams)
         migration_verdict_add(outgoing->verdict, "delete them, or run " WHOLE,
                               "its replica on %s does not have its snapshots", node);
-    for (guint i = 0; i < offer->disks->len; i++) {
-        MigrationDisk *disk = offer->disks->pdata[i];
+    PTR_EACH (MigrationDisk, disk, offer->disks) {
         disk->replicated =
             disk->of_snapshot ||
             wire_array_find(replica_moment(survey.moment).disks, "where", disk->path);

@@ -215,8 +215,7 @@ static gboolean transfer_stopped(Outgoing *outgoing, GError **error)
 /* Whether zeros need not be written to the new disks. */
 static gboolean reads_as_zeros(const Outgoing *outgoing)
 {
-    for (guint i = 0; i < outgoing->verdict->destinations->len; i++) {
-        const MigrationDestination *to = outgoing->verdict->destinations->pdata[i];
+    PTR_EACH (const MigrationDestination, to, outgoing->verdict->destinations) {
         if (!to->address.stale_block)
             continue;
         job_warn(outgoing->job,

@@ -21,11 +21,9 @@ static gboolean read_allocation(const StorageHandle *volume, MigrationDisk *disk
     StorageListing listing = {0};
     if (!volume->driver->list(&volume->place, &listing, error))
         return FALSE;
-    for (guint i = 0; i < listing.volumes->len; i++) {
-        const StorageVolume *one = listing.volumes->pdata[i];
+    PTR_EACH (const StorageVolume, one, listing.volumes)
         if (g_str_equal(one->name, volume->volume))
             disk->allocation = one->allocation;
-    }
     storage_listing_clear(&listing);
     disk->size = disk->size ? disk->size : volume->size;
     return TRUE;

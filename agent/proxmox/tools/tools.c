@@ -54,8 +54,7 @@ static const Subcommand *find_row(const GPtrArray *rows, char *const *argv, int 
 {
     const Subcommand *found = NULL;
     guint candidates = 0;
-    for (guint i = 0; i < rows->len; i++) {
-        const Subcommand *row = rows->pdata[i];
+    PTR_EACH (const Subcommand, row, rows) {
         g_auto(GStrv) names = g_strsplit(row->names, "|", -1);
         int count = *names ? -1 : 0;
         for (char **name = names; *name && count < 0; name++)

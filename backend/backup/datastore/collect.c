@@ -188,10 +188,8 @@ static guint remove_unfinished(BackupStore *store)
 {
     g_autoptr(GPtrArray) all = backup_list(store, NULL, NULL);
     guint removed = 0;
-    for (guint i = 0; all && i < all->len; i++) {
-        const Backup *backup = all->pdata[i];
+    PTR_EACH (const Backup, backup, all)
         removed += !backup->manifest && !backup->problem && backup_discard(store, backup->name);
-    }
     return removed;
 }
 

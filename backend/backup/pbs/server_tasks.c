@@ -91,8 +91,7 @@ gboolean server_verify(BackupStore *store, const char *node, const Job *job, Ver
                                    ? backup_list(store, NULL, error)
                                    : NULL;
     VerifyStats found = {0};
-    for (guint i = 0; all && i < all->len; i++) {
-        const Backup *backup = all->pdata[i];
+    PTR_EACH (const Backup, backup, all) {
         const char *state = backup_verify_state(backup->manifest);
         const gboolean hurt = backup->problem || g_strcmp0(state, "failed") == 0;
         /* A result of an earlier task says nothing about the backup's state today. */

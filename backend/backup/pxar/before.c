@@ -197,8 +197,7 @@ static void survey_directory(const Survey *survey, int directory, dev_t device, 
     struct stat status;
     const gsize length = survey->path->len;
     g_autoptr(GPtrArray) names = tree_names_at(survey->source, survey->path->str, directory);
-    for (guint i = 0; names && i < names->len; i++) {
-        const char *name = names->pdata[i];
+    PTR_EACH (const char, name, names) {
         const ArchiveEntry *entry = before_walk_find(survey->walk, depth, name);
         if (entry && S_ISDIR(entry->mode)) {
             g_string_append_printf(survey->path, "%s%s", length ? "/" : "", name);

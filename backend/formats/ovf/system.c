@@ -388,8 +388,7 @@ static void read_nics(const Reader *reader)
             addressed &= item_text(item, "AddressOnParent") != NULL;
             numbered &= number_in_name(item) != 0;
         }
-    for (guint i = 0; i < nics->len; i++) {
-        Item *item = nics->pdata[i];
+    PTR_EACH (Item, item, nics) {
         item->order[1] = addressed ? ovf_number(item_text(item, "AddressOnParent")) : 0;
         item->order[2] = numbered ? number_in_name(item) : 0;
     }

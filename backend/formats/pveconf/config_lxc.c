@@ -103,8 +103,7 @@ static char *field_of(const GuestSpec *spec, const char *text, GError **error)
     add_lines(lines, text);
     for (guint i = 0; i < native->len; i++)
         whole &= g_ptr_array_find_with_equal_func(lines, native->pdata[i], g_str_equal, NULL);
-    for (guint i = 0; i < native->len; i++) {
-        const char *line = native->pdata[i];
+    PTR_EACH (const char, line, native) {
         if ((!whole && is_usual(line)) || is_variable(line))
             continue;
         if (!g_ptr_array_find_with_equal_func(lines, line, g_str_equal, &place))

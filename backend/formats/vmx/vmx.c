@@ -270,8 +270,7 @@ static gboolean read_machine(const Reader *reader, GError **error)
 static void drop_settings(const Reader *reader)
 {
     const GPtrArray *settings = reader->text->settings;
-    for (guint i = 0; i < settings->len; i++) {
-        const VmxSetting *setting = settings->pdata[i];
+    PTR_EACH (const VmxSetting, setting, settings) {
         g_autofree char *device = g_strndup(setting->key, strcspn(setting->key, "."));
         if (setting->asked ||
             matches("^(floppy|sound|serial|parallel|vtpm|encryption)", device) ||

@@ -53,8 +53,7 @@ static GArray *open_origins(const KvmAct *act, const KvmXml *xml, const char *ta
 {
     g_autoptr(GPtrArray) disks = kvm_snapshot_disks(act, xml, NULL, error);
     GArray *origins = disks ? guest_origins_new() : NULL;
-    for (guint i = 0; disks && i < disks->len; i++) {
-        KvmSnapshotDisk *disk = disks->pdata[i];
+    PTR_EACH (KvmSnapshotDisk, disk, disks) {
         GuestOrigin *origin = guest_origins_add(origins, disk->target);
         origin->volume = disk->volume;
         origin->snapshot = g_strdup(tag);

@@ -25,8 +25,7 @@ gboolean lxc_volumes(const GuestSettings *settings, const char *native, GuestVol
         return wire_fail(error, WIRE_ERROR_STATE,
                          "container '%s' can't be copied: its root file system is no directory",
                          name);
-    for (guint i = 0; i < mounts->len; i++) {
-        const LxcMount *mount = mounts->pdata[i];
+    PTR_EACH (const LxcMount, mount, mounts) {
         const StorageAddress address = {STORAGE_AT_FILE, mount->source, NULL, STORAGE_TREE};
         if (mount->own)
             found(&(GuestVolume){GUEST_VOLUME_ROOT, &address}, user);

@@ -110,8 +110,7 @@ static gboolean may_go(const GuestSettings *settings, const char *native, const 
 static void name_snapshots(const char *native, json_t *files)
 {
     g_autoptr(GPtrArray) snapshots = lxc_snapshot_names(native);
-    for (guint i = 0; i < snapshots->len; i++) {
-        const char *name = snapshots->pdata[i];
+    PTR_EACH (const char, name, snapshots) {
         g_autoptr(GPtrArray) copies = lxc_snapshot_files(native, name);
         g_autofree char *why = g_strdup_printf("its snapshot '%s'", name);
         if (copies->len == 0)

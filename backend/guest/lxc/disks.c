@@ -53,10 +53,8 @@ static json_t *list_disks(const Subject *subject)
 {
     json_t *list = json_array();
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(subject->config);
-    for (guint i = 0; i < mounts->len; i++) {
-        const LxcMount *mount = mounts->pdata[i];
+    PTR_EACH (const LxcMount, mount, mounts)
         add_disk(list, mount->inside, mount->source);
-    }
     return list;
 }
 

@@ -189,11 +189,9 @@ static json_t *disk_json(const MigrationDisk *disk)
 char *migration_offer_text(const MigrationOffer *offer)
 {
     g_autoptr(json_t) disks = json_array(), network_disks = json_array();
-    for (guint i = 0; i < offer->disks->len; i++) {
-        const MigrationDisk *disk = offer->disks->pdata[i];
+    PTR_EACH (const MigrationDisk, disk, offer->disks)
         json_array_append_new(disk->address.kind == STORAGE_AT_NETWORK ? network_disks : disks,
                               disk_json(disk));
-    }
     g_autoptr(json_t) object =
         offer_form_json(&(OfferForm){.version = MIGRATION_VERSION,
                                      .id = offer->id,
@@ -429,11 +427,9 @@ MigrationDestination *migration_verdict_place(MigrationVerdict *verdict, const c
 MigrationDestination *migration_verdict_find(const MigrationVerdict *verdict,
                                              const char *target)
 {
-    for (guint i = 0; i < verdict->destinations->len; i++) {
-        MigrationDestination *to = verdict->destinations->pdata[i];
+    PTR_EACH (MigrationDestination, to, verdict->destinations)
         if (g_strcmp0(to->target, target) == 0)
             return to;
-    }
     return NULL;
 }
 
@@ -446,10 +442,8 @@ MigrationDestination *migration_verdict_copy(const MigrationVerdict *verdict,
 
 void migration_verdict_merge(MigrationVerdict *verdict, const MigrationVerdict *other)
 {
-    for (guint i = 0; i < other->obstacles->len; i++) {
-        const MigrationObstacle *obstacle = other->obstacles->pdata[i];
+    PTR_EACH (const MigrationObstacle, obstacle, other->obstacles)
         migration_verdict_add(verdict, obstacle->fix, "%s", obstacle->text);
-    }
     g_ptr_array_unref(verdict->destinations);
     verdict->destinations = g_ptr_array_ref(other->destinations);
     verdict->streams = other->streams;
@@ -471,11 +465,9 @@ const char *migration_destination_path(const MigrationDestination *to)
 guint64 migration_verdict_bytes(const MigrationVerdict *verdict, const MigrationOffer *offer)
 {
     guint64 bytes = 0;
-    for (guint i = 0; i < offer->disks->len; i++) {
-        const MigrationDisk *disk = offer->disks->pdata[i];
+    PTR_EACH (const MigrationDisk, disk, offer->disks)
         if (migration_verdict_copy(verdict, disk->target))
             bytes += disk->allocation;
-    }
     return bytes;
 }
 
@@ -500,11 +492,9 @@ static json_t *destination_json(const MigrationDestination *to)
 json_t *migration_verdict_json(const MigrationVerdict *verdict)
 {
     g_autoptr(json_t) obstacles = json_array(), disks = json_array();
-    for (guint i = 0; i < verdict->obstacles->len; i++) {
-        const MigrationObstacle *one = verdict->obstacles->pdata[i];
+    PTR_EACH (const MigrationObstacle, one, verdict->obstacles)
         json_array_append_new(obstacles,
                               obstacle_form_json(&(ObstacleForm){one->text, one->fix}));
-    }
     for (guint i = 0; i < verdict->destinations->len; i++)
         json_array_append_new(disks, destination_json(verdict->destinations->pdata[i]));
     return verdict_form_json(&(VerdictForm){obstacles, disks, verdict->streams});

@@ -188,12 +188,10 @@ static gboolean log_in(const StoragePlace *place, const Portal *portal, GError *
 
 static gboolean has_session(const GPtrArray *sessions, const Portal *portal)
 {
-    for (guint i = 0; i < sessions->len; i++) {
-        const LunSession *session = sessions->pdata[i];
+    PTR_EACH (const LunSession, session, sessions)
         if (g_str_equal(session->address, portal->address) &&
             g_str_equal(session->port, portal->port))
             return TRUE;
-    }
     return FALSE;
 }
 
@@ -295,12 +293,10 @@ static gboolean try_login(const StoragePlace *place, const LunSession *session,
                      RUN(place, LOOK, NULL, error, "iscsiadm", "--mode", "session", "--sid",
                          number_of(session), "--op=new");
     g_autoptr(GPtrArray) after = lun_sessions(target_of(place));
-    for (guint i = 0; i < after->len; i++) {
-        const LunSession *one = after->pdata[i];
+    PTR_EACH (const LunSession, one, after)
         if (!g_ptr_array_find_with_equal_func(before, one->name, has_name, NULL))
             (void)RUN(place, LOOK, NULL, NULL, "iscsiadm", "--mode", "session", "--sid",
                       number_of(one), "--logout");
-    }
     return write_record(path, text, works ? login : "", works ? error : NULL) && works;
 }
 
@@ -343,8 +339,7 @@ static GPtrArray *read_luns(const StoragePlace *place, gboolean refresh)
     for (guint i = 0; i < sessions->len; i++)
         lun_scan(sessions->pdata[i]);
     g_autoptr(GPtrArray) found = lun_list(target_of(place));
-    for (guint i = 0; i < found->len; i++) {
-        const Lun *lun = found->pdata[i];
+    PTR_EACH (const Lun, lun, found) {
         if (refresh)
             lun_refresh(lun);
         if (!lun->map && wants_maps(place))
@@ -382,8 +377,7 @@ static gboolean iscsi_list(const StoragePlace *place, StorageListing *listing, G
     g_autoptr(GPtrArray) luns = read_luns(place, TRUE);
     *listing = (StorageListing){
         .volumes = g_ptr_array_new_with_free_func((GDestroyNotify)storage_volume_free)};
-    for (guint i = 0; i < luns->len; i++) {
-        const Lun *lun = luns->pdata[i];
+    PTR_EACH (const Lun, lun, luns) {
         StorageVolume *volume = g_new0(StorageVolume, 1);
         volume->name = g_strdup(lun->name);
         volume->format = "raw";
@@ -451,8 +445,7 @@ static gboolean iscsi_deactivate(const StoragePlace *place, GError **error)
             return wire_fail(error, WIRE_ERROR_BUSY, "storage %s: a LUN is in use",
                              place->name);
     lun_link_all(place->name, NULL, NULL);
-    for (guint i = 0; i < sessions->len; i++) {
-        const LunSession *session = sessions->pdata[i];
+    PTR_EACH (const LunSession, session, sessions) {
         g_auto(Portal) portal = portal_at(session->address, session->port);
         g_autofree char *mark = mark_of(place, &portal);
         if (unlink(mark) < 0)

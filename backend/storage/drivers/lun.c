@@ -196,8 +196,7 @@ GPtrArray *lun_list(const char *target)
 {
     GPtrArray *luns = g_ptr_array_new_with_free_func(lun_free);
     g_autoptr(GPtrArray) sessions = lun_sessions(target);
-    for (guint i = 0; i < sessions->len; i++) {
-        const LunSession *session = sessions->pdata[i];
+    PTR_EACH (const LunSession, session, sessions) {
         g_auto(GStrv) disks = find(SESSIONS "/%s/device/target*/*/block/sd*", session->name);
         for (char **disk = disks; *disk; disk++)
             add_path(luns, last_of(*disk));
@@ -209,8 +208,7 @@ GPtrArray *lun_list(const char *target)
 void lun_refresh(const Lun *lun)
 {
     guint64 size = 0;
-    for (guint i = 0; i < lun->paths->len; i++) {
-        const char *disk = lun->paths->pdata[i];
+    PTR_EACH (const char, disk, lun->paths) {
         g_autofree char *rescan = g_build_filename(BLOCK, disk, "device/rescan", NULL);
         if (word_is(BLOCK, disk, "device/state", "running"))
             write_word(rescan, "1");

@@ -100,8 +100,7 @@ static gboolean take_log(Replica *replica, const ReplicaDurable *durable)
 {
     gboolean sound = TRUE;
     replica_log_init(&replica->log, &durable->base);
-    for (guint i = 0; durable->entries && i < durable->entries->len; i++) {
-        const ReplicaEntry *entry = g_ptr_array_index(durable->entries, i);
+    PTR_EACH (const ReplicaEntry, entry, durable->entries) {
         ReplicaEntry *copy = replica_entry_new(entry->kind, entry->origin, entry->incarnation,
                                                entry->sequence, entry->bytes);
         copy->epoch = entry->epoch;

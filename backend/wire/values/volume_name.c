@@ -114,8 +114,7 @@ const char *volume_name_choose(const char *given, const GPtrArray *names, gboole
                                GError **error)
 {
     const char *found = NULL, *other = NULL;
-    for (guint i = 0; i < names->len; i++) {
-        const char *name = names->pdata[i];
+    PTR_EACH (const char, name, names) {
         if (exact && g_str_equal(name, given))
             return name;
         if (name_means(given, name))

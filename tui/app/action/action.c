@@ -611,11 +611,9 @@ const ModelNode *action_member(const Model *model, const ModelNode *but)
 {
     const GPtrArray *nodes = model_objects(model, OBJECT_NODE);
     const ModelNode *best = but && worth_of(but) ? but : NULL;
-    for (guint i = 0; i < nodes->len; i++) {
-        const ModelNode *node = nodes->pdata[i];
+    PTR_EACH (const ModelNode, node, nodes)
         if (worth_of(node) > (best && best != but ? worth_of(best) : 0) && node != but)
             best = node;
-    }
     return best;
 }
 

@@ -435,8 +435,7 @@ static GPtrArray *node_items(const char *typed, gpointer user)
     const Model *model = console_model(choice->console);
     const GPtrArray *nodes = model_objects(model, OBJECT_NODE);
     GPtrArray *items = picker_items_new();
-    for (guint i = 0; i < nodes->len; i++) {
-        const ModelNode *node = nodes->pdata[i];
+    PTR_EACH (const ModelNode, node, nodes) {
         PickerItem *item = picker_add(items, (int)node->base.node, node->name,
                                       node->cluster ? node->cluster : "in no cluster");
         item->refusal = action_refusal(choice->action, model, &node->base,

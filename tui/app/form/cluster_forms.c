@@ -99,10 +99,8 @@ void cluster_form_preset(const WireParameter *form, const Model *model, json_t *
     g_autoptr(GString) text = g_string_new(NULL);
     if (form != cluster_form_link_add || !member)
         return;
-    for (guint i = 0; i < nodes->len; i++) {
-        const ModelNode *node = nodes->pdata[i];
+    PTR_EACH (const ModelNode, node, nodes)
         if (node->lost || g_strcmp0(node->cluster, member->cluster) == 0)
             g_string_append_printf(text, "%s%s=", text->len ? " " : "", node->name);
-    }
     json_object_set_new(preset, "addresses", wire_string(text->str));
 }

@@ -293,8 +293,7 @@ static void take_backups(Asking *asking, const WireParameter *row, const json_t 
     JSON_EACH (one, json_object_get(result, "backups"))
         g_ptr_array_add(backups, one);
     g_ptr_array_sort(backups, compare_backups);
-    for (guint i = 0; i < backups->len; i++) {
-        const json_t *one = backups->pdata[i];
+    PTR_EACH (const json_t, one, backups) {
         json_t *entry = offer(asking, row->name, wire_get_string(one, "id", ""), NULL,
                               g_strdup_printf("%s on %s", wire_get_string(one, "name", "it is"),
                                               wire_get_string(one, "storage", "?")));

@@ -55,11 +55,9 @@ static void on_answer(const json_t *result, const GError *error, gpointer user)
 
 static Answer *find_answer(ListPage *page, const ListSource *source, guint node)
 {
-    for (guint i = 0; i < page->answers->len; i++) {
-        Answer *answer = page->answers->pdata[i];
+    PTR_EACH (Answer, answer, page->answers)
         if (answer->source == source && (source->ask != LIST_ASK_ALL || answer->node == node))
             return answer;
-    }
     Answer *answer = g_new(Answer, 1);
     *answer = (Answer){page, source, node, .due = true};
     g_ptr_array_add(page->answers, answer);
@@ -207,11 +205,9 @@ static bool is_source(const ListSource *source)
 
 static void take_answers(ListPage *page, const ListSource *source, bool old, GHashTable *seen)
 {
-    for (guint i = 0; i < page->answers->len; i++) {
-        const Answer *answer = page->answers->pdata[i];
+    PTR_EACH (const Answer, answer, page->answers)
         if (answer->source == source && answer->value && (answer->trouble != NULL) == old)
             take_rows(page, source, answer, seen);
-    }
 }
 
 /* A row that several nodes have belongs to the first, and its actions go there. So the nodes
@@ -350,29 +346,24 @@ const json_t *list_rows_current(ListPage *page)
 
 bool list_rows_loading(const ListPage *page)
 {
-    for (guint i = 0; i < page->answers->len; i++) {
-        const Answer *answer = page->answers->pdata[i];
+    PTR_EACH (const Answer, answer, page->answers)
         if (!answer->value && !answer->trouble)
             return true;
-    }
     return false;
 }
 
 bool list_rows_failed(const ListPage *page)
 {
-    for (guint i = 0; i < page->answers->len; i++) {
-        const Answer *answer = page->answers->pdata[i];
+    PTR_EACH (const Answer, answer, page->answers)
         if (!answer->value && !answer->source->optional)
             return true;
-    }
     return false;
 }
 
 void list_rows_put_troubles(const ListPage *page, Page *out)
 {
     g_autoptr(GHashTable) said = g_hash_table_new(g_str_hash, g_str_equal);
-    for (guint i = 0; i < page->answers->len; i++) {
-        const Answer *answer = page->answers->pdata[i];
+    PTR_EACH (const Answer, answer, page->answers) {
         const ModelNode *node = model_node(console_model(page->console), answer->node);
         if (!answer->trouble || answer->source->optional ||
             !g_hash_table_add(said, answer->trouble))
@@ -388,21 +379,17 @@ void list_rows_put_troubles(const ListPage *page, Page *out)
 
 const json_t *list_page_answer(const ListPage *page, guint source)
 {
-    for (guint i = 0; i < page->answers->len; i++) {
-        const Answer *answer = page->answers->pdata[i];
+    PTR_EACH (const Answer, answer, page->answers)
         if (answer->source == &page->setup->sources[source] && answer->value)
             return answer->value;
-    }
     return NULL;
 }
 
 const json_t *list_page_answer_of(const ListPage *page, guint source, guint node)
 {
-    for (guint i = 0; i < page->answers->len; i++) {
-        const Answer *answer = page->answers->pdata[i];
+    PTR_EACH (const Answer, answer, page->answers)
         if (answer->source == &page->setup->sources[source] && answer->node == node)
             return answer->value;
-    }
     return NULL;
 }
 

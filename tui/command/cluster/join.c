@@ -259,10 +259,8 @@ static gboolean look(Join *join, GError **error)
 static void append_numbers(GString *text, const Join *join)
 {
     gboolean first = TRUE;
-    for (guint j = 0; j < join->joiners->len; j++) {
-        const Joiner *joiner = join->joiners->pdata[j];
-        for (guint i = 0; i < joiner->changes->len; i++) {
-            const NumberChange *change = joiner->changes->pdata[i];
+    PTR_EACH (const Joiner, joiner, join->joiners) {
+        PTR_EACH (const NumberChange, change, joiner->changes) {
             if (first)
                 g_string_append(text,
                                 "\nGuests whose numbers are taken get others; tags, notes "
@@ -281,8 +279,7 @@ static void print_plan(const Join *join)
     g_string_append_printf(
         text, "Cluster %s has %zu node%s and config version %d. To join:\n\n", join->cluster,
         size, size == 1 ? "" : "s", (int)wire_get_integer(join->status, "config_version", 0));
-    for (guint j = 0; j < join->joiners->len; j++) {
-        const Joiner *joiner = join->joiners->pdata[j];
+    PTR_EACH (const Joiner, joiner, join->joiners) {
         for (int i = 0; i < LINKS && joiner->addresses[i]; i++)
             g_string_append_printf(text, "  %-12s link %d  %-16s in the network of %s\n",
                                    i ? "" : joiner->name, join->links[i], joiner->addresses[i],
@@ -348,8 +345,7 @@ static gboolean join_one(const Join *join, const Joiner *joiner, GError **error)
 static gboolean join_all(const Join *join, GError **error)
 {
     g_autoptr(json_t) rows = json_array();
-    for (guint i = 0; i < join->joiners->len; i++) {
-        const Joiner *joiner = join->joiners->pdata[i];
+    PTR_EACH (const Joiner, joiner, join->joiners) {
         gboolean filtered = firewall_filters_node(join->act, joiner->connection);
         if (!join_one(join, joiner, error))
             return FALSE;

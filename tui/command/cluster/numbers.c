@@ -63,8 +63,7 @@ GPtrArray *numbers_forecast(GHashTable *taken, const json_t *guests)
     JSON_EACH (guest, guests)
         g_ptr_array_add(list, guest);
     g_ptr_array_sort(list, by_number);
-    for (guint i = 0; i < list->len; i++) {
-        const json_t *guest = list->pdata[i];
+    PTR_EACH (const json_t, guest, list) {
         gpointer number = GINT_TO_POINTER(number_of(guest)), owner;
         g_autofree char *identity = identity_of(guest);
         gboolean is_taken = g_hash_table_lookup_extended(taken, number, NULL, &owner);
@@ -79,8 +78,7 @@ GPtrArray *numbers_forecast(GHashTable *taken, const json_t *guests)
     }
     /* Those that keep theirs come first. */
     int next = GUEST_NUMBER_MIN;
-    for (guint i = 0; i < changes->len; i++) {
-        NumberChange *change = changes->pdata[i];
+    PTR_EACH (NumberChange, change, changes) {
         change->number = next = lowest_free(taken, next);
         g_hash_table_insert(taken, GINT_TO_POINTER(next), NULL);
     }

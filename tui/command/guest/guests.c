@@ -192,8 +192,7 @@ GArray *guests_select(const Act *act, GError **error)
     if (!has_all(act, guests) && !client_add_peers(act->client, act->options, error))
         return NULL;
     list_nodes(act, given, guests, failures);
-    for (guint i = 0; i < act->guests->len; i++) {
-        const char *word = act->guests->pdata[i];
+    PTR_EACH (const char, word, act->guests) {
         g_autoptr(json_t) listed = find(act, guests, word);
         g_autoptr(json_t) recorded =
             json_array_size(listed) || is_group(word) ? NULL : list_recorded(act);

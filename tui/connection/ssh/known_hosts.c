@@ -134,12 +134,10 @@ void known_hosts_find_in(GPtrArray *keys, const char *text, const char *source,
 const KnownKey *known_hosts_search(const GPtrArray *keys, const char *marker, const char *type,
                                    const char *key)
 {
-    for (guint i = 0; i < keys->len; i++) {
-        const KnownKey *known = keys->pdata[i];
+    PTR_EACH (const KnownKey, known, keys)
         if (g_strcmp0(known->marker, marker) == 0 &&
             (!type || g_str_equal(known->type, type)) && (!key || g_str_equal(known->key, key)))
             return known;
-    }
     return NULL;
 }
 

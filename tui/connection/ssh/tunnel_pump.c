@@ -268,8 +268,7 @@ static void take_requests(Tunnel *tunnel)
             add_channel(tunnel, request);
             continue;
         }
-        for (guint i = 0; i < tunnel->channels->len; i++) {
-            TunnelChannel *self = g_ptr_array_index(tunnel->channels, i);
+        PTR_EACH (TunnelChannel, self, tunnel->channels) {
             if (self->request->channel != request->channel)
                 continue;
             self->request->a = request->a;

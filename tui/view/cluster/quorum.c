@@ -50,13 +50,11 @@ static void shape(const ListPage *page, const json_t *status, json_t *rows)
                         json_object_get(json_object_get(node, "store"), "state"));
         json_array_append_new(rows, row);
     }
-    for (guint i = 0; i < nodes->len; i++) {
-        const ModelNode *own = nodes->pdata[i];
+    PTR_EACH (const ModelNode, own, nodes)
         if (!own->cluster && own->connection == MODEL_CONNECTION_UP)
             json_array_append_new(rows,
                                   json_pack("{s:o,s:s,s:b}", "name", wire_string(own->name),
                                             "state", "standalone", "alone", TRUE));
-    }
 }
 
 static void put_votes(Page *out, const json_t *status)

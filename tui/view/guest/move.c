@@ -112,8 +112,7 @@ static GPtrArray *node_items(const char *typed, gpointer user)
     const GPtrArray *nodes = model_objects(console_model(choice->console), OBJECT_NODE);
     const json_t *options = placement_answer(choice->placed).nodes;
     GPtrArray *items = picker_items_new();
-    for (guint i = 0; i < nodes->len; i++) {
-        const ModelNode *node = nodes->pdata[i];
+    PTR_EACH (const ModelNode, node, nodes) {
         size_t rank = rank_of(options, node);
         g_autofree char *note =
             describe_node(node, placement_option(json_array_get(options, rank)));

@@ -61,11 +61,9 @@ static const struct {
 static guint count(const MovePlan *plan, PlanState state, bool free_only)
 {
     guint found = 0;
-    for (guint i = 0; i < plan->rows->len; i++) {
-        const Row *row = plan->rows->pdata[i];
+    PTR_EACH (const Row, row, plan->rows)
         found += row->state == state &&
                  !(free_only && json_array_size(json_object_get(row->plan, "obstacles")));
-    }
     return found;
 }
 
@@ -136,8 +134,7 @@ static void put_memory(Page *page, const MovePlan *plan, const ModelNode *node)
 {
     double more = 0;
     bool named = false;
-    for (guint i = 0; i < plan->rows->len; i++) {
-        const Row *row = plan->rows->pdata[i];
+    PTR_EACH (const Row, row, plan->rows) {
         double memory = page_number(row->plan, "memory_bytes");
         if (g_strcmp0(target_of(row), node->name) != 0)
             continue;
@@ -167,8 +164,7 @@ static void put_end(Page *page, const MovePlan *plan)
             "There is no guest to move; the node's maintenance begins or ends all the same.");
     for (guint i = 0; i < nodes->len; i++)
         put_memory(page, plan, nodes->pdata[i]);
-    for (guint i = 0; i < plan->rows->len; i++) {
-        const Row *row = plan->rows->pdata[i];
+    PTR_EACH (const Row, row, plan->rows) {
         const char *reason = wire_get_string(row->plan, "reason", NULL);
         g_autofree char *line = g_strconcat(row->title, ": ", reason, NULL);
         if (reason)
@@ -389,11 +385,9 @@ static void plan_draw(Overlay *overlay, Screen *screen)
 static GArray *subjects_for(const MovePlan *plan, const char *node)
 {
     GArray *subjects = g_array_new(FALSE, TRUE, sizeof(Subject));
-    for (guint i = 0; i < plan->rows->len; i++) {
-        const Row *row = plan->rows->pdata[i];
+    PTR_EACH (const Row, row, plan->rows)
         if (can_go(row) && g_strcmp0(target_of(row), node) == 0)
             g_array_append_val(subjects, row->subject);
-    }
     return subjects;
 }
 

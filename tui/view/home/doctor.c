@@ -12,8 +12,7 @@ static json_t *answers_of(const ListPage *page)
 {
     json_t *answers = json_array();
     const GPtrArray *nodes = model_objects(console_model(list_page_console(page)), OBJECT_NODE);
-    for (guint i = 0; i < nodes->len; i++) {
-        const ModelNode *node = nodes->pdata[i];
+    PTR_EACH (const ModelNode, node, nodes) {
         const json_t *answer = list_page_answer_of(page, CHECKED, node->base.node);
         g_autoptr(GError) silence = NULL;
         wire_error_set(&silence, WIRE_ERROR_UNREACHABLE, "the console has no connection to it");

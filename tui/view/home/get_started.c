@@ -25,11 +25,9 @@ static char *say_count(guint count, const char *one)
 static char *say_network(const HomeFacts *facts)
 {
     const GPtrArray *links = model_objects(model_of(facts), OBJECT_LINK);
-    for (guint i = 0; i < links->len; i++) {
-        const ModelLink *link = links->pdata[i];
+    PTR_EACH (const ModelLink, link, links)
         if (g_strcmp0(link->type, "bridge") == 0 && !link_is_private(link))
             return g_strdup_printf("guests join your network by the bridge %s", link->base.id);
-    }
     return NULL;
 }
 

@@ -105,8 +105,7 @@ static void print_dashboard(const Cluster *cluster)
     const ModelTask *newest[TASKS];
     print_totals(cluster);
     g_autoptr(GPtrArray) troubles = troubles_of(model);
-    for (guint i = 0; i < troubles->len; i++) {
-        const Trouble *trouble = troubles->pdata[i];
+    PTR_EACH (const Trouble, trouble, troubles) {
         g_autofree char *clean = text_clean(trouble->text);
         printf("%s %s\n", trouble->grave ? "ERROR" : "WARNING", clean);
     }

@@ -18,8 +18,7 @@ void totals_of(const Model *model, Totals *out)
 {
     memset(out, 0, sizeof *out);
     const GPtrArray *nodes = model_objects(model, OBJECT_NODE);
-    for (guint i = 0; i < nodes->len; i++) {
-        const ModelNode *node = nodes->pdata[i];
+    PTR_EACH (const ModelNode, node, nodes) {
         if (node->connection != MODEL_CONNECTION_UP)
             continue;
         out->cpus += MAX(node->cpus, 0);
@@ -89,12 +88,10 @@ static bool is_of_alarm(const Model *model, const ModelEvent *event)
 {
     const GPtrArray *alarms = model_objects(model, OBJECT_ALARM);
     const GPtrArray *events = model_objects(model, OBJECT_EVENT);
-    for (guint i = 0; i < alarms->len; i++) {
-        const ModelAlarm *alarm = alarms->pdata[i];
+    PTR_EACH (const ModelAlarm, alarm, alarms)
         if (alarm->base.node == event->base.node &&
             fabs((double)alarm->since - event->time) < 2)
             return true;
-    }
     for (guint i = 0; event->text && i < events->len; i++) {
         const ModelEvent *end = events->pdata[i];
         if (end->base.node == event->base.node && end->time >= event->time && end->text &&
@@ -133,8 +130,7 @@ GPtrArray *troubles_of(const Model *model)
     for (guint i = 0; i < nodes->len; i++)
         add_node(troubles, nodes->pdata[i]);
     const GPtrArray *alarms = model_objects(model, OBJECT_ALARM);
-    for (guint i = 0; i < alarms->len; i++) {
-        const ModelAlarm *alarm = alarms->pdata[i];
+    PTR_EACH (const ModelAlarm, alarm, alarms) {
         const ModelNode *node = model_node(model, alarm->base.node);
         char age[16];
         units_duration(alarm->since > 0
@@ -159,8 +155,7 @@ int busiest_guests(const Model *model, const ModelGuest **out, guint count)
 {
     const GPtrArray *guests = model_objects(model, OBJECT_GUEST);
     guint found = 0;
-    for (guint i = 0; i < guests->len; i++) {
-        const ModelGuest *guest = guests->pdata[i];
+    PTR_EACH (const ModelGuest, guest, guests) {
         if (guest->state != GUEST_STATE_RUNNING || isnan(guest->cpu))
             continue;
         /* Insertion into the short list; ties by number, so that none jumps. */
@@ -192,8 +187,7 @@ int newest_tasks(const Model *model, const ModelTask **out, guint count)
 {
     const GPtrArray *tasks = model_objects(model, OBJECT_TASK);
     guint found = 0;
-    for (guint i = 0; i < tasks->len; i++) {
-        const ModelTask *task = tasks->pdata[i];
+    PTR_EACH (const ModelTask, task, tasks) {
         guint at = found;
         if (!task_is_whole(&task->base, (gpointer)model))
             continue;

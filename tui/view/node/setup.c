@@ -23,8 +23,7 @@ static char *say_networks(const Model *model, guint node)
 {
     const GPtrArray *links = model_objects(model, OBJECT_LINK);
     g_autoptr(GString) text = g_string_new(NULL);
-    for (guint i = 0; i < links->len; i++) {
-        const ModelLink *link = links->pdata[i];
+    PTR_EACH (const ModelLink, link, links) {
         g_auto(GStrv) words = g_strsplit_set(
             link->base.node == node && link->addresses ? link->addresses : "", " ,", -1);
         for (char **word = words; *word; word++)
@@ -39,12 +38,10 @@ static char *say_bridges(const Model *model, guint node)
 {
     const GPtrArray *links = model_objects(model, OBJECT_LINK);
     g_autoptr(GString) text = g_string_new(NULL);
-    for (guint i = 0; i < links->len; i++) {
-        const ModelLink *link = links->pdata[i];
+    PTR_EACH (const ModelLink, link, links)
         if (link->base.node == node && g_strcmp0(link->type, "bridge") == 0 &&
             !link_is_private(link))
             g_string_append_printf(text, "%s%s", text->len ? ", " : "", link->base.id);
-    }
     return g_strdup(text->len ? text->str : "none yet: guests need one to join your network");
 }
 
@@ -52,11 +49,9 @@ static char *say_storages(const Model *model, guint node)
 {
     const GPtrArray *storages = model_objects(model, OBJECT_STORAGE);
     g_autoptr(GString) text = g_string_new(NULL);
-    for (guint i = 0; i < storages->len; i++) {
-        const ModelObject *storage = storages->pdata[i];
+    PTR_EACH (const ModelObject, storage, storages)
         if (storage->node == node)
             g_string_append_printf(text, "%s%s", text->len ? ", " : "", storage->id);
-    }
     return g_strdup(text->len ? text->str : "none yet");
 }
 
@@ -175,12 +170,10 @@ static void act_on_network(ListPage *page, const char *name)
     const GPtrArray *links = model_objects(console_model(console), OBJECT_LINK);
     g_autoptr(GPtrArray) targets = g_ptr_array_new();
     ModelLink *best = NULL;
-    for (guint i = 0; i < links->len; i++) {
-        ModelLink *link = links->pdata[i];
+    PTR_EACH (ModelLink, link, links)
         if (link->base.node == list_page_subject(page)->node &&
             worth_of(link, action) > (best ? worth_of(best, action) : 0))
             best = link;
-    }
     if (best)
         g_ptr_array_add(targets, best);
     if (best)

@@ -74,8 +74,7 @@ static void put_downloads(const ListPage *page, const json_t *answer, Page *out)
     const GPtrArray *tasks = model_objects(console_model(list_page_console(page)), OBJECT_TASK);
     const WireMethod *download = wire_method_find("image.get");
     volumes_put_silent(page, answer, out);
-    for (guint i = 0; i < tasks->len; i++) {
-        const ModelTask *task = tasks->pdata[i];
+    PTR_EACH (const ModelTask, task, tasks) {
         char what[128], how[128];
         if (!isnan(task->ended) || !task->method || wire_method_find(task->method) != download)
             continue;

@@ -24,8 +24,7 @@ json_t *volume_row(const ListPage *page, const json_t *volume)
 void volumes_put_silent(const ListPage *page, const json_t *answer, Page *out)
 {
     const GPtrArray *nodes = model_objects(console_model(list_page_console(page)), OBJECT_NODE);
-    for (guint i = 0; i < nodes->len; i++) {
-        const ModelNode *node = nodes->pdata[i];
+    PTR_EACH (const ModelNode, node, nodes) {
         const char *storage;
         json_t *why;
         json_object_foreach(

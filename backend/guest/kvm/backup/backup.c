@@ -129,8 +129,7 @@ typedef struct {
  * fit together. */
 static void decide(Live *live, const json_t *archives)
 {
-    for (guint i = 0; i < live->frozen.disks->len; i++) {
-        KvmFrozenDisk *disk = live->frozen.disks->pdata[i];
+    PTR_EACH (KvmFrozenDisk, disk, live->frozen.disks) {
         BackupIndex *index =
             guest_backup_known(live->backup, wire_get_string(archives, disk->target, ""));
         if (index && index->size != disk->size)

@@ -253,12 +253,10 @@ static gboolean insert_all(const KvmFrozen *frozen, GError **error)
 static json_t *kvm_frozen_describe(const KvmFrozen *frozen)
 {
     json_t *disks = json_array();
-    for (guint i = 0; frozen->disks && i < frozen->disks->len; i++) {
-        const KvmFrozenDisk *disk = frozen->disks->pdata[i];
+    PTR_EACH (const KvmFrozenDisk, disk, frozen->disks)
         json_array_append_new(disks, json_pack("{s:s,s:s,s:s,s:b}", "target", disk->target,
                                                "device", disk->device, "node", disk->node,
                                                "changes", disk->changes));
-    }
     return json_pack("{s:s,s:s,s:s,s:b,s:o}", "bitmap", frozen->bitmap, "before",
                      frozen->before ? frozen->before : "", "place",
                      frozen->place ? frozen->place : "", "paused", frozen->held, "disks",

@@ -141,8 +141,7 @@ static void read_statistics(const KvmLiveMove *move, MigrationStatistics *statis
 /* QEMU mirrors a disk only to one of the same size, and LVM and ZFS round a new volume up. */
 static gboolean grow_disks(const KvmLiveMove *move, GError **error)
 {
-    for (guint i = 0; i < move->offer->disks->len; i++) {
-        const MigrationDisk *disk = move->offer->disks->pdata[i];
+    PTR_EACH (const MigrationDisk, disk, move->offer->disks) {
         const MigrationDestination *to = migration_verdict_copy(move->verdict, disk->target);
         if (!to || to->size <= disk->size)
             continue;

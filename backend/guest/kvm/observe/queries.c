@@ -104,11 +104,9 @@ void kvm_queries_add(GuestObserver *observer, const char *native, gboolean look)
 
 static gboolean may_start(const GuestObserver *observer, const KvmQuery *query, gint64 now)
 {
-    for (guint i = 0; i < observer->running->len; i++) {
-        const KvmQuery *other = observer->running->pdata[i];
+    PTR_EACH (const KvmQuery, other, observer->running)
         if (now - other->started < OVERDUE_AFTER || compare_native(other, query->native) == 0)
             return FALSE;
-    }
     return observer->running->len < RUNNING_MAX;
 }
 
@@ -130,8 +128,7 @@ static void report_busy(GuestObserver *observer, gint64 now)
     g_mutex_lock(&observer->lock);
     gint64 answered = observer->answered;
     g_mutex_unlock(&observer->lock);
-    for (guint i = 0; i < observer->running->len; i++) {
-        KvmQuery *query = observer->running->pdata[i];
+    PTR_EACH (KvmQuery, query, observer->running) {
         if (query->busy || answered - query->started < BUSY_AFTER)
             continue;
         query->busy = TRUE;
@@ -191,11 +188,9 @@ gboolean kvm_queries_finish(GuestObserver *observer, virConnectPtr connection, K
 
 gboolean kvm_queries_have_listed(const GuestObserver *observer)
 {
-    for (guint i = 0; i < observer->running->len; i++) {
-        const KvmQuery *query = observer->running->pdata[i];
+    PTR_EACH (const KvmQuery, query, observer->running)
         if (!query->busy || !g_hash_table_contains(observer->known, query->native))
             return FALSE;
-    }
     for (const GList *link = observer->queued.head; link; link = link->next) {
         const GuestSummary *known =
             g_hash_table_lookup(observer->known, ((const KvmQuery *)link->data)->native);

@@ -224,19 +224,16 @@ static GString *repoint(const char *config, const MigrationOffer *offer,
 {
     GString *text = g_string_new(config);
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
-    for (guint i = 0; i < offer->disks->len; i++) {
-        const MigrationDisk *disk = offer->disks->pdata[i];
+    PTR_EACH (const MigrationDisk, disk, offer->disks) {
         const MigrationDestination *to = migration_verdict_copy(verdict, disk->target);
         if (!to || g_str_equal(migration_destination_path(to), disk->path))
             continue;
         /* A file that the configuration includes may have named the root file system. */
         if (g_str_equal(disk->target, "rootfs"))
             lxc_mounts_move(text, &(LxcMount){0}, migration_destination_path(to));
-        for (guint k = 0; k < mounts->len; k++) {
-            const LxcMount *mount = mounts->pdata[k];
+        PTR_EACH (const LxcMount, mount, mounts)
             if (mount->entry && g_str_equal(mount->source, disk->path))
                 lxc_mounts_move(text, mount, migration_destination_path(to));
-        }
     }
     return text;
 }
@@ -272,8 +269,7 @@ static gboolean write_snapshot(const GuestSettings *settings, const MigrationOff
     g_autofree char *directory = g_build_filename(offer->native, "snaps", record.name, NULL);
     g_autoptr(GString) config = repoint(record.config, offer, verdict);
     g_autoptr(GString) volumes = g_string_new(NULL);
-    for (guint i = 0; i < offer->disks->len; i++) {
-        const MigrationDisk *disk = offer->disks->pdata[i];
+    PTR_EACH (const MigrationDisk, disk, offer->disks) {
         const MigrationDestination *to = migration_verdict_find(verdict, disk->target);
         if (!g_ptr_array_find_with_equal_func(disk->snapshots, record.name, g_str_equal, NULL))
             continue;

@@ -45,8 +45,7 @@ static void tell_health(GuestObserver *observer)
     const char *hung = NULL;
     if (!observer->health_told && g_hash_table_find(observer->containers, is_unlisted, NULL))
         return;
-    for (guint i = 0; i < observer->paths->len; i++) {
-        const LxcPath *path = g_ptr_array_index(observer->paths, i);
+    PTR_EACH (const LxcPath, path, observer->paths) {
         if (!path->known && !path->late)
             return; /* it will come */
         if (path->late)
@@ -205,11 +204,9 @@ void lxc_path_scan(LxcPath *path)
 
 static LxcPath *find_path(GuestObserver *observer, const char *path, gsize length)
 {
-    for (guint i = 0; i < observer->paths->len; i++) {
-        LxcPath *candidate = g_ptr_array_index(observer->paths, i);
+    PTR_EACH (LxcPath, candidate, observer->paths)
         if (strlen(candidate->path) == length && strncmp(candidate->path, path, length) == 0)
             return candidate;
-    }
     return NULL;
 }
 
@@ -229,10 +226,8 @@ void lxc_paths_look(GuestObserver *observer, const char *native)
  * found there may be old, as a container without its config that has been written since. */
 static void scan_again(GuestObserver *observer)
 {
-    for (guint i = 0; i < observer->paths->len; i++) {
-        LxcPath *path = g_ptr_array_index(observer->paths, i);
+    PTR_EACH (LxcPath, path, observer->paths)
         path->again = path->again || path->busy;
-    }
 }
 
 static void take_news(GuestObserver *observer, const struct inotify_event *event)

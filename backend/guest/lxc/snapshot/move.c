@@ -86,11 +86,9 @@ static gboolean repoint(const Move *move, const char *snapshot, const char *old,
         return TRUE;
     g_autoptr(GString) config = g_string_new(text), volumes = g_string_new(list);
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(text);
-    for (guint i = 0; i < mounts->len; i++) {
-        const LxcMount *mount = mounts->pdata[i];
+    PTR_EACH (const LxcMount, mount, mounts)
         if (g_str_equal(mount->source, mount->entry ? move->from.address.path : old))
             lxc_mounts_move(config, mount, mount->entry ? move->to.address.path : new);
-    }
     g_auto(GStrv) lines = g_strsplit(volumes->str, "\n", -1);
     g_string_truncate(volumes, 0);
     for (char **line = lines; *line; line++)

@@ -386,8 +386,7 @@ static gboolean plan_rollback(const Work *work, Rollback *rollback, GError **err
     rollback->config = lxc_config_set(old, "lxc.rootfs.path", root);
     g_autoptr(GPtrArray) mounts = own_mounts(rollback->config);
     g_autoptr(GPtrArray) copies = lxc_snapshot_files(work->native, work->snapshot);
-    for (guint i = 0; i < mounts->len; i++) {
-        const LxcMount *mount = mounts->pdata[i];
+    PTR_EACH (const LxcMount, mount, mounts) {
         const char *copy = mount->entry ? NULL : root_copy;
         for (const char *separator = ".@"; !copy && *separator; separator++) {
             g_autofree char *one =
@@ -451,8 +450,7 @@ static gboolean discard_newer(const Work *work, const Part *part, GError **error
     g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
     if (part->volume.driver->discards && !find_newer(part, newer, error))
         return FALSE;
-    for (guint i = 0; i < newer->len; i++) {
-        const char *name = newer->pdata[i];
+    PTR_EACH (const char, name, newer) {
         g_autofree char *place = g_build_filename(work->native, "snaps", name, NULL);
         const Work other = {.settings = work->settings,
                             .native = work->native,
@@ -501,8 +499,7 @@ static json_t *list_dropped(const Work *work, const Rollback *rollback)
 {
     g_autoptr(GPtrArray) now = own_mounts(work->config), then = own_mounts(rollback->config);
     json_t *warnings = json_array();
-    for (guint i = 0; i < now->len; i++) {
-        const LxcMount *mount = now->pdata[i];
+    PTR_EACH (const LxcMount, mount, now) {
         g_autofree char *text = g_strdup_printf(
             "%s is not in the snapshot '%s': its volume %s is detached and kept", mount->inside,
             work->snapshot, mount->source);

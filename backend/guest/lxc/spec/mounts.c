@@ -78,8 +78,7 @@ const LxcMount *lxc_mounts_find_source(const GPtrArray *mounts, const char *sour
 static char *find_on_node(const GPtrArray *mounts, const char *entry, const char *inside)
 {
     char *found = NULL;
-    for (guint i = 0; i < mounts->len; i++) {
-        const LxcMount *mount = mounts->pdata[i];
+    PTR_EACH (const LxcMount, mount, mounts) {
         g_autofree char *top = g_build_filename(mount->inside, "/", NULL);
         if (g_strcmp0(mount->entry, entry) == 0)
             break;

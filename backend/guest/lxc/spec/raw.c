@@ -86,14 +86,12 @@ gboolean lxc_raw_check(const char *config, const GuestSpec *old, const GuestSpec
     if (!spec->lxc || (old && g_strcmp0(old->lxc, spec->lxc) == 0))
         return TRUE;
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(spec->lxc);
-    for (guint i = 0; i < mounts->len; i++) {
-        const LxcMount *mount = mounts->pdata[i];
+    PTR_EACH (const LxcMount, mount, mounts)
         if (mount->own)
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "lxc",
                                    "%s is a volume of a storage, which snapshots and backups "
                                    "must know: attach it as a mount point",
                                    mount->source);
-    }
     g_autofree char *raw = NULL, *own = lxc_raw_split(config, &raw);
     if (root_of(config) != root_of(own))
         job_warn(job,
