@@ -55,8 +55,9 @@ typedef json_t *(*BackupRow)(const Backup *backup, gconstpointer user);
 /* Adds the rows of all backups in the same order, without keeping all manifests in memory. */
 gboolean backup_list_rows(BackupStore *store, BackupRow row, gconstpointer user, json_t *rows,
                           GError **error);
-/* The newest finished backup of a group that is not damaged or of the future. NULL: there is
- * none, or it is not encrypted as a new one would be, which could share nothing with it. */
+/* Returns the group's newest finished backup that is neither damaged nor dated in the future.
+ * Returns NULL if there is none, or if it is encrypted differently from a new backup and so
+ * could share no chunks with it. */
 Backup *backup_find_last(BackupStore *store, const char *group);
 
 /* ---- reading ---- */
@@ -70,7 +71,8 @@ typedef struct {
  * WIRE_ERROR_STATE when the store lacks its key. */
 BackupReader *backup_reader_open(BackupStore *store, const char *name, const Job *job,
                                  GError **error);
-/* The same also without the key: it is locked then, and gives indexes and stored blobs. */
+/* Like backup_reader_open(), but also works without the key. The reader is then locked and
+ * provides only indexes and blobs in their stored form. */
 BackupReader *backup_reader_open_stored(BackupStore *store, const char *name, const Job *job,
                                         GError **error);
 gboolean backup_reader_is_locked(const BackupReader *reader);
@@ -86,9 +88,11 @@ BackupIndex *backup_reader_index(const BackupReader *reader, const char *file, G
 /* Reads a chunk that holds length bytes, and checks that they are those. Thread-safe. */
 gboolean backup_chunk_read(BackupSession *session, const ChunkDigest *digest, void *data,
                            size_t length, GError **error);
-/* FALSE when the data may be good and its store was out of reach: nothing is salvaged then. */
+/* Returns FALSE if the store was merely unreachable and the data may be intact; salvage does
+ * not apply then. */
 gboolean backup_error_is_damage(const GError *error);
-/* Fails for data that a restore cannot read, and names the way on. Takes damage over. */
+/* Fails for data that a restore cannot read, and says how to proceed. Takes ownership of
+ * damage. */
 gboolean backup_fail_damaged(GError **error, GError *damage);
 
 /* ---- writing ---- */

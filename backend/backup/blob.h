@@ -15,7 +15,7 @@
 #define BLOB_HEAD 12
 #define BLOB_MAX  (16u << 20) /* bytes of data in one */
 
-/* Room that a blob of so much data needs at the most. */
+/* Returns the maximum size of a blob for length bytes of data. */
 size_t blob_bound(size_t length);
 /* Wraps data into blob, which has blob_bound(length) bytes, and returns the blob's size.
  * Data that zstd can't make smaller is not compressed. key NULL: it is not encrypted. */
@@ -28,7 +28,7 @@ gboolean blob_open(const BackupKey *key, const void *blob, size_t length, void *
 #define blob_write(...) blob_seal(NULL, __VA_ARGS__)
 #define blob_read(...)  blob_open(NULL, __VA_ARGS__)
 
-/* Only whether head and payload belong together, which needs no key: a file that a crash has
- * cut or left without its data does not pass. */
+/* Checks only the header against the payload, which needs no key. Detects a file that a crash
+ * has truncated or left without its data. */
 gboolean blob_is_whole(const void *blob, size_t length);
 gboolean blob_is_encrypted(const void *blob, size_t length);

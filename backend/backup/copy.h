@@ -24,7 +24,7 @@ typedef struct {
 /* Adds to stats. Errors are those of open_copy() and of reading. */
 gboolean backup_copy(const BackupCopy *copy, BackupCopyStats *stats, GError **error);
 
-/* Each copy is marked, which tells that of another program's backup from what that program has
- * written there itself. */
+/* Every copy is marked, to distinguish a copy of another program's backup from a backup that
+ * this other program wrote there itself. */
 void backup_copy_mark(json_t *manifest);
 gboolean backup_is_copy(const json_t *manifest);

@@ -34,9 +34,9 @@ BackupIndex *disk_save(const DiskServer *server, Packer *packer, const BackupInd
 
 typedef struct DiskWriter DiskWriter;
 
-/* For a disk that reads as zeros, so that only data needs to be written. Its storage may give
- * out blocks of stale_block bytes (0: it does not) whose unwritten rest then shows what they
- * held before: that rest is zeroed. server is copied; its texts must outlive the writer. */
+/* Creates a writer for a zeroed disk, so that only data needs to be written. If the storage
+ * allocates unzeroed blocks of stale_block bytes (0: it does not), the writer zeroes their
+ * unwritten parts. server is copied; its strings must outlive the writer. */
 DiskWriter *disk_writer_new(const DiskServer *server, guint64 stale_block);
 void disk_writer_free(DiskWriter *writer);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(DiskWriter, disk_writer_free)
@@ -45,10 +45,10 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(DiskWriter, disk_writer_free)
  * full, WIRE_ERROR_UNAVAILABLE. */
 gboolean disk_writer_write(DiskWriter *writer, guint64 offset, const void *data, size_t length,
                            GError **error);
-/* All that was written is on the disk. */
+/* Flushes all written data to disk. */
 gboolean disk_writer_flush(DiskWriter *writer, GError **error);
 
-/* That of a whole chunk of zeros in a fixed index. */
+/* Returns the digest of a full chunk of zeros in a fixed index. */
 ChunkDigest disk_zero_digest(const BackupIndex *index);
 /* The most bytes that disk_restore() writes: those of the chunks that are not all zeros. */
 guint64 disk_data_size(const BackupIndex *index);

@@ -9,7 +9,7 @@
 
 typedef struct DiskExport DiskExport;
 
-/* Takes the fixed index over, also after a failure. The session must outlive the export. */
+/* Takes ownership of the fixed index, even on failure. The session must outlive the export. */
 DiskExport *disk_export_start(BackupSession *session, BackupIndex *index, const char *socket,
                               GError **error);
 /* The same for any other disk. read() is called in the export's thread, within the size. */

@@ -42,30 +42,30 @@ typedef struct {
     guint count;
     GArray *digests; /* of ChunkDigest */
     GArray *ends;    /* of guint64, dynamic only */
-    /* Of one that backup.h has read: what its chunks are encrypted with, or NULL. Borrowed. */
+    /* The chunks' encryption key, or NULL; set when backup.h has read the index. Borrowed. */
     const struct BackupKey *key;
 } BackupIndex;
 
-/* All digests zero, to be filled in by their place. size > 0. */
+/* Creates a fixed index with all digests zero, to be filled in by position. size > 0. */
 BackupIndex *backup_index_new_fixed(guint64 size, guint chunk_size);
 BackupIndex *backup_index_new_dynamic(void);
 void backup_index_free(BackupIndex *index);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(BackupIndex, backup_index_free)
 
-/* Adds a chunk of so many bytes to a dynamic index; returns its place. */
+/* Appends a chunk of `length` bytes to a dynamic index and returns its position. */
 guint backup_index_append(BackupIndex *index, guint64 length);
 
 ChunkDigest *backup_index_digest(const BackupIndex *index, guint place);
 guint64 backup_index_start(const BackupIndex *index, guint place);
-/* Bytes of data in the chunk at that place. */
+/* Returns the number of data bytes in the chunk at this position. */
 guint64 backup_index_length(const BackupIndex *index, guint place);
 /* The chunk that holds the byte at offset, which is less than size. */
 guint backup_index_find(const BackupIndex *index, guint64 offset);
 
-/* What the manifest says of an index: SHA-256 over its entries. */
+/* Computes the checksum recorded in the manifest: SHA-256 over the index's entries. */
 void backup_index_sum(const BackupIndex *index, ChunkDigest *sum);
 /* The file's content. */
 GBytes *backup_index_write(const BackupIndex *index);
-/* The kind is told by the magic. Checks everything that the format promises, the sum too.
- * WIRE_ERROR_PARSE. */
+/* Parses an index; the magic determines its kind. Validates the whole format, including the
+ * checksum. WIRE_ERROR_PARSE. */
 BackupIndex *backup_index_read(const void *data, size_t length, GError **error);

@@ -38,17 +38,17 @@ BackupKey *backup_key_parse(const char *text, const char *passphrase, GError **e
 /* The text of its file, which the caller frees. passphrase NULL: the key is in the clear. */
 char *backup_key_print(const BackupKey *key, const char *passphrase, GError **error);
 
-/* The name of a chunk that is encrypted with the key; key NULL: of a plain one. */
+/* Computes the digest of a chunk encrypted with key, or of a plain chunk if key is NULL. */
 void backup_key_digest(const BackupKey *key, const void *data, size_t length,
                        ChunkDigest *digest);
 /* The same for SHA256_LANES chunks of one length, where sha256_has_lanes(). */
 void backup_key_digests(const BackupKey *key, const guint8 *const *chunks, size_t length,
                         ChunkDigest *digests);
-/* Of all but the manifest's "unprotected" and "signature". */
+/* Signs the manifest, except for its "unprotected" and "signature". */
 void backup_key_sign(const BackupKey *key, const json_t *manifest,
                      char signature[CHUNK_DIGEST_TEXT]);
 
-/* box is a nonce, a tag and then length bytes, which are encrypted where they are. */
+/* Encrypts in place. box holds a nonce, a tag and then length bytes of data. */
 void backup_key_encrypt(const BackupKey *key, guint8 *box, size_t length);
-/* The way back, into data. FALSE: the key is another, or the box was changed. */
+/* Decrypts box into data. Returns FALSE if the key is wrong or the box was modified. */
 gboolean backup_key_decrypt(const BackupKey *key, const guint8 *box, size_t length, void *data);

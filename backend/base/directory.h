@@ -1,9 +1,9 @@
-/* base/directory - directories that everybody may enter, whatever the umask of the agent is:
- * users such as QEMU's and programs without root's rights have to get through them. */
+/* base/directory - creates world-searchable directories regardless of the agent's umask,
+ * because QEMU's user and unprivileged programs must traverse them. */
 #pragma once
 
 #include <glib.h>
 
-/* Makes the directory, and those above it that are missing, with mode 0755. One that is there
- * stays as it is. WIRE_ERROR_STORAGE. */
+/* Creates the directory and any missing parents with mode 0755. Existing directories are left
+ * unchanged. Fails with WIRE_ERROR_STORAGE. */
 gboolean directory_make(const char *path, GError **error);

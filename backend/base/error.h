@@ -1,15 +1,12 @@
-/* base/error - the closed list of things that can go wrong.
+/* base/error - the fixed set of error codes.
  *
- * Every function of Gantry that can fail takes a GError ** and, on failure,
- * leaves its out-parameters untouched and sets an error of the domain
- * WIRE_ERROR. The code says what kind of failure it is (a program decides by
- * it), the message says what failed, on what, and what to do (a person acts by
- * it), and the field names the parameter at fault, or is NULL. The three cross
- * the wire as they are.
+ * Every Gantry function that can fail takes a GError ** and, on failure, leaves its
+ * out-parameters untouched and sets an error in the domain WIRE_ERROR. The code classifies the
+ * failure for programs. The message tells the user what failed, on what, and what to do. The
+ * field names the offending parameter, or is NULL. All three are sent over the wire unchanged.
  *
- * Messages start with a lower-case letter and have no full stop, so that a
- * caller can put its own context before them with g_prefix_error().
- */
+ * Messages start with a lower-case letter and have no full stop, so that a caller can add its
+ * own context with g_prefix_error(). */
 #pragma once
 
 #include <glib.h>
@@ -21,16 +18,16 @@ typedef enum {
     WIRE_ERROR_PARAMS,      /* a parameter is unknown, missing or of the wrong type */
     WIRE_ERROR_NOT_ALLOWED, /* the caller's role does not permit this */
     WIRE_ERROR_NOT_FOUND,   /* the object does not exist (any more) */
-    WIRE_ERROR_AMBIGUOUS,   /* a name fits more than one object */
+    WIRE_ERROR_AMBIGUOUS,   /* a name matches more than one object */
     WIRE_ERROR_STATE,       /* the object's present state does not permit this */
-    WIRE_ERROR_BUSY,        /* somebody else is at it: a lock, another task */
-    WIRE_ERROR_CONFLICT,    /* the object changed since it was looked at */
+    WIRE_ERROR_BUSY,        /* in use: locked, or held by another task */
+    WIRE_ERROR_CONFLICT,    /* the object changed since it was read */
     WIRE_ERROR_LIMIT,       /* a stated limit: size, count, rate */
     WIRE_ERROR_TIMEOUT,     /* no answer within the deadline */
     WIRE_ERROR_UNAVAILABLE, /* a component is absent or does not answer */
     WIRE_ERROR_UNREACHABLE, /* the node could not be reached */
-    WIRE_ERROR_AUTH,        /* SSH refused the person, or the host key changed */
-    WIRE_ERROR_CANCELLED,   /* somebody asked for it to stop */
+    WIRE_ERROR_AUTH,        /* SSH login refused, or the host key changed */
+    WIRE_ERROR_CANCELLED,   /* cancellation was requested */
     WIRE_ERROR_VERSION,     /* the peer speaks another major version */
     WIRE_ERROR_STORAGE,     /* state could not be written: disk full, read-only, corrupt */
     WIRE_ERROR_CONFIG,      /* a configuration file is wrong */
@@ -53,14 +50,14 @@ void wire_error_set_field(GError **error, WireErrorCode code, const char *field,
  * Macros, so that the compiler and the analyzer see the value. */
 #define wire_fail(...)       (wire_error_set(__VA_ARGS__), FALSE)
 #define wire_fail_field(...) (wire_error_set_field(__VA_ARGS__), FALSE)
-/* For functions that return a pointer. */
+/* Variants that evaluate to NULL, for functions that return a pointer. */
 #define wire_fail_null(...)       (wire_error_set(__VA_ARGS__), NULL)
 #define wire_fail_field_null(...) (wire_error_set_field(__VA_ARGS__), NULL)
-/* For those that return a descriptor or a count. */
+/* Variant that evaluates to -1, for functions that return a descriptor or a count. */
 #define wire_fail_negative(...) (wire_error_set(__VA_ARGS__), -1)
 
-/* Fails with the error of a call that has failed. wire_pass(error, &failure) hands one over;
- * wire_fail_prefix(error, format, ...) says what was tried before the one that is set. */
+/* Propagate the error of a failed call. wire_pass(error, &failure) moves failure into error;
+ * wire_fail_prefix(error, format, ...) adds context to an error that is already set. */
 #define wire_pass(error, failure) (g_propagate_error(error, g_steal_pointer(failure)), FALSE)
 #define wire_pass_null(error, failure)                                                         \
     (g_propagate_error(error, g_steal_pointer(failure)), NULL)
@@ -81,7 +78,7 @@ WireErrorCode wire_error_code(const GError *error);
 const char *wire_error_name(WireErrorCode code);
 WireErrorCode wire_error_from_name(const char *name);
 
-/* What it means, in a few words. */
+/* Returns a short description of the code. */
 const char *wire_error_help(WireErrorCode code);
 
 /* The exit status of the command line for a code:

@@ -1,10 +1,10 @@
-/* base/io - whole reads and writes on descriptors, for every program of Gantry.
+/* base/io - complete reads and writes on file descriptors, for all Gantry programs.
  *
- * All of them block, go on after a signal, and wait for a non-blocking descriptor to be ready;
- * the timeout of a blocking socket ends them with EAGAIN. So a main loop uses them only on
- * what can't hang. They fail with errno set and no GError, since only the caller can say what
- * the descriptor is. To remove a directory, see tree_remove() in backend/storage/tree/tree.h.
- */
+ * All functions block, retry on EINTR, and poll a non-blocking descriptor until it is ready; a
+ * blocking socket's timeout makes them fail with EAGAIN. A main loop must therefore use them
+ * only on descriptors that cannot hang. On failure they set errno, not a GError, since only the
+ * caller can describe the descriptor. To remove a directory, see tree_remove() in
+ * backend/storage/tree/tree.h. */
 #pragma once
 
 #include <glib.h>
@@ -13,30 +13,31 @@
 gboolean io_write_all(int descriptor, const void *data, size_t length);
 gboolean io_write_all_at(int descriptor, const void *data, size_t length, off_t offset);
 gboolean io_write_text(int descriptor, const char *text);
-/* To a socket, without SIGPIPE. */
+/* Writes all data to a socket without raising SIGPIPE. */
 gboolean io_send_all(int socket, const void *data, size_t length);
-/* The same for a text and a newline. Frees the text, which is json_dumps()'s. */
+/* Like io_send_all(), for text plus a newline. Frees text, which must come from
+ * json_dumps(). */
 gboolean io_send_line(int socket, char *text);
 
-/* Exactly so many bytes; EIO when the data ends before. */
+/* Reads exactly length bytes. Fails with EIO on early EOF. */
 gboolean io_read_all(int descriptor, void *data, size_t length);
-/* How many bytes were read, fewer than length only at the end of the data; or -1. */
+/* Returns the number of bytes read, which is less than length only at EOF, or -1. */
 ssize_t io_read_up_to(int descriptor, void *data, size_t length);
 ssize_t io_read_up_to_at(int descriptor, void *data, size_t length, off_t offset);
-/* All that is left, or NULL; EFBIG when that is more than max bytes. */
+/* Reads until EOF. Returns NULL on error, with EFBIG if there are more than max bytes. */
 GString *io_read_rest(int descriptor, size_t max);
-/* A line without its newline, and not a byte of what follows it. NULL with EIO when the data
- * ends before, with EFBIG when the line is longer than max bytes. */
+/* Reads one line, consuming nothing after it, and returns it without the newline. Returns NULL
+ * with EIO on early EOF, or with EFBIG if the line is longer than max bytes. */
 char *io_read_line(int descriptor, size_t max);
 
 /* A whole regular file, as io_read_rest(). EINVAL for a FIFO or a device, ELOOP for a symbolic
  * link. */
 GString *io_read_file(int directory, const char *name, size_t max);
-/* Readers find the old file or the new one, which is written as "NAME.new" first: one writer
- * at a time. durable: the same holds after a power failure. */
+/* Replaces a file atomically by way of "NAME.new", so only one writer may run at a time. With
+ * durable, the replacement is also atomic across a power failure. */
 gboolean io_replace_file(int directory, const char *name, const void *data, size_t length,
                          mode_t mode, gboolean durable);
-/* fsync() of a file, or of the names in a directory. */
+/* Calls fsync() on a file or directory. */
 gboolean io_sync_path(const char *path);
-/* A file in memory that holds the text, to be read from its start; or -1. */
+/* Returns the descriptor of an in-memory file that holds text, at offset 0, or -1. */
 int io_memory_file(const char *name, const char *text);

@@ -26,9 +26,10 @@ typedef struct {
         .descriptor = -1                                                                       \
     }
 
-/* WIRE_ERROR_UNAVAILABLE when it can't be opened. The file must be closed. */
+/* Opens the file; `file` must be in the closed state. Fails with WIRE_ERROR_UNAVAILABLE. */
 gboolean proc_file_open(ProcFile *file, const char *path, GError **error);
-/* WIRE_ERROR_UNAVAILABLE when the kernel refuses, as with pressure switched off. */
+/* Fails with WIRE_ERROR_UNAVAILABLE if the kernel refuses the read, e.g. when PSI is
+ * disabled. */
 gboolean proc_file_read(ProcFile *file, GError **error);
 /* Closing a closed file does nothing. */
 void proc_file_close(ProcFile *file);
@@ -43,9 +44,9 @@ gint64 proc_attribute_number(int directory, const char *path, gint64 fallback);
 /* Returns the kernel's random ID of this boot, or "" if it cannot be read. The caller frees. */
 char *proc_boot_id(void);
 
-/* Scanning of such text. Each moves *cursor past what it took, and never past the
- * end of a line or the text. */
+/* Scanners for this text. Each advances *cursor past what it consumed, but never past the end
+ * of the line or the text. */
 bool proc_scan_number(const char **cursor, guint64 *number); /* saturates */
 bool proc_scan_word(const char **cursor, const char **word, size_t *length);
-/* To the start of the next line; false at the end of the text. */
+/* Advances to the start of the next line. Returns false at the end of the text. */
 bool proc_scan_line(const char **cursor);

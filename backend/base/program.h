@@ -1,9 +1,8 @@
-/* base/program - runs a program of the system to its end and takes what it says.
+/* base/program - runs an external program to completion and captures its output.
  *
- * No shell: the words go as they are. The program is found in PATH, runs in / with LC_ALL=C and
- * has nothing to read. When its time is over it is killed with everything that it has started,
- * and it ends when the thread that waits for it does. Blocks: for a worker or a task.
- */
+ * No shell is involved: argv is passed unchanged. The program is looked up in PATH and runs in
+ * / with LC_ALL=C and empty stdin. On timeout it is killed with all its descendants; it also
+ * dies when the waiting thread exits. Blocks: call from a worker or a task. */
 #pragma once
 
 #include "backend/base/job.h"
@@ -13,30 +12,31 @@
 
 #define PROGRAM_OUTPUT_MAX (16u << 20) /* bytes on its standard output */
 
-/* For a program that people name and root runs: a part of its path, as given or resolved, that
- * is missing or that somebody but root could replace. To be freed; NULL: there is none. */
+/* Checks a user-configured program that root will run. Returns a component of its path, as
+ * given or resolved, that is missing or that a non-root user could replace; NULL if there is
+ * none. The caller frees it. */
 char *program_find_unsafe(const char *path);
 
-/* words: the program and its arguments, ended by NULL. *said (may be NULL; g_freed by the
- * caller) is what it wrote to standard output, valid UTF-8 without the last newline; it is set
- * only on success. WIRE_ERROR_FAILED with the words, why, and what it wrote to standard error;
- * WIRE_ERROR_UNAVAILABLE when there is no such program; WIRE_ERROR_TIMEOUT; WIRE_ERROR_LIMIT.
- */
+/* Runs the NULL-terminated argv. On success only, stores its stdout, as valid UTF-8 without the
+ * final newline, in the output parameter (may be NULL; free with g_free). Errors:
+ * WIRE_ERROR_FAILED with the command line, the cause and its stderr; WIRE_ERROR_UNAVAILABLE if
+ * the program does not exist; WIRE_ERROR_TIMEOUT; WIRE_ERROR_LIMIT. */
 gboolean program_run(const char *const *words, guint seconds, char **said, GError **error);
 
-/* The same for one that reads input, such as what must not stand among its words. */
+/* Like program_run(), but writes input to stdin, e.g. data that must not appear in argv. */
 gboolean program_feed(const char *const *words, const char *input, guint seconds, char **said,
                       GError **error);
 
-/* The same for one whose exit status tells failures apart: *status is that, or -1. */
+/* Like program_feed(), but sets *status to the exit status, or -1. */
 gboolean program_feed_status(const char *const *words, const char *input, guint seconds,
                              int *status, GError **error);
 
-/* The same for one that answers whatever its exit status is: only a signal is a failure. */
+/* Like program_run(), but ignores the exit status: only death by a signal is a failure. */
 gboolean program_read(const char *const *words, guint seconds, char **said, GError **error);
 
-/* The same for one that may take hours: until it ends or the job is cancelled. What it says of
- * its progress ("(12.50/100%)", " 12%") is the job's, with what it is doing in words. */
+/* Like program_run(), but without a timeout: runs until the program exits or the job is
+ * cancelled. Progress in its output ("(12.50/100%)", " 12%") is reported to the job, with
+ * `doing` as the description. */
 gboolean program_work(const char *const *words, const Job *job, const char *doing,
                       GError **error);
 
@@ -45,6 +45,6 @@ gboolean program_work(const char *const *words, const Job *job, const char *doin
  * configuration. Returns the previous mask. Async-signal-safe. */
 mode_t program_reset_umask(void);
 
-/* For a caller of g_spawn: FALSE, and its problem as WIRE_ERROR_UNAVAILABLE. If the program is
+/* Reports a g_spawn failure as WIRE_ERROR_UNAVAILABLE and returns FALSE. If the program is
  * missing, the message names the package to install (packages.inc). */
 gboolean program_start_failed(const char *name, const GError *problem, GError **error);

@@ -1,13 +1,12 @@
-/* base/pump - joins two ends of bytes: a person's or console's on the left, an
- * agent's on the right.
+/* base/pump - copies bytes in both directions between a user or console (left) and an agent
+ * (right).
  *
- * Blocks. Bytes that one end gives are held (at most PUMP_BUFFER each way) until
- * the other takes them, so neither end is read faster than the other reads.
+ * Blocks. At most PUMP_BUFFER bytes are buffered in each direction, so neither end is read
+ * faster than the other consumes.
  *
- * At the end of the left's input the right, if it is a socket, is told so
- * (shutdown), and what it still has to say goes on: a program that reads to the
- * end of its input can answer after it. The same when the right takes no more.
- */
+ * On EOF from the left, the right is half-closed with shutdown() if it is a socket, and its
+ * remaining output is still copied, so a program can reply after reading all its input. The
+ * same applies when the right stops accepting data. */
 #pragma once
 
 #include <glib.h>
@@ -19,7 +18,7 @@ typedef struct {
     int output; /* to write to; may be the same descriptor */
 } PumpEnd;
 
-/* Returns when the right has ended and what it gave is written out, when the left's
- * output takes no more, or at the left's end where the right is no socket. FALSE on an error
- * other than the peer being gone. The descriptors are made non-blocking and stay open. */
+/* Returns when the right reaches EOF and its data is flushed, when the left's output stops
+ * accepting data, or on EOF from the left if the right is not a socket. Returns FALSE on any
+ * error other than a disconnect. The descriptors are made non-blocking and stay open. */
 gboolean pump_run(PumpEnd left, PumpEnd right, GError **error);

@@ -1,14 +1,13 @@
-/* client/await - the one way to wait for a task, of this node's agent or of another's.
+/* client/await - waits for a task on the local or a remote agent. All callers use this.
  *
  *     g_auto(TaskWatch) watch = task_watch(request, id);      in a task: agent/task/ask.h
  *     if (!task_await(&watch, 0, job, error))
  *         return FALSE;
  *     task_pass_warnings(&watch, job, NULL);
  *
- * Whoever follows several tasks at once keeps a watch for each and calls task_poll() on them
- * in turn. A task outlives a restart of its agent, so an agent that does not answer is waited
- * for. All functions block.
- */
+ * To follow several tasks, keep one watch for each and call task_poll() on them in turn. A task
+ * survives a restart of its agent, so calls to an unresponsive agent are retried. All functions
+ * block. */
 #pragma once
 
 #include "backend/base/job.h"
@@ -25,10 +24,10 @@ struct TaskWatch {
     guint patience;     /* seconds for which the agent may fail to answer */
     gboolean owned;     /* task_await() cancels the task when its own job is cancelled */
 
-    /* What was last seen. */
+    /* Results of the last poll. */
     TaskState state;
     double percent;       /* 0 when it is not known; task_await() sees only the end */
-    const json_t *result; /* or NULL; the watch's */
+    const json_t *result; /* owned by the watch; may be NULL */
     json_t *task;         /* the whole object, or NULL */
     gint64 silent_since;  /* monotonic; 0: the agent answers */
 };
@@ -36,19 +35,19 @@ struct TaskWatch {
 void task_watch_clear(TaskWatch *watch);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(TaskWatch, task_watch_clear)
 
-/* Looks once and returns the state. TASK_FAILED and TASK_CANCELLED come with an error: the
- * task's own message as WIRE_ERROR_FAILED, or, as the state of a task that can't be followed
- * is TASK_FAILED too, the agent's refusal or its last failure to answer. */
+/* Polls once and returns the state. TASK_FAILED and TASK_CANCELLED set an error: the task's own
+ * message as WIRE_ERROR_FAILED. A task that cannot be polled also counts as TASK_FAILED; the
+ * error is then the agent's refusal or the last connection error. */
 TaskState task_poll(TaskWatch *watch, GError **error);
 
-/* TRUE once the task is done. Errors are those of task_poll(); and, with a state that has not
- * ended, WIRE_ERROR_TIMEOUT after so many seconds (0: no limit) or WIRE_ERROR_CANCELLED when
- * the job is cancelled. */
+/* Waits for the task and returns TRUE if it succeeded. Errors are those of task_poll() or,
+ * while the task is unfinished, WIRE_ERROR_TIMEOUT after `seconds` (0: no limit) and
+ * WIRE_ERROR_CANCELLED if the job is cancelled. */
 gboolean task_await(TaskWatch *watch, guint seconds, const Job *job, GError **error);
 
 /* Asks the task to stop, and does not wait. */
 void task_cancel(const TaskWatch *watch);
 
-/* The warnings of a task that has ended become the job's, after "SUBJECT: " unless that is
+/* Copies a finished task's warnings to the job, prefixed with "SUBJECT: " unless subject is
  * NULL. */
 void task_pass_warnings(const TaskWatch *watch, const Job *job, const char *subject);

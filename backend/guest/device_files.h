@@ -1,12 +1,12 @@
-/* guest/device_files - a container's devices with an owner and a mode of their own.
+/* guest/device_files - container device nodes with their own owner and mode.
  *
- * LXC binds the node's file, which keeps the node's owner. For a device with a `mode`, a new
- * file with the same numbers is mounted over that. It is on a tmpfs that is mounted nowhere
- * else, so the node's file stays as it is, and nothing is left when the container ends.
+ * LXC bind-mounts the host's device node, which keeps the host's owner. For a device with a
+ * `mode`, a new node with the same major and minor numbers is mounted over it. That node is on
+ * a tmpfs mounted nowhere else, so the host's file is unchanged and nothing remains when the
+ * container stops.
  *
- * An unprivileged container has no rules for devices. Its read-only device belongs to the
- * node's root and has no bit for writing, which nobody inside can overrule or change.
- */
+ * An unprivileged container has no device rules. Its read-only device is owned by the host's
+ * root and has no write bit, which cannot be overridden or changed from inside. */
 #pragma once
 
 #include "backend/guest/spec/spec.h"

@@ -1,12 +1,11 @@
-/* guest/disks - the disks of a guest that is there already: one table a driver, beside its
- * GuestDriver. Disks come and go by GuestDriver.change.
+/* guest/disks - operations on the disks of an existing guest: one table per driver, beside its
+ * GuestDriver. Disks are added and removed with GuestDriver.change.
  *
- * A disk is named as its definition names it: sda, vdb; in a container by the directory where
- * it is mounted, "/" for its root file system.
+ * A disk is named as in the definition: sda, vdb; in a container by its mount point, "/" for
+ * the root file system.
  *
- * All functions block and are for a process of their own, but for list(), which is for a
- * worker. Each sets a WIRE_ERROR and leaves the guest as it was when it fails.
- */
+ * All functions block and must run in their own process, except list(), which runs in a worker.
+ * On failure each sets a WIRE_ERROR and leaves the guest unchanged. */
 #pragma once
 
 #include "backend/guest/driver.h"
@@ -16,30 +15,30 @@ typedef struct {
     int role; /* of GuestVolume; GUEST_VOLUME_CD: a drive, which may be empty */
     StorageAddress address;
     guint64 size;   /* bytes that the guest sees; 0: not known, or no limit */
-    gboolean runs;  /* the guest runs, and uses it */
-    guint64 limit;  /* bytes a second that a copy of it may take; 0: as many as it can */
-    gboolean lasts; /* the guest has it after its next start, too */
-    char *overlay;  /* for move() of one that runs and lasts: the path of a new file that takes
-                       the VM's writes meanwhile, so that only data is copied. Or NULL */
+    gboolean runs;  /* in use by the running guest */
+    guint64 limit;  /* copy bandwidth limit, bytes per second; 0: none */
+    gboolean lasts; /* also in the persistent definition */
+    char *overlay; /* for move() with `runs` and `lasts`: path of a new file that takes the VM's
+                      writes meanwhile, so that only data is copied. May be NULL */
 } GuestDisk;
 
 void guest_disk_clear(GuestDisk *disk);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(GuestDisk, guest_disk_clear)
 
-/* Where a clone reads one disk of its original. */
+/* The source from which a clone reads one disk of the original. */
 typedef struct {
     char *disk; /* its name */
     StorageHandle volume;
-    char *snapshot;        /* of that volume; NULL: as it is */
-    StorageAddress frozen; /* has a `network`: read this in the place of the volume */
+    char *snapshot;        /* of that volume; NULL: its current content */
+    StorageAddress frozen; /* if it has a `network`, read this instead of the volume */
 } GuestOrigin;
 
-/* An array of GuestOrigin, and a new, empty one in it. */
+/* Create an array of GuestOrigin, and append an empty item to it. */
 GArray *guest_origins_new(void);
 GuestOrigin *guest_origins_add(GArray *origins, const char *disk);
 
-/* Gets a guest's saved spec, which it may change, and an origin for each own disk but the seed.
- */
+/* Receives a guest's persistent spec, which it may modify, and an origin for each disk that the
+ * guest owns, except the seed. */
 typedef gboolean (*GuestOriginsRead)(GuestSpec *spec, const GArray *origins, gpointer user,
                                      GError **error);
 
@@ -51,31 +50,31 @@ typedef struct GuestDisks {
     gboolean (*find)(const GuestSettings *settings, const char *native, const char *name,
                      GuestDisk *disk, GError **error);
 
-    /* Tells a VM that runs its disk's new size. NULL: a guest of this kind sees it by itself.
-     */
+    /* Notifies a running VM of a disk's new size. NULL: this kind of guest needs no
+     * notification. */
     gboolean (*resize)(const GuestSettings *settings, const char *native, const GuestDisk *disk,
                        guint64 size, GError **error);
 
-    /* Whether a copy of it may take its place: WIRE_ERROR_STATE with what would be lost. Sets
-     * *history if the guest's snapshots of it must come along in that copy. */
+    /* Checks that a copy may replace the disk; else WIRE_ERROR_STATE, naming what would be
+     * lost. Sets *history if the copy must include the guest's snapshots of the disk. */
     gboolean (*movable)(const GuestSettings *settings, const char *native,
                         const GuestDisk *disk, gboolean *history, GError **error);
-    /* From now on the disk is at that address. Of one that runs, the content is copied there
-     * first; of another one it is there already. */
+    /* Switches the disk to the address `to`. A disk in use by a running guest is copied there
+     * first; any other must already have been copied. */
     gboolean (*move)(const GuestSettings *settings, const char *native, const GuestDisk *disk,
                      const StorageAddress *to, const Job *job, GError **error);
-    /* A move was cut off: its copying ends, and the disk is where it was before or after, with
-     * all that was written to the move's overlay (may be NULL). */
+    /* Recovers from an interrupted move: stops the copy and leaves the disk at its old or new
+     * address, including all writes to the move's overlay (may be NULL). */
     gboolean (*settle)(const GuestSettings *settings, const char *native, const char *name,
                        const char *overlay, GError **error);
 
-    /* Calls read() with the guest as it was at a snapshot. It may run meanwhile. */
+    /* Calls read() with the guest as it was at a snapshot. The guest may be running. */
     gboolean (*read_snapshot)(const GuestSettings *settings, const char *native,
                               const char *snapshot, GuestOriginsRead read, gpointer user,
                               GError **error);
-    /* Calls read() with a running guest as it is in one moment, without snapshots of its
-     * storages; what it overwrites meanwhile is kept in the directory scratch. The job's note
-     * is one for GuestSaver.save_recover. NULL: guests of this kind can't. */
+    /* Calls read() with a point-in-time view of a running guest, without storage snapshots;
+     * data that the guest overwrites meanwhile is preserved in the directory scratch. The job's
+     * journal is for GuestSaver.save_recover. NULL: not supported for this kind. */
     gboolean (*read_running)(const GuestSettings *settings, const char *native,
                              const char *scratch, const Job *job, GuestOriginsRead read,
                              gpointer user, GError **error);
@@ -83,8 +82,9 @@ typedef struct GuestDisks {
     json_t *(*rollback_plan)(const GuestSettings *settings, const char *native,
                              const char *snapshot, GError **error);
 
-    /* One word of printable ASCII that stays with the guest: its record of unused volumes
-     * (agent/guest/disks/unused.h). NULL: it has none. The caller frees it. */
+    /* Reads the guest's record of unused volumes (agent/guest/disks/unused.h), one word of
+     * printable ASCII stored with the guest. Returns NULL if there is none. The caller frees
+     * it. */
     char *(*read_unused)(const GuestSettings *settings, const char *native);
     gboolean (*write_unused)(const GuestSettings *settings, const char *native,
                              const char *word, GError **error);

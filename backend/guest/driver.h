@@ -1,24 +1,23 @@
-/* guest/driver - what the agent asks of a kind of guest: one table a driver.
+/* guest/driver - the interface between the agent and a kind of guest: one table per driver.
  *
- * A driver has three faces, and none of them knows sessions or screens:
+ * A driver has three groups of operations, none of which knows about sessions or screens:
  *
- *   observe   runs in the agent, in threads of the driver's own. It finds every
- *             guest, notices changes by the library's events, measures once a
- *             second, and reports through GuestEvents, always in the main
- *             context given to it. It survives the library's daemon being
- *             stopped, hung or restarted, and says so through health().
- *   read      describe(), spec() and definition() block; the agent calls them in a
- *             worker thread with a deadline, any number at once.
- *   act       act(), recover(), create(), change() and their kin block; the agent calls them
- *             in a child process of their own, so they may make connections, change
+ *   observe   runs in the agent, in the driver's own threads. It finds all guests,
+ *             detects changes from library events, samples metrics once a second,
+ *             and reports through GuestEvents, always in the main context given to
+ *             it. It survives a stopped, hung or restarted library daemon, and
+ *             reports that through health().
+ *   read      describe(), spec() and definition() block; the agent calls them in
+ *             worker threads with a deadline, any number at once.
+ *   act       act(), recover(), create(), change() and similar block; the agent calls
+ *             them in a separate child process, so they may open connections, change
  *             namespaces and be killed at any moment.
  *
- * A guest is named by its native identifier, stable over renames where the
- * library has such a thing: libvirt's UUID; for a container "LXCPATH/NAME".
- * Numbers such as vm/100 are not known here.
+ * A guest is named by its native identifier, which survives renames if the library supports
+ * that: libvirt's UUID; for a container "LXCPATH/NAME". Numbers such as vm/100 are not known
+ * here.
  *
- * All functions set a WIRE_ERROR and leave outputs untouched on failure.
- */
+ * All functions set a WIRE_ERROR and leave outputs untouched on failure. */
 #pragma once
 
 #include "backend/base/job.h"
@@ -37,12 +36,12 @@ typedef struct GuestSpec GuestSpec; /* spec/spec.h */
 typedef struct GuestSettings {
     const char *libvirt_uri;      /* qemu:///system */
     const char *const *lxc_paths; /* absolute, NULL-terminated */
-    const GuestNeedsDoor *needs;  /* for acts that remove files; NULL: this machine is all */
+    const GuestNeedsDoor *needs;  /* checked before removing files; NULL: only this node */
     const json_t *storages;       /* the catalog (backend/storage/handle.h); may be NULL */
-    const json_t *mappings;       /* this node's side of them (passthrough.h); may be NULL */
+    const json_t *mappings;       /* this node's device mappings (passthrough.h), or NULL */
 } GuestSettings;
 
-/* What is known of a guest without asking it anything; see object.h. */
+/* What is known about a guest without querying the guest itself; see object.h. */
 typedef struct {
     GuestKind kind;
     char *native;
@@ -59,14 +58,14 @@ typedef struct {
     gboolean agent;
     gboolean privileged;
     gboolean nesting;
-    guint64 definition; /* guest_definition_hash() of the saved one; 0: none, or not known */
+    guint64 definition; /* guest_definition_hash() of the persistent one; 0: none or unknown */
     GStrv addresses;    /* may be NULL */
-    /* Seconds since 1970 from which on the library has not answered about this guest, while it
-     * answers about others; the members above are from before. 0: they are current. */
+    /* Time (seconds since 1970) since which the library has not answered for this guest,
+     * although it answers for others; the members above are then stale. 0: they are current. */
     gint64 busy_since;
 } GuestSummary;
 
-/* Another text has another hash, but for chance; never 0. */
+/* Hashes a definition to detect changes; collisions are unlikely. Never returns 0. */
 guint64 guest_definition_hash(const char *text, size_t length);
 
 void guest_summary_free(GuestSummary *summary);
@@ -74,8 +73,8 @@ GuestSummary *guest_summary_copy(const GuestSummary *summary);
 gboolean guest_summary_equal(const GuestSummary *a, const GuestSummary *b);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(GuestSummary, guest_summary_free)
 
-/* Figures of one guest for the second that just ended: rates from monotonic
- * time. A figure that is not known, or whose counter went back, is NAN. */
+/* Metrics of one guest for the last second; rates use monotonic time. A value is NAN if it is
+ * unknown or its counter decreased. */
 typedef struct {
     const char *native;             /* borrowed */
     double cpu;                     /* percent of one processor */
@@ -98,15 +97,15 @@ typedef enum {
 typedef struct {
     /* A guest appeared or its summary changed (borrowed). */
     void (*changed)(const GuestSummary *summary, gpointer user);
-    /* It is gone: undefined, deleted, or a transient one that stopped. */
+    /* A guest was undefined or deleted, or a transient one stopped. */
     void (*gone)(const char *native, gpointer user);
-    /* What observe_look() was asked for is done: what the guest was then, or that it
-     * is gone, has been reported. Does not come while the library does not answer. */
+    /* An observe_look() request has completed: the guest's state at that time, or its removal,
+     * has been reported. Not called while the library is unresponsive. */
     void (*looked)(const char *native, gpointer user);
     /* Once a second, all running guests in one call (borrowed). */
     void (*figures)(const GuestFigures *figures, size_t count, gpointer user);
-    /* since: when it last answered, seconds since 1970; reason: in words, with
-     * what to do; versions: {"libvirt": "9.0.0", "qemu": "7.2.22"}, borrowed. */
+    /* since: time of the library's last reply, seconds since 1970; reason: a message with the
+     * remedy; versions: {"libvirt": "9.0.0", "qemu": "7.2.22"}, borrowed. */
     void (*health)(GuestDriverHealth health, gint64 since, const char *reason,
                    const json_t *versions, gpointer user);
 } GuestEvents;
@@ -119,12 +118,12 @@ typedef enum {
     GUEST_STREAM_SHELL,
     GUEST_STREAM_EXEC,
     GUEST_STREAM_SCREEN,  /* a VM's, in the protocol of VNC (RFB) */
-    GUEST_STREAM_PICTURE, /* what that shows now, as PPM; then it ends */
+    GUEST_STREAM_PICTURE, /* one screenshot, as PPM */
 } GuestStreamKind;
 
 typedef struct {
     GuestStreamKind kind;
-    gboolean take;              /* take the console over from who has it */
+    gboolean take;              /* take over the console from its current user */
     int rows, columns;          /* 0: no terminal */
     const char *const *command; /* EXEC: NULL-terminated */
     int timeout;                /* EXEC: seconds */
@@ -132,11 +131,11 @@ typedef struct {
     int control;                /* descriptor: lines "resize ROWS COLUMNS", or -1 */
 } GuestStreamRequest;
 
-/* A volume of a guest, and what it is to it. */
+/* A guest's volume and its role. */
 typedef struct {
     enum {
         GUEST_VOLUME_DISK, /* a VM's */
-        GUEST_VOLUME_CD,   /* of somebody else's: a VM only reads it */
+        GUEST_VOLUME_CD,   /* not owned by the VM, which only reads it */
         GUEST_VOLUME_SEED, /* what cloud-init reads in a VM */
         GUEST_VOLUME_ROOT, /* a container's root file system or mount point */
     } role;
@@ -148,10 +147,10 @@ typedef void (*GuestVolumeFound)(const GuestVolume *volume, gpointer user);
 typedef struct {
     const char *name; /* "kvm", "lxc" */
     GuestKind kind;
-    const char *noun;              /* of one, for people: "VM" */
-    const char *label;             /* of many, for people: "VMs" */
+    const char *noun;              /* singular, for display: "VM" */
+    const char *label;             /* plural, for display: "VMs" */
     const char *definition_format; /* "libvirt-xml" */
-    /* Its library keeps each guest's reading apart: one that hangs does not hold the others. */
+    /* The library reads each guest independently, so a hung guest does not block the others. */
     gboolean hangs_alone;
     /* The system inside reads its settings from cloud-init's seed (spec/cloud_init.h). */
     gboolean seeded;
@@ -161,8 +160,8 @@ typedef struct {
     /* Guests of two nodes that have the same native identifier are the same guest. */
     gboolean native_is_unique;
 
-    /* The native identifier for a new guest. These two do not block; the caller frees the text.
-     */
+    /* Returns the native identifier for a new guest. This and native_renamed() do not block;
+     * the caller frees the result. */
     char *(*native_new)(const GuestSettings *settings, const char *name, GError **error);
     /* The identifier after a rename. NULL: a guest keeps its identifier. */
     char *(*native_renamed)(const char *native, const char *name);
@@ -170,83 +169,83 @@ typedef struct {
     GuestObserver *(*observe)(const GuestSettings *settings, GMainContext *context,
                               const GuestEvents *events, gpointer user);
     void (*observe_stop)(GuestObserver *observer); /* joins its threads, or leaves a hung one */
-    /* Look at this guest now, and say so with looked() when it has been reported. */
+    /* Refreshes this guest now, and calls looked() once the result has been reported. */
     void (*observe_look)(GuestObserver *observer, const char *native);
 
-    /* Everything about a guest, for people: a new object. */
+    /* Returns a new object with all details of a guest, for display. */
     json_t *(*describe)(const GuestSettings *settings, const char *native, GError **error);
-    /* Its spec, with name and onboot. saved: as from the next start on; else as it runs now. */
+    /* Returns the guest's spec, including name and onboot. saved selects the persistent
+     * configuration, used from the next start; otherwise the live one. */
     GuestSpec *(*spec)(const GuestSettings *settings, const char *native, gboolean saved,
                        GError **error);
-    /* What a definition says, which may be another node's or a backup's. Does not block. */
+    /* Parses a definition, which may come from another node or a backup. Does not block. */
     GuestSpec *(*read_spec)(const char *definition, GError **error);
-    /* The definition that a new guest with this spec would have here, to be freed with
-     * g_free(). The spec is complete (spec/check.h) and has its disks' addresses; it gets their
-     * names. */
+    /* Returns the definition (g_free) that a new guest with this spec would have on this node.
+     * The spec must be complete (spec/check.h) and have its disks' addresses; the disk names
+     * are filled in. */
     char *(*spec_definition)(const GuestSettings *settings, GuestSpec *spec, const Job *job,
                              GError **error);
     /* Its definition in its native format, to be freed with g_free(). */
     char *(*definition)(const GuestSettings *settings, const char *native, gboolean saved,
                         GError **error);
-    /* One without what people keep passwords in, for those who may see the guest but not
-     * administer it. To be freed with g_free(). */
+    /* Returns the definition without the parts that commonly hold passwords, for users who may
+     * view but not administer the guest. Free with g_free(). */
     char *(*public_definition)(const char *definition);
 
-    /* Adds what all guests of this kind need here. FALSE when not all are known. */
+    /* Adds the resources that all local guests of this kind reference. Returns FALSE if they
+     * cannot all be determined. */
     gboolean (*needs)(const GuestSettings *settings, GuestNeeds *needs, GError **error);
-    /* The same of one by its definition, which may be of another node. */
+    /* Like needs(), for one guest's definition, which may come from another node. */
     gboolean (*definition_needs)(const char *definition, GuestNeeds *needs, GError **error);
-    /* Adds which of its disks are not reached from here (g_strdup), by a definition that may be
-     * another node's. here: what other guests of this node need (guest_needs_here()), for a
-     * file of theirs may have the same path as the disk that is meant. What is reached over a
-     * network counts as reached. */
+    /* Appends (g_strdup) the disks of a definition, possibly another node's, that this node
+     * cannot reach. `here` is what the other local guests reference (guest_needs_here()),
+     * because one of their files may have the same path as the disk. Network disks count as
+     * reachable. */
     gboolean (*unreached)(const GuestSettings *settings, const struct GuestNeeds *here,
                           const char *definition, GPtrArray *disks, GError **error);
 
-    /* What would go with the guest if it were deleted with these parameters of guest.delete:
-     * {"files":[{path, bytes}], "kept":[{path, why}]}. An error when it would be refused. */
+    /* Returns what guest.delete with these parameters would remove and keep: {"files":[{path,
+     * bytes}], "kept":[{path, why}]}. Fails if the deletion would be refused. */
     json_t *(*removal)(const GuestSettings *settings, const char *native, const json_t *params,
                        GError **error);
 
-    /* Does one act of vocabulary.h; params are those of the method guest.ACT
-     * (see method.c), checked. On success *result may be set to a new object. */
+    /* Performs one action of vocabulary.h; params are the validated parameters of the method
+     * guest.ACT (see method.c). On success *result may be set to a new object. */
     gboolean (*act)(const GuestSettings *settings, const char *native, GuestAct act,
                     const json_t *params, const Job *job, json_t **result, GError **error);
-    /* An act was interrupted after it left this note: finish or undo it, and say
-     * in *outcome (to be g_freed) which. Must be safe to call again. */
+    /* Completes or rolls back an interrupted action from its journal, and says which in
+     * *outcome (g_free). Must be idempotent. */
     gboolean (*recover)(const GuestSettings *settings, const char *native, GuestAct act,
                         const json_t *note, const Job *job, char **outcome, GError **error);
-    /* Who root inside of a guest is on this node: its files belong to that user. NULL: no files
-     * of a guest are seen here. */
+    /* Gets the host UID of the guest's root user, which owns its files. NULL: the node does not
+     * see a guest's files. */
     gboolean (*root_user)(const Job *job, uid_t *user, GError **error);
-    /* Makes a guest that does not run, from a spec as for spec_definition(). It is there as a
-     * whole or not at all: its definition is the last thing that is written. Whether it starts
-     * with the node is for GUEST_ACT_AUTOSTART, here and in change(). */
+    /* Creates a stopped guest from a spec as for spec_definition(). Atomic: the definition is
+     * written last. Neither this nor change() sets autostart; GUEST_ACT_AUTOSTART does. */
     gboolean (*create)(const GuestSettings *settings, const char *native, GuestSpec *spec,
                        const Job *job, GError **error);
-    /* Writes what differs between two specs into the definition, in one step; new disks get
-     * their names. old is from spec(): WIRE_ERROR_CONFLICT when the definition has changed
-     * since. A container also gets its mounts and the files inside. After a failure the guest
-     * is as it was; after a kill that left the old definition, calling it again finishes the
-     * change. */
+    /* Writes the differences between two specs to the definition atomically, and names new
+     * disks. old comes from spec(); fails with WIRE_ERROR_CONFLICT if the definition has
+     * changed since. For a container, also updates its mounts and the files inside. A failure
+     * leaves the guest unchanged; after a kill that left the old definition, calling it again
+     * completes the change. */
     gboolean (*change)(const GuestSettings *settings, const char *native, const GuestSpec *old,
                        GuestSpec *spec, const Job *job, GError **error);
-    /* Gives a running guest all that it takes now of what differs. The error is that of the
-     * first disk or NIC which it did not take or release. Can be done again. */
+    /* Applies to a running guest all differences that it accepts live. The error is that of the
+     * first disk or NIC that could not be attached or detached. Idempotent. */
     gboolean (*hotplug)(const GuestSettings *settings, const char *native, const GuestSpec *old,
                         const GuestSpec *spec, const Job *job, GError **error);
-    /* For the hook of a guest whose init is about to run: limits or disconnects its NICs. NULL
-     * where the definition does that. */
+    /* Rate-limits or disconnects the guest's NICs, from the hook that runs just before its
+     * init. NULL if the definition does that. */
     gboolean (*set_ports)(const GuestSpec *spec, pid_t init, GError **error);
-    /* The first step of a recovery that goes by the guest's definition: afterwards a definition
-     * that the killed task was writing is there as a whole, or nothing is left of it. */
+    /* First step of any recovery that relies on the guest's definition. Afterwards, a
+     * definition that the killed task was writing either exists completely or not at all. */
     gboolean (*settle)(const GuestSettings *settings, const char *native, GError **error);
-    /* Calls found() for each volume that a copy of the guest needs a copy of. */
+    /* Calls found() for each volume that must be copied to copy the guest. */
     gboolean (*volumes)(const GuestSettings *settings, const char *native,
                         GuestVolumeFound found, gpointer user, GError **error);
-    /* Makes a guest that does not run, from the definition of another one. spec is that one's,
-     * with a name, MAC addresses and volumes of its own; as at that snapshot, unless it is
-     * NULL. */
+    /* Creates a stopped guest from the definition of `source`, as of `snapshot` unless that is
+     * NULL. spec is the source's, with a new name, MAC addresses and volumes. */
     gboolean (*clone)(const GuestSettings *settings, const char *source, const char *snapshot,
                       const char *native, GuestSpec *spec, const Job *job, GError **error);
 
@@ -254,8 +253,8 @@ typedef struct {
      * *exit_status is the program's, or -1. */
     gboolean (*stream)(const GuestSettings *settings, const char *native,
                        const GuestStreamRequest *request, int *exit_status, GError **error);
-    /* One command of QEMU's guest agent, and what it returns: a new reference. It blocks as
-     * describe() does. NULL: guests of this kind have no agent. */
+    /* Runs one QEMU guest agent command and returns its result as a new reference. Blocks like
+     * describe(). NULL: guests of this kind have no agent. */
     json_t *(*ask_agent)(const GuestSettings *settings, const char *native, const char *command,
                          const json_t *arguments, GError **error);
     const struct GuestDisks *disks; /* disks.h */
@@ -270,4 +269,4 @@ extern const GuestDriver guest_driver_lxc; /* guest/lxc/driver.c */
 extern const GuestDriver *const guest_drivers[];
 const GuestDriver *guest_driver_find(const char *name); /* NULL: no driver has that name */
 const GuestDriver *guest_driver_of(GuestKind kind);
-const GuestDriver *guest_driver_of_id(const char *id); /* of vm/100; NULL: that is no guest */
+const GuestDriver *guest_driver_of_id(const char *id); /* by "vm/100"; NULL: not a guest ID */

@@ -1,5 +1,5 @@
-/* guest/file - a file of a guest, known by its inode: whatever its path comes to lead to
- * meanwhile, only the file that was meant is removed. */
+/* guest/file - identifies a guest's file by inode, so that only the intended file is removed
+ * even if its path later resolves to another. */
 #pragma once
 
 #include <glib.h>
@@ -10,15 +10,15 @@ typedef struct {
     ino_t inode;
 } GuestFile;
 
-/* Which file a path leads to, following links. FALSE when there is none, or it can't be looked
- * at. *regular (may be NULL): a regular file, not a device or a directory. */
+/* Gets the identity of the file at path, following symlinks. Returns FALSE if it does not exist
+ * or cannot be examined. *regular (may be NULL) is set if it is a regular file. */
 gboolean guest_file_read(const char *path, GuestFile *file, gboolean *regular);
 
-/* Removes the file if it is still the one that was meant. The path must be absolute; its
- * directory is opened first and the file is removed relative to it. TRUE also when it is gone
- * already. */
+/* Removes the file if it is still the same inode. The path must be absolute; its directory is
+ * opened first and the file is removed relative to it. Also returns TRUE if the file is already
+ * gone. */
 gboolean guest_file_remove(const char *path, GuestFile meant, GError **error);
 
-/* Makes the directories of the path that are missing, so that the users of QEMU and swtpm get
- * through, whatever the umask is. FALSE and errno when that fails. */
+/* Creates the path's missing directories so that the QEMU and swtpm users can traverse them,
+ * regardless of the umask. Returns FALSE and sets errno on failure. */
 gboolean guest_directories_make(const char *path);

@@ -1,6 +1,6 @@
-/* guest/host_devices - what of this node can be given to a guest, as sysfs and /dev tell it.
+/* guest/host_devices - host devices that can be passed to a guest, read from sysfs and /dev.
  *
- * A source names one such thing, and its form tells its kind:
+ * A source names one device, and its syntax determines the kind:
  *
  *   pci        0000:01:00.0;0000:01:00.1   functions that go to a VM together
  *   usb        046d:c52b                   vendor and product
@@ -11,8 +11,7 @@
  * root is "" for this machine, or a directory with a sys/ and a dev/. All functions block, and
  * the caller frees their results.
  *
- * Format: Linux's Documentation/ABI/testing/sysfs-bus-pci, sysfs-kernel-iommu_groups
- */
+ * Format: Linux's Documentation/ABI/testing/sysfs-bus-pci, sysfs-kernel-iommu_groups */
 #pragma once
 
 #include <glib.h>
@@ -21,8 +20,8 @@
 typedef struct {
     const char *kind; /* a constant */
     char *source;     /* in the form above */
-    /* What tells it from another thing at that address: vendor:product, or "c 10:200" of a
-     * device file. NULL for a directory. */
+    /* Distinguishes the device from another at the same address: vendor:product, or "c 10:200"
+     * for a device file. NULL for a directory. */
     char *id;
 } HostDevice;
 
@@ -32,13 +31,14 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(HostDevice, host_device_clear)
 /* Whether the text has the form of a source, and so cannot be a mapping's name. Pure. */
 gboolean host_device_is_source(const char *text);
 
-/* Finds it by what people write: 01:00 is all functions of that card, and /dev/sdb becomes its
- * lasting name. WIRE_ERROR_NOT_FOUND or WIRE_ERROR_PARAMS, for the field "source". */
+/* Looks up a device from user input: 01:00 means all functions of that PCI device, and /dev/sdb
+ * resolves to its persistent name. Fails with WIRE_ERROR_NOT_FOUND or WIRE_ERROR_PARAMS, for
+ * the field "source". */
 gboolean host_device_find(const char *root, const char *text, HostDevice *device,
                           GError **error);
 
-/* Whether a VM can take it without harm to the node: WIRE_ERROR_STATE says why not. together:
- * the PCI functions that the VM gets in all, ended by NULL. */
+/* Checks that passing the device to a VM does not harm the node; WIRE_ERROR_STATE gives the
+ * reason. together: all PCI functions that the VM gets, NULL-terminated. */
 gboolean host_device_check(const char *root, const HostDevice *device,
                            const char *const *together, GError **error);
 
@@ -51,8 +51,8 @@ gboolean host_devices_collide(const char *root, const char *kind, const char *so
  * left out. used_by is how the node itself uses it. */
 json_t *host_devices_list(const char *root);
 
-/* The first number of a list such as "0-3,8" that the list in that file of sysfs lacks; -1:
- * none, or the file is not there. */
+/* Returns the first number of a list such as "0-3,8" that is missing from the list in the sysfs
+ * file; -1 if there is none or the file does not exist. */
 int host_list_find_missing(const char *root, const char *file, const char *list);
 /* The number of huge pages of that size in KiB; which: "free" or "nr", those reserved. */
 gint64 host_huge_pages(const char *root, gint64 kibibytes, const char *which);

@@ -1,12 +1,12 @@
-/* guest/lacks - what this node lacks to start a guest, by a definition that may be another
- * node's. A failover passes over a node that lacks something, so only what is certain to fail
- * the start counts.
- */
+/* guest/lacks - finds what this node lacks to start a guest, from a definition that may be
+ * another node's. Failover skips a node that lacks something, so only what is certain to fail
+ * the start is reported. */
 #pragma once
 
 #include "backend/guest/driver.h"
 
-/* A list for people, "/iso/a.iso, the bridge vmbr1", to be freed; NULL: nothing, as far as is
- * known. unreached: the result of GuestDriver.unreached, which is not repeated. Blocks. */
+/* Returns a list for display, "/iso/a.iso, the bridge vmbr1", or NULL if nothing is known to be
+ * missing. The caller frees it. unreached: the result of GuestDriver.unreached, which is not
+ * repeated. Blocks. */
 char *guest_lacks(const GuestSettings *settings, GuestKind kind, const char *definition,
                   GPtrArray *unreached);

@@ -11,9 +11,10 @@
 char *guest_node_nameservers(void);
 /* The same, but NULL if the guest needs none; it warns if the node has none. */
 char *guest_inherit_nameservers(const GuestSpec *spec, const Job *job);
-/* Gives them to a container that has none. old: as it was before a change, or NULL.
+/* Gives the node's DNS servers to a container that has none. old: its spec before a change, or
+ * NULL.
  *
- * One that Proxmox's keys have configured also has them in `node_nameserver`, which keeps them
- * out of its keys. Only such a one gets them at a change: when it loses its own, or gets
- * another gateway. */
+ * A container configured through Proxmox keys also records them in `node_nameserver`, which
+ * hides them from those keys. Only such a container gets them on a change: when it loses its
+ * own servers or its gateway changes. */
 void guest_default_nameservers(GuestSpec *spec, const GuestSpec *old, const Job *job);

@@ -1,30 +1,30 @@
-/* guest/passthrough - a guest and what it has of its node: its devices, the disks that say
- * `passthrough`, and the CPUs and huge pages that it is bound to.
+/* guest/passthrough - host resources assigned to a guest: devices, disks marked `passthrough`,
+ * pinned CPUs and huge pages.
  *
- * Only root may give a guest a source (host_devices.h). Others name a mapping, which root has
- * made: a cluster-wide name with a source on each node. The definition has both, so that
- * libvirt and LXC can start the guest; the source follows the mapping when the guest arrives on
- * a node and before each start. GuestSettings.mappings has this node's side:
+ * Only root may assign a source (host_devices.h) directly. Other users name a mapping that root
+ * has created: a cluster-wide name with a source on each node. The definition holds both, so
+ * that libvirt and LXC can start the guest; the source is updated from the mapping when the
+ * guest arrives on a node and before each start. GuestSettings.mappings has this node's
+ * entries:
  *
  *   {"gpu": {"kind": "pci", "source": "0000:01:00.0", "id": "10de:2204"},
  *    "media": {"kind": "directory"}}                     it has no source on this node
  *
- * All functions block, unless they take only a spec.
- */
+ * All functions block, unless they take only a spec. */
 #pragma once
 
 #include "backend/guest/driver.h"
 #include "backend/guest/host_devices.h"
 #include "backend/guest/spec/spec.h"
 
-/* What a source or a mapping's name stands for here. WIRE_ERROR_NOT_ALLOWED for a source that
- * is not root's. */
+/* Resolves a source or a mapping name on this node. Fails with WIRE_ERROR_NOT_ALLOWED for a
+ * source unless by_root is set. */
 gboolean guest_passthrough_find(const GuestSettings *settings, const char *text,
                                 gboolean by_root, HostDevice *found, GError **error);
 
-/* Gives each device and passed-through disk that old (may be NULL) does not have its source,
- * and refuses one that the node or a running VM uses. Warns if a container gains access to
- * the node's kernel settings. */
+/* Resolves the source of each device and passed-through disk that is not in old (may be NULL),
+ * and rejects one that the node or a running VM uses. Warns if a container gains access to the
+ * node's kernel settings. */
 gboolean guest_passthrough_provide(const GuestSettings *settings, GuestSpec *spec,
                                    const GuestSpec *old, gboolean by_root, const Job *job,
                                    GError **error);
@@ -36,12 +36,13 @@ gboolean guest_passthrough_follow(const GuestSettings *settings, const char *nat
                                   const GuestSpec *saved, gboolean starts, const Job *job,
                                   GError **error);
 
-/* The same, for a guest that has just been defined here. What fails is for its start to say. */
+/* Like guest_passthrough_follow(), for a guest that has just been defined here. Errors are left
+ * for its start to report. */
 void guest_passthrough_arrive(const GuestDriver *driver, const GuestSettings *settings,
                               const char *native);
 
-/* Adds what this node lacks of these things (g_strdup): "the mapping gpu". The spec may be
- * another node's. */
+/* Appends (g_strdup) the spec's host resources that this node lacks: "the mapping gpu". The
+ * spec may be another node's. */
 void guest_passthrough_lacks(const GuestSettings *settings, const GuestSpec *spec,
                              GPtrArray *lacks);
 /* At a migration's source: adds what ties the guest to its node. */
@@ -52,8 +53,8 @@ void guest_passthrough_accept(const GuestSettings *settings, const MigrationOffe
 
 /* WIRE_ERROR_STATE when the running VM has a device whose state QEMU cannot save. */
 gboolean guest_passthrough_lets_save(const GuestSpec *running, GError **error);
-/* Warns of each: "sdb is the node's /dev/sdx: " and the consequence. With only_data, of disks
- * and directories alone. */
+/* Warns about each host resource: "sdb is the node's /dev/sdx: " plus the consequence. With
+ * only_data, only about disks and directories. */
 void guest_passthrough_warn(const GuestSpec *spec, gboolean only_data, const char *consequence,
                             const Job *job);
 
@@ -61,6 +62,6 @@ void guest_passthrough_warn(const GuestSpec *spec, gboolean only_data, const cha
 json_t *guest_passthrough_list(const GuestSpec *spec);
 /* host_devices_list(), with the running VMs in used_by, and with `mapping`. */
 json_t *guest_passthrough_survey(const GuestSettings *settings);
-/* The devices that VMs have, stopped ones too: a new array of {name, source}, with one entry
- * for each function of a card. */
+/* Returns the devices assigned to VMs, including stopped ones: a new array of {name, source},
+ * with one entry per PCI function. */
 json_t *guest_passthrough_given(const GuestSettings *settings);

@@ -1,10 +1,9 @@
-/* guest/report - what a driver's observer found out, handed to the agent's context.
+/* guest/report - delivers an observer's results to the agent's main context.
  *
- * Each function may be called from any of the observer's threads, also from one that was
- * left behind and holds a reference; the events run in the context given, in the order of the
- * calls, and never from inside one. After guest_report_stop(), called in that context's
- * thread, no event comes.
- */
+ * Each function may be called from any observer thread, including an abandoned one that still
+ * holds a reference. The callbacks run in the given context, in call order, and never
+ * synchronously. After guest_report_stop(), which must be called in that context's thread, no
+ * callback runs. */
 #pragma once
 
 #include "backend/guest/driver.h"
@@ -19,7 +18,8 @@ void guest_report_unref(GuestReport *report);
 void guest_report_changed(GuestReport *report, const GuestSummary *summary);
 void guest_report_gone(GuestReport *report, const char *native);
 void guest_report_looked(GuestReport *report, const char *native);
-/* The figures, and what they point to, are there until release(owned) is called. */
+/* The metrics, and the data that they point to, must stay valid until release(owned) is
+ * called. */
 void guest_report_figures(GuestReport *report, const GuestFigures *figures, size_t count,
                           gpointer owned, GDestroyNotify release);
 /* versions: as in GuestEvents; copied. */

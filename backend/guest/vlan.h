@@ -3,8 +3,9 @@
 
 #include "backend/guest/spec/spec.h"
 
-/* WIRE_ERROR_STATE when a NIC has a tag or trunks and its bridge does not filter by VLAN. The
- * kernel takes the tag then, and lets the guest into the untagged network. */
+/* Fails with WIRE_ERROR_STATE if a NIC has a tag or trunks but its bridge has no VLAN
+ * filtering. The kernel would accept the tag and still put the guest on the untagged
+ * network. */
 gboolean guest_vlan_check_nic(const GuestNicSpec *nic, GError **error);
 gboolean guest_vlans_check(const GuestSpec *spec, GError **error);
 

@@ -1,24 +1,23 @@
-/* storage/clone - a new volume from another one of this node, in the quickest way that the two
- * storages have:
+/* storage/clone - creates a volume from another local volume, by the fastest method that both
+ * storages support:
  *
- *   linked                a qcow2 file above the origin; a clone of ZFS or Ceph. On btrfs and
- *                         LVM thin a full copy shares all blocks too
- *   ZFS to ZFS            the kind's own stream, so that the time follows the data
+ *   linked                a qcow2 overlay on the origin, or a ZFS or Ceph clone. On btrfs
+ *                         and LVM thin a full copy shares all blocks too
+ *   ZFS to ZFS            the native stream, so the time depends on the amount of data
  *   with its history      transfer.h
  *   from Ceph, ZFS and    block/extents.h, unless it stays in its thin pool
  *   LVM thin
  *   else                  the driver's clone()
  *
- * Any number of copies of one origin may be made at once. All functions block, and are for the
- * process of a task.
- */
+ * Any number of copies of one origin may be made at once. All functions block and run in a
+ * task's process. */
 #pragma once
 
 #include "backend/storage/driver.h"
 
 typedef struct {
     const StorageHandle *volume;
-    const char *snapshot; /* NULL: as it is now; nobody may write to it meanwhile */
+    const char *snapshot; /* NULL: its current state; it must not be written meanwhile */
     gboolean linked;      /* only in its own storage, without a snapshot */
     gboolean history;     /* its snapshots come along; see storage_send_check() */
 } StorageOrigin;
@@ -26,15 +25,15 @@ typedef struct {
 /* Whether a linked clone of that volume can be made; *format is the one that it gets. */
 gboolean storage_link_check(const StorageHandle *origin, StorageFormat *format, GError **error);
 
-/* Makes the volume driver->name(spec): empty where origin is NULL. A disk may be larger than
- * the free space: spec->reserve, or else its data, must fit, and the job is warned. */
+/* Creates the volume driver->name(spec), empty if origin is NULL. A disk may exceed the free
+ * space, with a job warning, as long as spec->reserve, or else its data, fits. */
 gboolean storage_make(const StorageDriver *driver, const StoragePlace *place,
                       const VolumeSpec *spec, const StorageOrigin *origin, const Job *job,
                       GError **error);
 /* Removes what a storage_make() that was killed has left at its origin. name is its spec's. */
 gboolean storage_make_sweep(const StorageHandle *origin, const char *name, GError **error);
 
-/* Copies a disk that nobody writes to into a new, empty one that is as large. */
+/* Copies an idle disk into a new, empty one of the same size. */
 gboolean storage_fill(const StorageHandle *from, const StorageHandle *to, const Job *job,
                       GError **error);
 

@@ -30,8 +30,8 @@ gboolean storage_credential_put(const char *storage, const StorageCredential *cr
                                 GError **error);
 void storage_credential_remove(const char *storage);
 
-/* The file with the key of that address, which may be NULL. NULL: it has none on this node.
- * Caller frees. */
+/* Returns the path of the key file for a network address (may be NULL), or NULL if this node
+ * has none. The caller frees it. */
 char *storage_credential_file(const json_t *network);
 /* The storage whose key opens an image ("pool/image") of that Ceph cluster, and *user. Caller
  * frees both. NULL: there is none. */

@@ -1,11 +1,10 @@
-/* storage/device - block devices that are on a node only while it uses them: volumes of the
+/* storage/device - block devices that are active on a node only while in use: volumes of the
  * kind lvm, and LUNs.
  *
- * A guest's definition names such a device by a path that is the same on all nodes. Whoever
- * opens the path asks here first. These functions go by the path alone, and by what the drivers
- * leave below STORAGE_DEVICES, so that libvirt's hook needs no agent. They accept any path, and
- * NULL, and do nothing for what is no such device.
- */
+ * A guest's definition names such a device by a path that is the same on all nodes. Call this
+ * module before opening the path. It relies only on the path and on the drivers' state below
+ * STORAGE_DEVICES, so that libvirt's hook needs no agent. The functions accept any path or
+ * NULL, and do nothing unless it is such a device. */
 #pragma once
 
 #include "backend/storage/driver.h"
@@ -13,19 +12,20 @@
 /* It exists only on a node that has such a storage: see conf/before-start. */
 #define STORAGE_DEVICES "/run/gantry-devices"
 
-/* The device is there until this process ends, and then for as long as it is open. Blocks. */
+/* Keeps the device active until this process exits, and after that while it is open. Blocks. */
 gboolean storage_device_hold(const char *path, GError **error);
-/* The same for a VM that starts: the device waits for its QEMU. */
+/* Like storage_device_hold(), for a starting VM: keeps the device active for its QEMU. */
 gboolean storage_device_hold_for_start(const char *path, GError **error);
-/* That VM has started, or ended. The device goes unless it is open or held. Blocks. */
+/* Call when that VM has started or stopped. Deactivates the device unless it is open or held.
+ * Blocks. */
 void storage_device_release(const char *path);
-/* Holds a volume that is about to become a guest's disk. A LUN has no owner in its name, so
- * nobody else takes it until this process ends; WIRE_ERROR_BUSY when the node itself or a
- * storage uses it. */
+/* Holds a volume that is about to become a guest's disk. A LUN's name has no owner in it, so
+ * the LUN is reserved until this process exits; WIRE_ERROR_BUSY if the node itself or a storage
+ * uses it. */
 gboolean storage_device_take(const char *path, GError **error);
 
-/* Whether it is on a storage that this node shares with others; and whether that storage also
- * worked when this node last looked. The device itself need not be there. Neither blocks. */
+/* Return whether the device is on a shared storage, and whether that storage also worked at
+ * this node's last check. The device itself need not exist. Neither blocks. */
 gboolean storage_device_is_shared(const char *path);
 gboolean storage_device_is_reached(const char *path);
 

@@ -1,26 +1,24 @@
-/* storage/driver - what Gantry asks of a kind of storage: one table a driver, one file a kind.
+/* storage/driver - the storage driver interface: one table and one file per kind of storage.
  *
- * A storage is a document of the cluster: a name, a kind, the parameters of that kind, the
- * nodes that have it and what it may hold. The driver gets these as a StoragePlace and keeps
- * nothing between two calls. Its volumes are named so that their owner is seen: vm-101-disk-0.
+ * A storage is a cluster document: a name, a kind, that kind's parameters, the nodes that have
+ * it and its content types. The driver receives these as a StoragePlace and keeps no state
+ * between calls. Volume names show the owner: vm-101-disk-0.
  *
- * Every function blocks, for as long as a dead server or disk does. So each is called in a
- * worker with a deadline, one key a storage, or in the process of a task, and a storage that
- * hangs costs the others nothing. Whatever changes something is made so that it may be killed
- * at any moment: a volume is there as a whole or not at all, and a second call after a crash
- * finishes what the first began.
+ * Every function blocks, indefinitely if a server or disk is dead. So each is called in a
+ * worker with a deadline, keyed by storage, or in a task's process, and a hung storage does not
+ * affect the others. Every modifying function may be killed at any moment: a volume exists
+ * completely or not at all, and repeating the call after a crash completes it.
  *
- * Volumes are made by their storage and name; one that exists is reached through a
- * StorageHandle (handle.h), also when it lies outside of every storage. snapshot.h,
- * clone.h and transfer.h put the driver's steps together, and are what most callers want.
+ * Volumes are created by storage and name. An existing one is accessed through a StorageHandle
+ * (handle.h), even if it is outside every storage. snapshot.h, clone.h and transfer.h combine
+ * the driver's steps, and are what most callers want.
  *
- * What a kind can do with a format depends on whether the guest runs: StorageAbility says it,
- * one row a format. Menus, checks and the manual page read that table, so a driver never
- * refuses at the last moment what its table promised.
+ * The operations that a kind supports depend on the format and on whether the guest runs;
+ * StorageAbility lists them, one row per format. Menus, checks and the manual page read that
+ * table, so a driver never refuses late what its table promised.
  *
- * All functions set a WIRE_ERROR, whose message names the step that failed (port, export,
- * mount, rights, path) and what to do, and leave outputs untouched on failure.
- */
+ * On failure all functions leave outputs untouched and set a WIRE_ERROR, whose message names
+ * the failed step (port, export, mount, permissions, path) and the remedy. */
 #pragma once
 
 #include "backend/base/job.h"
@@ -38,7 +36,7 @@ typedef enum {
 
 /* "images", "rootdir", "iso", "template", "import", "backup" */
 const char *storage_content_name(StorageContent content);
-/* Of an array of these names; 0 when one is none of them. */
+/* Converts an array of these names to a bit set. Returns 0 if any name is unknown. */
 unsigned storage_content_from_names(const json_t *names);
 
 typedef enum {
@@ -75,24 +73,24 @@ typedef struct {
     const json_t *parameters; /* an object, checked against the driver's */
 } StoragePlace;
 
-/* How many bytes a second copies may write to it; 0: as many as they can. */
+/* Returns the storage's write limit for copies, in bytes per second; 0: unlimited. */
 guint64 storage_place_limit(const StoragePlace *place);
 
 typedef struct {
     guint64 total, used; /* bytes */
-    char *filesystem;    /* or what else it lies on; may be NULL */
-    double fullness;     /* 0 to 1, where something else than bytes may run out first; or 0 */
+    char *filesystem;    /* file system or other backing type; may be NULL */
+    double fullness;     /* 0 to 1, if a resource other than bytes may run out first; or 0 */
 } StorageRoom;
 
 typedef struct {
-    const char *name; /* vm-101-disk-0, without an ending; the driver adds one if it needs it */
+    const char *name; /* vm-101-disk-0, without an extension; the driver adds one if needed */
     StorageFormat format;
     guint64 size;        /* bytes; 0 for a tree: no limit */
-    const char *backing; /* the volume of the same storage below a linked clone, or NULL */
+    const char *backing; /* a linked clone's base volume in the same storage, or NULL */
     unsigned uid, gid;   /* of a tree's top: the container's root */
     guint64 reserve;     /* bytes that must be free for a thin volume; 0: all of its size */
     const char *volume;  /* of the kind dir: its exact name, in place of name; or NULL */
-    int folder; /* of a disk that is a file: the VM in whose folder it is to lie; 0: in none */
+    int folder;          /* for a disk file: the VM whose folder it goes in; 0: none */
 } VolumeSpec;
 
 /* How a guest reaches a volume. */
@@ -101,8 +99,8 @@ typedef struct {
     char *path;      /* of a file, a directory or a block device */
     json_t *network; /* {"protocol":"rbd","name":"pool/image","hosts":[...],"user":..} */
     StorageFormat format;
-    /* Of a thin pool that does not zero what it hands out: the bytes that a first write
-     * allocates. The rest of such a block then shows what another volume had there. Else 0. */
+    /* The allocation block size of a thin pool that does not zero new blocks, else 0. After a
+     * first write, the rest of such a block exposes another volume's old data. */
     guint64 stale_block;
 } StorageAddress;
 
@@ -129,33 +127,33 @@ typedef struct StorageDriver {
     const char *parameters;
     unsigned needed;
     unsigned contents; /* bits of StorageContent that it can hold */
-    gboolean shared;   /* all nodes reach the same one, by its nature */
-    gboolean thin; /* volumes may be larger than it all together: a full one stops guests, so
-                      there is an alarm before */
+    gboolean shared;   /* inherently shared by all nodes */
+    gboolean
+        thin; /* can be overcommitted; a full one stops guests, so an alarm is raised early */
     gboolean stores_zeros;           /* it is thin, but zeros that are written take space */
-    const StorageAbility *abilities; /* one a format; the one to take comes first */
+    const StorageAbility *abilities; /* one per format, the default first */
     size_t ability_count;
 
-    /* Why the kind can't do that, and what to do instead. NULL, or a NULL result: its abilities
-     * say enough. */
+    /* Returns why the kind does not support the operation, and what to do instead. The function
+     * or its result may be NULL if `abilities` explains enough. */
     const char *(*refusal)(StorageAct act);
 
-    /* What storage.add does once, on its own node, before the storage is first measured. May be
-     * NULL. */
+    /* One-time setup by storage.add, on its own node, before the storage is first measured. May
+     * be NULL. */
     gboolean (*set_up)(const StoragePlace *place, GError **error);
-    /* Makes it reachable on this node (mounts, logs in), and proves that it is: a mount point
-     * with nothing mounted on it fails. May be called when it is active. */
+    /* Activates the storage on this node (mounts, logs in) and verifies it: an empty mount
+     * point fails. May be called when it is already active. */
     gboolean (*activate)(const StoragePlace *place, GError **error);
-    /* Undoes that, unless somebody uses it. NULL: there is nothing to undo. */
+    /* Undoes activate(), unless the storage is in use. NULL: there is nothing to undo. */
     gboolean (*deactivate)(const StoragePlace *place, GError **error);
     gboolean (*measure)(const StoragePlace *place, StorageRoom *room, GError **error);
-    /* What tells it from all others: the text of a marker that lies in it. Without one, one
-     * with the text fresh is made, and *marker stays NULL: what is found next time is what
-     * holds when two nodes made one at once. NULL for kinds that no two nodes can share. */
+    /* Reads the marker stored in the storage, which identifies it uniquely. If there is none,
+     * creates one with the text `fresh` and leaves *marker NULL, because two nodes may race and
+     * only the next read is authoritative. NULL for kinds that cannot be shared. */
     gboolean (*marker)(const StoragePlace *place, const char *fresh, char **marker,
                        GError **error);
-    /* Adds to offers what this node has that such a storage could be made of: an array of words
-     * by parameter. place has what was chosen so far. */
+    /* Adds to offers the candidate values on this node for such a storage: an array of strings
+     * per parameter. The storage's parameters are those chosen so far. */
     void (*offer)(const StoragePlace *place, json_t *offers);
     gboolean (*list)(const StoragePlace *place, StorageListing *listing, GError **error);
     gboolean (*locate)(const StoragePlace *place, const char *volume, StorageAddress *address,
@@ -166,28 +164,28 @@ typedef struct StorageDriver {
     /* One volume's size as list() has it; 0: not known. NULL: listing all is about as quick. */
     guint64 (*size)(const StoragePlace *place, const char *volume);
 
-    /* The volume that is at a path, or at pool/image; NULL: none of this storage. It asks
-     * nobody, so it does not block. Caller frees. */
+    /* Returns the volume at a path or pool/image, or NULL if it is not in this storage. Does no
+     * I/O. The caller frees it. */
     char *(*volume_at)(const StoragePlace *place, const char *where);
-    /* And back: by which path guests need a volume of that format (backend/guest/needs.h). Asks
-     * nobody either. Caller frees. */
+    /* The inverse of volume_at(): returns the path by which guests reference a volume of this
+     * format (backend/guest/needs.h). Does no I/O. The caller frees it. */
     char *(*where)(const StoragePlace *place, const char *volume, StorageFormat format);
 
-    /* What allocate() and clone() will call a volume with that spec, to be g_freed: for whoever
-     * notes it before it is made. */
+    /* Returns the name (g_free) that allocate() and clone() will give a volume with this spec,
+     * so that the caller can journal it first. */
     char *(*name)(const VolumeSpec *spec);
-    /* Makes a volume that did not exist; *volume is its name in the storage (to be g_freed).
-     * WIRE_ERROR_STORAGE when there is no room for all of it, WIRE_ERROR_STATE when there is
-     * one of that name. */
+    /* Creates a volume and sets *volume to its name in the storage (g_free). WIRE_ERROR_STORAGE
+     * if its full size does not fit, WIRE_ERROR_STATE if the name is taken. */
     gboolean (*allocate)(const StoragePlace *place, const VolumeSpec *spec, char **volume,
                          GError **error);
-    /* Removes what a process of this node that was killed has left of a volume that it was
-     * making or releasing. A whole volume of that name is not touched: on a shared storage
-     * another node may have made it since. */
+    /* Removes the remains of a volume that a killed local process was creating or deleting. A
+     * complete volume of that name is left alone: on shared storage another node may have
+     * created it since. */
     gboolean (*sweep)(const StoragePlace *place, const char *volume, GError **error);
-    /* One that is not there is no error. Whoever calls it has asked first who needs it. */
+    /* Deletes a volume; a missing one is not an error. The caller must have checked that it is
+     * unused. */
     gboolean (*release)(const StoragePlace *place, const char *volume, GError **error);
-    /* Of a qcow2 image or a raw file only while no QEMU has it open. */
+    /* A qcow2 image or raw file must not be open in any QEMU. */
     gboolean (*resize)(const StorageHandle *volume, guint64 size, GError **error);
 
     /* Whether this volume can have a snapshot now, where that depends on more than its format.
@@ -195,19 +193,19 @@ typedef struct StorageDriver {
     gboolean (*snapshot_check)(const StorageHandle *volume, gboolean running, GError **error);
     /* The names of its snapshots, of char *; oldest first where the kind has a `stream`. */
     GPtrArray *(*snapshots)(const StorageHandle *volume, GError **error);
-    /* What snapshot_release() must remove before the volume can go back to that snapshot,
-     * newest first; of char *. WIRE_ERROR_BUSY when some of it cannot go. NULL: never anything.
-     */
+    /* Returns the snapshots (char *, newest first) that snapshot_release() must remove before a
+     * rollback to this one. WIRE_ERROR_BUSY if one cannot be removed. NULL: there never are
+     * any. */
     GPtrArray *(*discards)(const StorageHandle *volume, const char *snapshot, GError **error);
-    /* These three want a volume that nobody writes to, and a qcow2 image that no QEMU has open.
-     * To release a snapshot that is not there is no error. */
+    /* These two and roll_back() require that nothing writes to the volume, and that no QEMU has
+     * a qcow2 image open. Releasing a missing snapshot is not an error. */
     gboolean (*snapshot)(const StorageHandle *volume, const char *snapshot, const Job *job,
                          GError **error);
     gboolean (*snapshot_release)(const StorageHandle *volume, const char *snapshot,
                                  GError **error);
-    /* snapshot() in two steps, where it is too slow for a guest that waits; else NULL. The
-     * first runs while the guest writes. The snapshot is of the moment of the second, which is
-     * to follow at once. snapshot_release() removes what either has left. */
+    /* snapshot() in two steps, for kinds where it is too slow for a paused guest; else NULL.
+     * The first step runs while the guest writes. The second, which must follow at once, fixes
+     * the snapshot's point in time. snapshot_release() cleans up after either. */
     gboolean (*snapshot_prepare)(const StorageHandle *volume, const char *snapshot,
                                  gint64 *prepared, GError **error);
     gboolean (*snapshot_finish)(const StorageHandle *volume, const char *snapshot,
@@ -215,26 +213,26 @@ typedef struct StorageDriver {
     /* May be repeated after a crash. staged: what stage() gave, or 0 where there is none. */
     gboolean (*roll_back)(const StorageHandle *volume, const char *snapshot, gint64 staged,
                           GError **error);
-    /* The slow half of a rollback, which may fail and changes nothing; *staged tells the copy
-     * that it has made from all others, also after a crash. NULL: the kind needs none. */
+    /* The slow half of a rollback: makes a copy, may fail, and leaves the volume unchanged.
+     * *staged identifies the copy uniquely, even after a crash. NULL: the kind needs no
+     * staging. */
     gboolean (*stage)(const StorageHandle *volume, const char *snapshot, const Job *job,
                       gint64 *staged, GError **error);
-    /* Removes what is left of stage(). Unless undo is 0, the rollback with that `staged` is
-     * taken back first. */
+    /* Removes the leftovers of stage(). Unless undo is 0, first undoes the rollback whose
+     * `staged` value is undo. */
     gboolean (*unstage)(const StorageHandle *volume, gint64 undo, GError **error);
-    /* Where a snapshot can be read. That of a qcow2 image is inside of it, at the image's own
-     * address. For a tree it asks nobody, and the snapshot need not exist. NULL: only send()
-     * and link() read them. */
+    /* Gets the address at which a snapshot can be read; for a qcow2 image, the image's own. For
+     * a tree it does no I/O, and the snapshot need not exist. NULL: only send() and link() can
+     * read snapshots. */
     gboolean (*snapshot_locate)(const StorageHandle *volume, const char *snapshot,
                                 StorageAddress *address, GError **error);
     /* Where a disk has data, at a snapshot or NULL: see block/extents.h, but in any order.
      * NULL, or a NULL result: QEMU is left to find out. */
     GArray *(*extents)(const StorageHandle *volume, const char *snapshot);
 
-    /* The whole content of what another volume, of whatever storage, has at that address (at a
-     * snapshot, or NULL) into a new one here, in the quickest way there is. spec->size 0: as
-     * large as it is. Creating from an image, cloning and moving a stopped guest's disk are all
-     * this. */
+    /* Copies the volume at `from`, in any storage (at a snapshot, or NULL), into a new volume
+     * here by the fastest method. spec->size 0: the source's size. Used to create from an
+     * image, to clone, and to move a stopped guest's disk. */
     gboolean (*clone)(const StoragePlace *place, const StorageAddress *from,
                       const char *snapshot, const VolumeSpec *spec, const Job *job,
                       char **clone, GError **error);
@@ -245,21 +243,21 @@ typedef struct StorageDriver {
     gboolean (*begin)(const StoragePlace *place, const VolumeSpec *spec, StorageHandle *part,
                       GError **error);
     gboolean (*commit)(const StorageHandle *part, const VolumeSpec *spec, GError **error);
-    /* In the place of begin(): at once, with the content of a snapshot, in the same storage.
-     * That snapshot and its volume may be released afterwards: the storage keeps what the new
-     * volume needs of them. NULL: clone() is as quick, or the kind has no such thing. */
+    /* Alternative to begin(): instantly creates the volume from a snapshot in the same storage.
+     * The snapshot and its volume may be released afterwards; the storage retains the data that
+     * the new volume needs. NULL: unsupported, or clone() is as fast. */
     gboolean (*link)(const StorageHandle *origin, const char *snapshot, const VolumeSpec *spec,
                      StorageHandle *part, GError **error);
 
-    /* The kind's own stream, which only a kind with the same `stream` receives. NULL: it has
-     * only the generic ones of transfer.h, which all kinds have. */
+    /* Name of the kind's native stream format, which only a kind with the same `stream` can
+     * receive. NULL: only the generic formats of transfer.h, which all kinds support. */
     const char *stream;
     /* Writes the volume as it was at a snapshot: all of it, or what differs from the snapshot
      * base. */
     gboolean (*send)(const StorageHandle *volume, const char *snapshot, const char *base,
                      StorageStream *stream, GError **error);
-    /* Into a volume from begin(), or into one that is as it was at base. Afterwards it has that
-     * snapshot, and is as it was then. */
+    /* Receives into a volume from begin(), or into one that matches snapshot `base`. Afterwards
+     * the volume has `snapshot` and matches it. */
     gboolean (*receive)(const StorageHandle *volume, const char *snapshot, const char *base,
                         StorageStream *stream, GError **error);
 } StorageDriver;
@@ -270,20 +268,21 @@ extern const StorageDriver storage_driver_dir;
 /* One for each row of backend/wire/storage_kinds.h, ended by NULL. */
 extern const StorageDriver *const storage_drivers[];
 const StorageDriver *storage_driver_find(const char *kind); /* NULL: no such kind */
-/* Takes out of params (of storage.add) what the driver wants to know: a new object. An error
- * names what is missing, or what the kind does not have. */
+/* Returns a new object with the driver's parameters from params (of storage.add). The error
+ * names a parameter that is missing or that the kind does not support. */
 json_t *storage_driver_parameters(const StorageDriver *driver, const json_t *params,
                                   GError **error);
-/* One storage of a catalog: an object of documents by name (agent/storage/catalog.h), as tasks
- * have it in their settings. *place borrows from it. WIRE_ERROR_NOT_FOUND;
- * WIRE_ERROR_UNAVAILABLE when the agent has found out already that it does not answer, so that
- * nobody waits for it. */
+/* Looks up a storage in a catalog: an object of documents by name (agent/storage/catalog.h), as
+ * in a task's settings. The result borrows from the catalog. WIRE_ERROR_NOT_FOUND; or
+ * WIRE_ERROR_UNAVAILABLE if the agent already knows that the storage is unresponsive, so that
+ * the caller does not hang on it. */
 const StorageDriver *storage_place_find(const json_t *catalog, const char *name,
                                         StoragePlace *place, GError **error);
-/* The same for whoever asks the driver for names alone, which a dead storage has too. */
+/* The same lookup, but also succeeds for an unresponsive storage. For callers that only ask the
+ * driver for names. */
 const StorageDriver *storage_place_name(const json_t *catalog, const char *name,
                                         StoragePlace *place, GError **error);
-/* Where it lies, in a word for people; borrowed from the parameters, or NULL. */
+/* Returns the storage's location for display, borrowed from the parameters, or NULL. */
 const char *storage_location(const json_t *parameters);
 /* Whether the kind can hold all these bits of StorageContent; WIRE_ERROR_PARAMS with the
  * reason.
@@ -292,20 +291,22 @@ gboolean storage_driver_holds(const StorageDriver *driver, unsigned contents, co
                               GError **error);
 /* The row of a format, or NULL: the kind does not have it. */
 const StorageAbility *storage_driver_ability(const StorageDriver *driver, StorageFormat format);
-/* Whether it can do that with a volume of that format, in the state that its guest is in.
- * WIRE_ERROR_STATE with the reason, and which formats it could. */
+/* Checks that the driver supports the operation for this format and guest state.
+ * WIRE_ERROR_STATE gives the reason, and the formats that would work. */
 gboolean storage_driver_permits(const StorageDriver *driver, StorageFormat format,
                                 StorageAct act, gboolean running, GError **error);
 /* The whole table, for menus and people: an array of {kind, label, format, stopped, running},
  * the last two with the names of what it can do while its guest is off or runs. */
 json_t *storage_drivers_table(void);
-/* WIRE_ERROR_STATE when the storage has that volume; another error when that is not known. */
+/* Checks that a volume name is unused: WIRE_ERROR_STATE if it is taken, another error if that
+ * cannot be determined. */
 gboolean storage_name_is_free(const StorageDriver *driver, const StoragePlace *place,
                               const char *volume, GError **error);
-/* The same for a volume that is yet to be made, which also must not be in the other of the two
- * places that a directory has for it (backend/wire/values/volume_name.h). */
+/* Like storage_name_is_free(), for a volume to be created. Also checks the other of its two
+ * possible locations in a directory (backend/wire/values/volume_name.h). */
 gboolean storage_spec_is_free(const StorageDriver *driver, const StoragePlace *place,
                               const VolumeSpec *spec, GError **error);
-/* For drivers: FALSE and WIRE_ERROR_STORAGE, with both figures, when it does not. */
+/* For drivers: checks that the volume fits into `left` bytes. Otherwise fails with
+ * WIRE_ERROR_STORAGE, giving both sizes. */
 gboolean storage_room_suffices(const StoragePlace *place, guint64 left, const VolumeSpec *spec,
                                GError **error);

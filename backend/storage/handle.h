@@ -1,20 +1,18 @@
-/* storage/handle - from a guest's disk, or a volume's name, to its storage and driver.
+/* storage/handle - resolves a guest's disk, or a volume name, to its storage and driver.
  *
- * A disk that no storage lists, such as one that virsh or lxc-create made, gets a handle too:
- * its directory serves as a storage of the kind dir that has no name (`adhoc` is set). It can
- * be resized, snapshotted and sent as its format allows, but it is nobody's to release.
+ * A disk that is in no storage, such as one created by virsh or lxc-create, also gets a handle:
+ * its directory acts as an unnamed storage of the kind dir (`adhoc` is set). It can be resized,
+ * snapshotted and sent as its format allows, but must not be released.
  *
  * catalog is an object of storage documents by name: GuestSettings.storages, or "storages" in a
- * task's settings. NULL has none. It must outlive the handle.
- */
+ * task's settings. NULL is an empty catalog. It must outlive the handle. */
 #pragma once
 
 #include "backend/storage/driver.h"
 
-/* The volume at an address, which is copied. Blocks. It fails only when a storage that may have
- * the volume does not answer; a disk that is not there is one outside of every storage. It
- * mounts no volume, so it is for callers that describe or delete one, and do not use its files.
- */
+/* Finds the volume at an address, which is copied. Blocks. Fails only if a storage that may
+ * hold the volume is unresponsive; a missing disk counts as outside every storage. Mounts
+ * nothing, so it suits callers that describe or delete a volume without using its files. */
 gboolean storage_handle_find(const json_t *catalog, const StorageAddress *address,
                              StorageHandle *handle, GError **error);
 /* The same for a task that uses the volume's files: a tree is mounted, or it fails. */
@@ -36,20 +34,22 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(StorageHandle, storage_handle_clear)
 /* For people: STORAGE:VOLUME, or where it is. The caller frees it. */
 char *storage_handle_name(const StorageHandle *handle);
 
-/* By names alone, so it does not block: the storage that a path or pool/image lies in (of
- * storages within each other, the inner one), and *volume, to be freed. NULL: none. */
+/* Returns the name of the storage that contains a path or pool/image (the innermost, if
+ * nested), or NULL, and sets *volume, which the caller frees. Compares names only, so it does
+ * not block. */
 const char *storage_name_at(const json_t *catalog, const char *where, char **volume);
 
-/* The names of a catalog, borrowed from it, the oldest storage first: adding one changes no
- * default. */
+/* Returns the catalog's storage names, borrowed, oldest first, so that adding a storage changes
+ * no default. */
 GPtrArray *storage_names(const json_t *catalog);
-/* Whether the storage, which has that driver, is meant for such things. */
+/* Returns whether the storage, which uses this driver, is configured for the content type. */
 gboolean storage_holds(const json_t *document, const StorageDriver *driver,
                        StorageContent content);
 
 /* Its path, or pool/image; borrowed. NULL: an empty drive. */
 const char *storage_address_where(const StorageAddress *address);
-/* What backend/guest/needs.h is asked about: the path, or /pool/image. The caller frees it. */
+/* Returns the address as backend/guest/needs.h expects it: the path, or /pool/image. The caller
+ * frees it. */
 char *storage_address_needed(const StorageAddress *address);
 StorageAddress storage_address_copy(const StorageAddress *address);
 

@@ -1,13 +1,11 @@
-/* storage/lock - a lock for the whole cluster, for what several nodes must not change at once.
+/* storage/lock - a cluster-wide lock, for data that several nodes must not change at once.
  *
- * Processes of one node exclude each other by a file, and nodes by a document in the cluster's
- * store, which their agents write (agent/storage/locks.h). So nobody gets a lock without
- * quorum.
+ * Processes on one node exclude each other with a file, and nodes with a document in the
+ * cluster store, written by their agents (agent/storage/locks.h). So a lock requires quorum.
  *
- * A lock is a lease. Its holder is done STORAGE_LOCK_SECONDS after it asked, and an agent that
- * has seen the same lock for STORAGE_LOCK_EXPIRY seconds removes it. Each goes by its own
- * monotonic clock. The node of a killed holder gets the lock again at once.
- */
+ * A lock is a lease. Its holder must finish within STORAGE_LOCK_SECONDS of requesting it, and
+ * an agent that has seen the same lock for STORAGE_LOCK_EXPIRY seconds removes it. Each uses
+ * its own monotonic clock. The node of a killed holder can reacquire the lock at once. */
 #pragma once
 
 #include <glib.h>
@@ -21,15 +19,16 @@ void storage_lock_connect(StorageLockCall call);
 
 typedef struct StorageLock StorageLock;
 
-/* Waits for it, for longer than a dead holder's lock lasts. name has no slash. WIRE_ERROR_BUSY;
- * WIRE_ERROR_UNAVAILABLE without quorum. Without `cluster` it is a lock of this node alone, and
- * no lease. */
+/* Acquires the lock, waiting longer than a dead holder's lease lasts. name has no slash.
+ * WIRE_ERROR_BUSY; WIRE_ERROR_UNAVAILABLE without quorum. Without `cluster` the lock is
+ * node-local and not a lease. */
 StorageLock *storage_lock_take(const char *name, gboolean cluster, GError **error);
-/* For how long its holder may still change something; 0: no more. */
+/* Returns the seconds for which the holder may still make changes; 0: the lease has expired. */
 guint storage_lock_seconds_left(const StorageLock *lock);
 /* Accepts NULL. Blocks. */
 void storage_lock_release(StorageLock *lock);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(StorageLock, storage_lock_release)
 
-/* Takes one that is renewed until the process ends, unless this process has it so already. */
+/* Acquires a lock that is renewed until the process exits. Does nothing if this process already
+ * holds it that way. */
 gboolean storage_lock_keep(const char *name, GError **error);

@@ -31,14 +31,14 @@ gboolean secret_is_sealed(const json_t *value);
 /* Whether there is a box under that node's name. */
 gboolean secret_has_box(const json_t *sealed, const char *node);
 
-/* A new value, for this node and for those of `before`, which may be NULL. */
+/* Returns a new sealed value for this node and for the nodes of `before`, which may be NULL. */
 json_t *secret_seal(const SecretKey *key, const char *node, const char *text,
                     const json_t *before);
 /* The text, which the caller frees; NULL: there is no box for this key. */
 char *secret_open(const SecretKey *key, const json_t *sealed);
-/* This node's part in passing it on. Without a box it asks for one. With one it answers the
- * requests of the members (their names, ended by NULL), and removes the boxes of other nodes.
- * members NULL: they are not known, and every node counts as one. */
+/* Does this node's part in distributing the secret. If it has no box, adds a request for one.
+ * Otherwise answers the requests of `members` (NULL-terminated names) and removes the boxes of
+ * non-members. members NULL: membership is unknown, and every node counts as a member. */
 void secret_share(const SecretKey *key, const char *node, const char *const *members,
                   json_t *sealed);
 

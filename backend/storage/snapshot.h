@@ -1,21 +1,19 @@
-/* storage/snapshot - snapshots of one volume, of whatever kind: what the drivers' steps add up
- * to. Taking and releasing one are single steps of the driver. All functions block.
- */
+/* storage/snapshot - snapshot operations on a volume of any kind, composed of driver steps.
+ * Taking and releasing a snapshot are single driver calls. All functions block. */
 #pragma once
 
 #include "backend/storage/driver.h"
 
-/* Whether it can get one, while its guest runs or not. WIRE_ERROR_STATE with what would help.
- */
+/* Checks that the volume can be snapshotted, given whether its guest runs. WIRE_ERROR_STATE
+ * gives the remedy. */
 gboolean storage_snapshot_check(const StorageHandle *volume, gboolean running, GError **error);
 /* WIRE_ERROR_NOT_FOUND when the volume does not have it. */
 gboolean storage_snapshot_find(const StorageHandle *volume, const char *snapshot,
                                GError **error);
 
-/* Adds to names, of char *, the snapshots that must be released before the volume can go back
- * to that one, newest first: on ZFS all newer ones, and newer bookmarks as "#NAME". Those that
- * it has are not added again. WIRE_ERROR_NOT_FOUND as above, WIRE_ERROR_BUSY when one can't go.
- */
+/* Appends to names (char *), newest first and without duplicates, the snapshots that must be
+ * released before a rollback to this one: on ZFS all newer ones, and newer bookmarks as
+ * "#NAME". WIRE_ERROR_NOT_FOUND as above; WIRE_ERROR_BUSY if one cannot be released. */
 gboolean storage_rollback_discards(const StorageHandle *volume, const char *snapshot,
                                    GPtrArray *names, GError **error);
 /* TRUE when there are no such names, or the user has agreed. Else WIRE_ERROR_STATE, which lists

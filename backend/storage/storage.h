@@ -1,13 +1,11 @@
-/* storage/storage - where disks and images are kept, and what is there.
+/* storage/storage - reads the state and volumes of configured directories and libvirt pools.
  *
- * Two kinds: directories that the configuration names, and libvirt's pools. Every
- * function here may hang for as long as a dead server or daemon does, so each is called
- * in a worker with a deadline, one call a storage, and the caller says "silent" of one
- * that does not answer. Nothing is kept between calls; any number may run at once.
+ * Every function may hang on a dead server or daemon, so each is called in a worker with a
+ * deadline, one call per storage, and the caller reports a storage that does not answer as
+ * "silent". No state is kept between calls; any number may run at once.
  *
- * Names of volumes are what is on the disk: any bytes but NUL. They are fit for
- * wire_string(), not for a terminal.
- */
+ * Volume names are raw on-disk names: any bytes but NUL. They are safe for wire_string(), but
+ * not for a terminal. */
 #pragma once
 
 #include <glib.h>
@@ -29,14 +27,14 @@ void storage_free(Storage *storage);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(Storage, storage_free)
 const char *storage_state_name(StorageState state); /* "available", ... */
 
-/* Looks at a configured directory. What is wrong with it is in the result. */
+/* Measures a configured directory. Any problem is reported in the result. */
 Storage *storage_measure(const char *name, const char *path);
 
 /* libvirt's pools, but those whose directory is one of known (NULL-terminated, may be
  * NULL). Over a connection of its own. WIRE_ERROR_UNAVAILABLE. */
 GPtrArray *storage_pools_read(const char *uri, const char *const *known, GError **error);
-/* A pool's type and path from its XML, into a storage that keeps its other fields. Pure;
- * FALSE, and nothing is changed, when it is not that. */
+/* Sets the storage's type and path from a pool's XML, leaving other fields alone. Pure. Returns
+ * FALSE, changing nothing, if the XML is not a pool's. */
 gboolean storage_pool_parse(const char *xml, Storage *storage);
 
 typedef struct {
@@ -51,7 +49,7 @@ typedef struct {
 } StorageVolume;
 
 #define STORAGE_VOLUMES_MAX 10000
-#define STORAGE_DEPTH_MAX   3 /* directories below the storage's that are looked into */
+#define STORAGE_DEPTH_MAX   3 /* levels of subdirectories that are searched */
 
 typedef struct {
     GPtrArray *volumes; /* of StorageVolume, by name */
@@ -66,10 +64,10 @@ void storage_listing_clear(StorageListing *listing);
 /* Whether that path in a directory storage is a backup, a part of one, or their directory. */
 gboolean storage_name_is_of_backups(const char *name);
 
-/* The volumes of a directory: every file in it and in snippets/, and in other directories below
- * those that are images by content or by name. Symbolic links are not followed, other file
- * systems not entered, hidden names, backups and containers' root file systems left out.
- * WIRE_ERROR_NOT_FOUND or WIRE_ERROR_UNAVAILABLE when it can't be opened. */
+/* Lists the volumes of a directory: every file in it and in snippets/, and files in other
+ * subdirectories that are images by content or name. Does not follow symlinks or cross file
+ * systems, and skips hidden names, backups and containers' root file systems.
+ * WIRE_ERROR_NOT_FOUND or WIRE_ERROR_UNAVAILABLE if it cannot be opened. */
 gboolean storage_volumes_read(const char *path, StorageListing *listing, GError **error);
 /* The volumes of a libvirt pool, as libvirt knows them. */
 gboolean storage_pool_volumes_read(const char *uri, const char *pool, StorageListing *listing,

@@ -29,7 +29,7 @@ gboolean storage_stream_put(StorageStream *stream, const void *bytes, size_t len
 gboolean storage_stream_get(StorageStream *stream, size_t *length, GError **error);
 /* Tells the job how far it is: done is 0 to 1. */
 void storage_stream_progress(const StorageStream *stream, double done);
-/* FALSE and WIRE_ERROR_PARSE, for a reader that can make no sense of a frame. */
+/* Fails with WIRE_ERROR_PARSE, for a reader that got a malformed frame. */
 gboolean storage_stream_refuse(const StorageStream *stream, GError **error);
 
 /* A section that is a JSON value. */

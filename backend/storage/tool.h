@@ -1,6 +1,5 @@
-/* storage/tool - running the systems' own programs (rbd, lvs, zfs) for a storage, and what
- * their words of failure mean to people.
- */
+/* storage/tool - runs storage tools (rbd, lvs, zfs) and translates their error output into user
+ * messages. */
 #pragma once
 
 #include "backend/base/error.h"
@@ -8,12 +7,12 @@
 #include "backend/storage/image/copy.h"
 
 enum {
-    STORAGE_TOOL_LOOK = 15,    /* seconds for a question */
+    STORAGE_TOOL_LOOK = 15,    /* seconds for a query */
     STORAGE_TOOL_CHANGE = 300, /* for a change; a copy is a job */
     STORAGE_TOOL_BULK = 86400  /* for one that touches every block, however large the volume */
 };
 
-/* A part of what such a program says when it fails, and what that is. Ended by NULL. */
+/* A substring of a tool's error output, and its translation. Tables are NULL-terminated. */
 typedef struct {
     const char *words;
     WireErrorCode code;
@@ -28,29 +27,31 @@ gboolean storage_tool_feed(const StoragePlace *place, const StorageToolWord *kno
                            const char *const *words, const char *input, guint seconds,
                            char **said, GError **error);
 
-/* For names that stand in the words of programs, in devices and in QEMU's options: letters,
+/* Validates a name for use in program arguments, device paths and QEMU options: letters,
  * digits, '-', '_' and '.'. */
 gboolean storage_tool_check_name(const StoragePlace *place, const char *volume, GError **error);
 
-/* "vm-101-disk-0.part": what a volume is called until it is whole. No listing shows it. */
+/* Suffix of a volume until it is complete, "vm-101-disk-0.part". Hidden from listings. */
 #define STORAGE_TOOL_PART ".part"
-/* "vm-101-disk-0.NODE.part", on a storage that several nodes reach: two of them that make the
- * same volume at once don't write into one, and each finds what a killed process of its own
- * left. Caller frees. */
+/* Returns the temporary name for shared storage, "vm-101-disk-0.NODE.part". With the node's
+ * name in it, two nodes that create the same volume do not collide, and each finds the
+ * leftovers of its own killed processes. The caller frees it. */
 char *storage_tool_part(const char *volume);
 
-/* udev makes the name of a new device, or of a renamed one, a moment after the device. */
+/* Waits for udev to create the path of a new or renamed device. */
 gboolean storage_tool_await_device(const char *device, GError **error);
 
-/* What send() reads when the present state is to be sent. A guest's snapshots have no colon. */
+/* The snapshot that send() reads to send the current state. Guest snapshots have no colon. */
 #define STORAGE_SEND_SNAPSHOT "gantry:send"
-/* How those of replication begin. Nobody is asked about them, and no copy takes them along. */
+/* Prefix of replication snapshots. They never cause a prompt, and copies do not include
+ * them. */
 #define STORAGE_REPLICA_SNAPSHOT "gantry:replica:"
-/* As storage_tool_check_name(), and what other programs call snapshots on ZFS: with colons and
- * blanks, or beginning with '_'. */
+/* Like storage_tool_check_name(), but also accepts ZFS snapshot names from other programs: with
+ * colons and spaces, or a leading '_'. */
 gboolean storage_tool_check_snapshot(const char *snapshot, GError **error);
 
-/* allocate() (from NULL) and clone() of a driver, by its begin() and commit(). */
+/* Implements a driver's allocate() (`from` is NULL) and clone() with its begin() and
+ * commit(). */
 gboolean storage_tool_make(const StorageDriver *driver, const StoragePlace *place,
                            const StorageAddress *from, const char *snapshot,
                            const VolumeSpec *spec, const Job *job, char **volume,

@@ -1,23 +1,21 @@
-/* storage/transfer - a volume through a byte stream into another storage, of any kind.
+/* storage/transfer - streams a volume into another storage of any kind.
  *
- * The sender is told the receiver's kind and format, and picks the best stream for the two:
+ * The sender is given the receiver's kind and format, and picks the best stream format:
  *
- *   from -> to                         stream                       snapshots, increments
- *   btrfs, zfs or rbd, to the same     the kind's own               yes
- *   qcow2 -> qcow2, with history       the file as it is            yes
- *   any other disks                    the blocks that are not 0    if both have snapshots,
- *                                                                   but not from ZFS
- *   any other trees                    tar, and tree/extras.h       the same; each is sent
- * whole
+ *   from -> to                       stream                   snapshots, increments
+ *   btrfs, zfs or rbd, to the same   the kind's native one    yes
+ *   qcow2 -> qcow2, with history     the file as it is        yes
+ *   any other disks                  the non-zero blocks      if both have snapshots,
+ *                                                             but not from ZFS
+ *   any other trees                  tar, and tree/extras.h   the same; each is sent whole
  *
- * A stream describes itself and marks its own end, so the descriptor can be used on afterwards,
- * and one that was cut off or damaged is an error. Holes stay holes; a tree's sockets stay
- * behind. A linked clone keeps its backing file's path as a qcow2 file, and is made whole in
- * every other stream.
+ * A stream is self-describing and marks its own end, so the descriptor can be reused
+ * afterwards, and truncation or corruption is an error. Holes are preserved; sockets in a tree
+ * are skipped. A linked clone keeps its backing file's path when sent as a qcow2 file, and is
+ * flattened in every other stream.
  *
- * All functions block, and are for the process of a task, which ignores SIGPIPE. Nobody may
- * write to a volume while its present state is sent.
- */
+ * All functions block and run in a task's process, which ignores SIGPIPE. A volume must not be
+ * written while its current state is sent. */
 #pragma once
 
 #include "backend/storage/driver.h"
@@ -44,8 +42,8 @@ typedef struct {
 /* The snapshots that `history` takes along, of char *: all but Gantry's own. */
 GPtrArray *storage_history(const StorageHandle *volume, GError **error);
 
-/* Whether storage_send() can do that. WIRE_ERROR_STATE with the reason: ask it with `history`
- * to learn whether snapshots can come along. */
+/* Checks that storage_send() supports these options; WIRE_ERROR_STATE gives the reason. Call it
+ * with `history` to learn whether snapshots can be included. */
 gboolean storage_send_check(const StorageHandle *volume, const StorageSendOptions *options,
                             GError **error);
 gboolean storage_send(const StorageHandle *volume, const StorageSendOptions *options,
@@ -59,8 +57,8 @@ gboolean storage_send(const StorageHandle *volume, const StorageSendOptions *opt
  * taken. After a kill, driver->sweep() or release() of that name removes what was begun. */
 gboolean storage_receive(const StorageDriver *driver, const StoragePlace *place,
                          const VolumeSpec *spec, StorageChannel *channel, GError **error);
-/* Takes a stream with a base into the volume that has that snapshot. What was written to the
- * volume since the base is lost. A failure leaves it as it was at the base; after a kill, roll
- * it back to its newest snapshot or receive again. The new snapshot exists only when whole. */
+/* Applies an incremental stream to the volume that has its base snapshot. Writes to the volume
+ * since the base are lost. A failure leaves the volume at the base; after a kill, roll it back
+ * to its newest snapshot or receive again. The new snapshot appears only when complete. */
 gboolean storage_receive_increment(const StorageHandle *volume, StorageChannel *channel,
                                    GError **error);

@@ -1,27 +1,23 @@
-/* wire/channel - lines over a file descriptor, in a GLib main loop.
+/* wire/channel - non-blocking line I/O on a file descriptor, in a GLib main loop.
  *
- * Both ends of the wire use it: the agent for each session, the console for
- * each node. It never blocks. Reading: whole lines are handed over one by one;
- * a line over the limit, or one begun and not ended within
- * WIRE_LINE_DEADLINE, closes the channel. Writing: lines are queued and sent as
- * the peer takes them; a queue over the limit closes the channel, so that a
- * peer that does not read costs bounded memory.
+ * Used by the agent for each session and by the console for each node. Complete lines are
+ * delivered one at a time; a line that exceeds the limit, or is not completed within
+ * WIRE_LINE_DEADLINE, closes the channel. Outgoing lines are queued until the peer reads them;
+ * a queue over the limit closes the channel, which bounds the memory that a stalled peer costs.
  *
- * All channels of a main loop together read for WIRE_TURN in each turn of it, and then
- * until the lines that were read are handled; the next turn begins with another channel.
- * So a source of a higher priority waits for a bounded time, however many peers there
- * are, if their lines are short.
+ * In each main loop iteration, all channels together read for WIRE_TURN and then handle the
+ * lines already read; the next iteration starts with a different channel. So, given short
+ * lines, a higher-priority source waits for a bounded time however many peers there are.
  *
- * Ownership: the channel owns its descriptor. Events run in the thread-default
- * main context of the thread that made the channel. wire_channel_free() may be
- * called from inside an event; after it returns no event comes.
- */
+ * Ownership: the channel owns its descriptor. Callbacks run in the thread-default main context
+ * of the thread that created the channel. wire_channel_free() may be called from a callback; no
+ * callback runs after it returns. */
 #pragma once
 
 #include <glib.h>
 
-#define WIRE_TURN          1000        /* microseconds of reading in one turn */
-#define WIRE_LINE_DEADLINE 30          /* seconds for a begun line to end */
+#define WIRE_TURN          1000        /* microseconds of reading per iteration */
+#define WIRE_LINE_DEADLINE 30          /* seconds to complete a partial line */
 #define WIRE_BACKLOG_MAX   (64u << 20) /* bytes queued for a slow peer */
 
 typedef struct WireChannel WireChannel;
@@ -36,23 +32,22 @@ typedef struct {
 
 WireChannel *wire_channel_new(int descriptor, const WireChannelEvents *events, gpointer user);
 void wire_channel_free(WireChannel *channel);
-/* The longest line that is taken from now on, WIRE_MESSAGE_MAX at first: what is parsed for
- * somebody who is not known yet should cost next to nothing. */
+/* Sets the maximum accepted line length, initially WIRE_MESSAGE_MAX. Used to keep parsing cheap
+ * for unauthenticated peers. */
 void wire_channel_limit(WireChannel *channel, size_t bytes);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(WireChannel, wire_channel_free)
 
 /* Queues a line (without newline); copies it. */
 void wire_channel_send(WireChannel *channel, const char *line, size_t length);
-/* The same for what wire_message_*() made, and frees it with free(). */
+/* Queues a line built by wire_message_*(), and frees it with free(). */
 void wire_channel_send_steal(WireChannel *channel, char *line);
 
-/* In closed(): a last line, as far as the peer takes it at once; frees it with free().
- * It tells a peer that is still there why it was cut off. */
+/* Sends a final line from closed(), best effort and without blocking, to tell the peer why it
+ * was disconnected. Frees the line with free(). */
 void wire_channel_send_last(WireChannel *channel, char *line);
 
-/* Bytes not yet taken by the peer. */
+/* Returns the number of queued bytes not yet sent. */
 size_t wire_channel_backlog(const WireChannel *channel);
-/* For a session that turns into a raw stream: gives the descriptor up and frees
- * the channel. The peer must not have sent anything past its last line; what it
- * did send early is lost. */
+/* Frees the channel and returns its descriptor, for a session that becomes a raw stream. Any
+ * data that the peer has already sent after its last line is lost. */
 int wire_channel_steal_descriptor(WireChannel *channel);

@@ -1,13 +1,12 @@
-/* wire/compat - where releases contradict each other, and which one this process follows.
+/* wire/compat - incompatible behaviours between releases, and which one this process uses.
  *
- * The cluster setting `compat` names a release. Each difference below then behaves as it did in
- * that release, for the scripts that were written for it. Where both releases can be served,
- * there is no row here: the code serves both.
+ * The cluster setting `compat` names a release. Each difference below then behaves as in that
+ * release, for scripts that were written for it. Changes where the code can support both
+ * releases at once are not listed.
  *
- * The setting is one for the whole cluster, so a process holds it once: the agent takes it from
- * the store, a task from its settings, Proxmox's API and the command line from the agent. Until
- * then a process follows today's release. All functions may be called from any thread.
- */
+ * The setting is cluster-wide, so it is global in each process: the agent reads it from the
+ * store, a task from its settings, and the Proxmox API and the command line from the agent.
+ * Until then a process behaves as the current release. All functions are thread-safe. */
 #pragma once
 
 #include <glib.h>

@@ -1,15 +1,13 @@
-/* wire/message - JSON-RPC 2.0 messages: what stands on one line of the wire.
+/* wire/message - JSON-RPC 2.0 messages, one per line on the wire.
  *
- * One message a line, UTF-8, no raw newline inside, at most WIRE_MESSAGE_MAX
- * bytes. Three shapes:
+ * A message is UTF-8, has no raw newline, and is at most WIRE_MESSAGE_MAX bytes. Three forms:
  *   request       {"jsonrpc":"2.0","id":N,"method":M,"params":{...}}
  *   notification  the same without an id (agent to console only)
  *   response      {"jsonrpc":"2.0","id":N,"result":X} or
  *                 {..., "error":{"code":I,"message":S,"data":{"code":NAME,"field":F}}}
- * params is always an object. Ids are positive integers chosen by the asker.
+ * params is always an object. Ids are positive integers chosen by the caller.
  *
- * The first request of a session is "hello". See gantry-protocol(7).
- */
+ * The first request of a session is "hello". See gantry-protocol(7). */
 #pragma once
 
 #include "backend/base/each.h"
@@ -18,7 +16,7 @@
 #include <jansson.h>
 
 #define WIRE_MESSAGE_MAX (16u << 20)
-#define WIRE_DEPTH_MAX   32 /* nesting that a message may have */
+#define WIRE_DEPTH_MAX   32 /* maximum nesting depth of a message */
 
 /* Version of the protocol: another major is refused, a newer minor is served. */
 #define WIRE_PROTOCOL_MAJOR 1
@@ -48,14 +46,14 @@ char *wire_message_notification(const char *method, json_t *params);
 char *wire_message_response(gint64 id, json_t *result);
 char *wire_message_failure(gint64 id, const GError *error);
 
-/* jansson's reference, for g_autoptr: g_autoptr(json_t) value = json_object(); */
+/* Lets g_autoptr drop a jansson reference: g_autoptr(json_t) value = json_object(); */
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(json_t, json_decref)
 
-/* A name as it is compared: one way to write each letter, without case. To be g_freed; NULL for
- * what is not UTF-8. */
+/* Returns the name normalized and case-folded for comparison (g_free), or NULL if it is not
+ * valid UTF-8. */
 char *wire_fold(const char *name);
 
-/* Member access that forgives: the fallback when absent or of another type. */
+/* Lenient getters: return the fallback if the member is absent or of another type. */
 const char *wire_get_string(const json_t *object, const char *key, const char *fallback);
 gint64 wire_get_integer(const json_t *object, const char *key, gint64 fallback);
 double wire_get_number(const json_t *object, const char *key, double fallback);
@@ -65,21 +63,21 @@ gboolean wire_get_boolean(const json_t *object, const char *key, gboolean fallba
  * is 0.1 and a time keeps its microseconds. */
 #define WIRE_DUMP (JSON_COMPACT | JSON_REAL_PRECISION(15))
 
-/* A string from outside (a guest's name, a kernel's word) as JSON: bytes that
- * are not UTF-8 become U+FFFD, never a failure. */
+/* Converts untrusted text (a guest's name, kernel output) to a JSON string. Never fails: bytes
+ * that are not UTF-8 become U+FFFD. */
 json_t *wire_string(const char *text);
 
 /* Whether an array has that string. */
 gboolean wire_array_has(const json_t *array, const char *text);
 /* The first object of an array whose member is that string, borrowed; or NULL. */
 json_t *wire_array_find(const json_t *array, const char *member, const char *text);
-/* A new array of the strings of a list that ends with NULL, or is NULL; as wire_string(). */
+/* Returns a new array from a NULL-terminated list (may be NULL), using wire_string(). */
 json_t *wire_array_of(char *const *texts);
 /* Sets the member to wire_string(text), unless that is NULL or empty. */
 void wire_set_text(json_t *object, const char *key, const char *text);
 /* strcmp() for g_ptr_array_sort() and qsort(), which pass pointers to the items. */
 int wire_compare_strings(gconstpointer a, gconstpointer b);
-/* A time as it is written everywhere: seconds since the epoch. */
+/* Returns the current time in the format used everywhere: seconds since the epoch. */
 gint64 wire_now(void);
 
 /* json_decref() as a GDestroyNotify. */

@@ -16,7 +16,7 @@
 #include <glib.h>
 #include <jansson.h>
 
-#define WIRE_STRING_MAX 65536 /* bytes of a string, where its row says no other limit */
+#define WIRE_STRING_MAX 65536 /* default limit of a string, in bytes */
 
 typedef enum {
     WIRE_TYPE_STRING,  /* min and max are its length in bytes */
@@ -29,8 +29,8 @@ typedef enum {
     WIRE_TYPE_OBJECT,  /* a JSON object; forms leave it out */
 } WireType;
 
-/* What a string names, or each word of a list. Forms and the shell's completion offer the
- * objects that exist. */
+/* The kind of object that a string, or each item of a list, refers to. Forms and shell
+ * completion offer the existing objects of that kind. */
 typedef enum {
     WIRE_NAMES_NOTHING,
     WIRE_NAMES_GUEST,
@@ -43,16 +43,16 @@ typedef enum {
     WIRE_NAMES_MEDIUM, /* what guest.media lists under the parameter's name */
     WIRE_NAMES_FILE,   /* the value itself, or a file with it that the client reads */
     WIRE_NAMES_BACKUP,
-    WIRE_NAMES_NETWORK, /* one that /etc/network/interfaces has */
-    /* Of the guest that the call is about: */
+    WIRE_NAMES_NETWORK, /* a network defined in /etc/network/interfaces */
+    /* Parts of the guest that the call operates on: */
     WIRE_NAMES_SNAPSHOT,
     WIRE_NAMES_DISK,
     WIRE_NAMES_DRIVE,
-    WIRE_NAMES_UNUSED,  /* a volume that was detached from it */
+    WIRE_NAMES_UNUSED,  /* a volume detached from the guest */
     WIRE_NAMES_NIC,     /* a NIC whose settings the call changes */
     WIRE_NAMES_VM_DISK, /* a disk whose settings the call changes */
-    WIRE_NAMES_DIGEST,  /* the state of the settings that the call changes */
-    /* These have several spellings, which wire_parameter_from_text() makes one: */
+    WIRE_NAMES_DIGEST,  /* digest of the settings that the call changes */
+    /* These have several spellings, which wire_parameter_from_text() normalizes: */
     WIRE_NAMES_MAC,
     WIRE_NAMES_ADDRESS, /* an IP address with its prefix length, or a word such as dhcp */
     WIRE_NAMES_SERVERS, /* IP addresses, with a blank between them */
@@ -64,32 +64,32 @@ typedef struct {
     WireType type;
     bool required;
     gint64 min, max;     /* as above; both 0: the type's own limits */
-    const char *choices; /* the words that a string or a list may have, with | between */
+    const char *choices; /* allowed values of a string or list, separated by | */
     const char *help;    /* an empty field of a form shows the part from "default: " on */
     const char *unit;    /* of a number: "s", "MB/s" */
     WireNames names;
-    bool secret;   /* nobody reads its value again: wire_method_redact() */
+    bool secret;   /* write-only; hidden by wire_method_redact() */
     bool verbatim; /* a list whose words may begin with a dash; a file that is sent whole */
     bool assigns;  /* a list of NAME=VALUE: parameters of another method, which may be secret */
-    bool admin;    /* only an administrator may give it, whoever may call the method */
-    bool disturbs; /* a guest's field: writing it costs the guest something, so an unchanged
-                      value is not written again */
+    bool admin;    /* only administrators may pass it, whatever the method's role */
+    bool disturbs; /* a guest field that is disruptive to write, so unchanged values are skipped
+                    */
 
     const char *since; /* "0.2.0": older agents refuse it; NULL: all with schedules know it */
 
     /* For long rows, whose form has pages. All may be NULL. */
-    const char *label; /* for people; the name when absent */
-    const char *page;  /* where it stands; that of the row above when absent */
-    const char
-        *when; /* "type=vm", "kind=dir|btrfs": it is only for calls that say so. A form also
-                  knows a guest's type, its state, and "running=vm" of a running VM */
+    const char *label; /* display name; default: name */
+    const char *page;  /* form page; default: that of the previous row */
+    const char *
+        when; /* condition for the parameter to apply: "type=vm", "kind=dir|btrfs". In a form it
+                 can also test the guest's type, its state, and "running=vm" for a running VM */
     const char *initial; /* the value when absent, as text; see wire_method_fill() */
-    const char *offers; /* the method that tells what is there to choose from: it takes what was
-                           said so far, and answers `offers`, words by parameter */
+    const char *offers;  /* method that lists the choices: takes the parameters entered so far
+                            and returns `offers`, values by parameter */
     struct {
         const char *when, *initial;
-    } unless;          /* another initial value, for calls that say so */
-    const char *loses; /* what a call loses when it has this parameter; see WireMethod */
+    } unless;          /* another default, for calls that match `when` */
+    const char *loses; /* data that this parameter destroys; see WireMethod */
 } WireParameter;
 
 typedef struct {
@@ -99,15 +99,15 @@ typedef struct {
     bool audited;                    /* goes into the audit table (every change does) */
     const WireParameter *parameters; /* ended by one without a name; may be NULL */
     const char *help;
-    const char *result; /* what comes back, in words */
-    bool stored;        /* it changes the store: how often is limited for each user */
-    bool command;       /* `gantry NOUN VERB` calls it, with these parameters */
-    bool documents; /* it answers with what the store holds: refused where that can't be read */
-    const char *words;    /* of the command that calls it, where those are not its name */
-    bool waits;           /* the answer comes when a task or stream has ended, however late */
+    const char *result;   /* what comes back, in words */
+    bool stored;          /* writes to the store: rate-limited per user */
+    bool command;         /* `gantry NOUN VERB` calls it, with these parameters */
+    bool documents;       /* reads the store: refused while the store is unreadable */
+    const char *words;    /* the command that calls it, if not the method's name */
+    bool waits;           /* replies when a task or stream ends, however late */
     bool sends, receives; /* the two halves of a migration, each a task of its node */
-    /* What it loses for good: "the backup is deleted for good". The console says so, and has a
-     * name typed. */
+    /* Describes what the method irreversibly destroys: "the backup is deleted for good". The
+     * console shows this and has the user type a name to confirm. */
     const char *loses;
 } WireMethod;
 
@@ -123,35 +123,35 @@ gboolean wire_method_check(const WireMethod *method, const json_t *params, GErro
 gboolean wire_parameters_check(const char *subject, const WireParameter *parameters,
                                const json_t *params, GError **error);
 
-/* The parameters as people may see them, in answers and on record: WIRE_REDACTED in place of
- * those that their row marks so, and of all when there is no such method (any more), as in the
- * record of an older agent. A new object. */
+/* Returns a new copy of params that is safe for replies and records: secret parameters are
+ * replaced by WIRE_REDACTED. If the method is unknown, as in a record from an older agent, all
+ * parameters are replaced. */
 json_t *wire_method_redact(const char *method, const json_t *params);
 
-/* Adds the initial values of what checked params leave out and is for such a call. */
+/* Adds to validated params the defaults of omitted parameters that apply to the call. */
 void wire_method_fill(const WireMethod *method, json_t *params);
 
-/* The value, as text, that the parameter has in a call with these params unless it is given; or
- * NULL. */
+/* Returns the parameter's default, as text, for a call with these params, or NULL. */
 const char *wire_parameter_initial(const WireParameter *parameter, const json_t *params);
-/* NULL: the method has none of that name. */
+/* Returns NULL if the method has no such parameter. */
 const WireParameter *wire_parameter_find(const WireMethod *method, const char *name);
 const WireParameter *wire_parameters_find(const WireParameter *parameters, const char *name);
 
-/* Whether the parameter is for a call with these params (see `when`). */
+/* Returns whether the parameter applies to a call with these params (see `when`). */
 gboolean wire_parameter_applies(const WireParameter *parameter, const json_t *params);
 
-/* What the parameter names, by its `names` or its type; and the noun for one such object. */
+/* Return the kind of object that the parameter refers to, from its `names` or its type, and the
+ * noun for that kind. */
 WireNames wire_parameter_names(const WireParameter *parameter);
 const char *wire_names_noun(WireNames names);
 
 /* A parameter's type in words: "a whole number from 0 to 3600". Caller frees. */
 char *wire_parameter_describe(const WireParameter *parameter);
 
-/* Turns the text of a command-line argument into a value of the parameter's
- * type (a list is split at commas). It takes the spellings that people use: 4 GiB, Yes, a
- * choice in any case. WIRE_ERROR_PARAMS when it does not fit. */
+/* Parses a command-line argument into a value of the parameter's type (lists are split at
+ * commas). Accepts common spellings: 4 GiB, Yes, a choice in any case. Fails with
+ * WIRE_ERROR_PARAMS if the text is invalid. */
 json_t *wire_parameter_from_text(const WireParameter *parameter, const char *text,
                                  GError **error);
-/* The way back; NULL where there is no value. The caller frees it. */
+/* Formats a value as text. Returns NULL if there is no value. The caller frees it. */
 char *wire_parameter_to_text(const WireParameter *row, const json_t *value);

@@ -1,13 +1,12 @@
-/* wire/object - what a watch shows: the kinds of objects and their fields.
+/* wire/object - the kinds of objects that a watch reports, and their fields.
  *
- * An object is a JSON object of one of these kinds, known by its id. The agent
- * sends it whole once and then the fields that changed; a field that is not
- * known is null or absent, never 0. The tables below are the one description of
- * the fields: the manual page is made from them, and a test holds the agent's
- * answers against them. Names and units do not change within a major version.
+ * An object is a JSON object of one of these kinds, identified by its id. The agent sends it in
+ * full once and then only the changed fields; an unknown value is null or absent, never 0. The
+ * tables below are the only description of the fields: the manual page is generated from them,
+ * and a test checks the agent's replies against them. Names and units do not change within a
+ * major version.
  *
- * Units: bytes, bytes per second, seconds since 1970, seconds, percent.
- */
+ * Units: bytes, bytes per second, seconds since 1970, seconds, percent. */
 #pragma once
 
 #include <jansson.h>
@@ -39,6 +38,7 @@ bool object_kind_from_name(const char *name, ObjectKind *out);
 /* The fields of a kind, ended by one without a name. */
 const ObjectField *object_kind_fields(ObjectKind kind);
 
-/* Of a guest's disks, as guest.disks or guest.show lists them: the first in the boot order that
- * is no CD, else the first. member is the one that says "disk" of such. Borrowed, or NULL. */
+/* Returns the boot disk from a guest.disks or guest.show list: the first non-CD disk in the
+ * boot order, else the first. `member` is the key whose value is "disk" for such entries. The
+ * result is borrowed, or NULL. */
 json_t *object_boot_disk(const json_t *disks, const char *member);

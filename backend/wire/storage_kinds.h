@@ -1,11 +1,10 @@
 /* wire/storage_kinds - the kinds of storage, one row each.
  *
- *     KIND(name, words for people, its type in Proxmox's API, its content there)
+ *     KIND(name, description, type in the Proxmox API, content types in the Proxmox API)
  *
  * backend/storage/NAME.c defines storage_driver_NAME. The list of drivers, the choices of
- * storage.add and Proxmox's API come from these rows. They stand here because the console knows
- * no driver.
- */
+ * storage.add and the Proxmox API are derived from these rows. They live here because the
+ * console has no access to the drivers. */
 #pragma once
 
 #define WIRE_STORAGE_FILES "images,rootdir,iso,vztmpl,import,backup,snippets"

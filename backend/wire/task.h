@@ -17,7 +17,7 @@ const char *task_state_name(TaskState state);
 gboolean task_state_from_name(const char *name, TaskState *out);
 gboolean task_state_has_ended(TaskState state);
 
-/* The state of a task's object. NULL, or one whose state is unknown, has failed. */
+/* Returns the state of a task object; TASK_FAILED if task is NULL or its state is unknown. */
 TaskState task_state_of(const json_t *task);
 
 /* Identifiers: time with microseconds, a dash, the node (letters, digits, - and

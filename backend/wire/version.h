@@ -1,12 +1,12 @@
-/* wire/version - this program's release, beside that of an agent which it talks to. */
+/* wire/version - compares this program's release with that of an agent. */
 #pragma once
 
 #include <glib.h>
 
-/* Whether a release ("0.1.0"; may be NULL, which is none) came before this program's. */
+/* Returns whether version ("0.1.0") is older than this program's. FALSE for NULL. */
 gboolean wire_version_is_older(const char *version);
 
-/* An older agent refuses the methods and parameters that came after it. Where an error (may be
- * NULL) of the agent of that node and release can be such a refusal, its message gets the two
- * versions and the remedy. */
+/* An older agent rejects methods and parameters that were added later. If error (may be NULL),
+ * from the agent of this node and version, could be such a rejection, adds both versions and
+ * the remedy to its message. */
 void wire_version_explain(GError *error, const char *node, const char *version);

@@ -1,8 +1,7 @@
-/* wire/vocabulary - the words that agent and console share: kinds and states of
- * guests, acts on guests, roles, and which act makes sense in which state.
+/* wire/vocabulary - enumerations shared by agent and console: guest kinds, states and actions,
+ * roles, and which action is valid in which state.
  *
- * Pure: no allocation, no I/O. The names are what stands on the wire.
- */
+ * Pure: no allocation, no I/O. The names are those used on the wire. */
 #pragma once
 
 #include <stdbool.h>
@@ -10,7 +9,7 @@
 typedef enum { GUEST_KIND_VM, GUEST_KIND_CT } GuestKind;
 
 typedef enum {
-    GUEST_STATE_UNKNOWN, /* the driver could not say */
+    GUEST_STATE_UNKNOWN, /* the driver could not determine it */
     GUEST_STATE_STOPPED,
     GUEST_STATE_RUNNING,
     GUEST_STATE_PAUSED, /* paused or frozen: in memory, not running */
@@ -18,7 +17,7 @@ typedef enum {
     GUEST_STATE_STOPPING, /* a shutdown is under way */
     GUEST_STATE_SAVED,    /* stopped with a managed save image */
     GUEST_STATE_CRASHED,
-    GUEST_STATE_TEMPLATE, /* stopped for good: others are made from it */
+    GUEST_STATE_TEMPLATE, /* never runs; the source of clones */
     GUEST_STATE_COUNT
 } GuestState;
 
@@ -46,14 +45,14 @@ typedef enum {
     GUEST_ACT_SNAPSHOT_SET,
     GUEST_ACT_CLONE,
     GUEST_ACT_CONFIGURE,
-    GUEST_ACT_DISK, /* add, take away, enlarge, move one; change the medium of a drive */
+    GUEST_ACT_DISK, /* add, remove, grow or move a disk; change a drive's medium */
     GUEST_ACT_TEMPLATE,
-    GUEST_ACT_DEFINE, /* anew, by its native definition */
+    GUEST_ACT_DEFINE, /* redefine from a native definition */
     GUEST_ACT_COUNT
 } GuestAct;
 
-/* Roles of people, each includes the ones before it; and that of another node's agent,
- * which may look as a viewer, and what is a peer's only. */
+/* User roles, each including the ones before it. WIRE_ROLE_PEER is another node's agent, which
+ * may call viewer methods and peer-only methods. */
 typedef enum {
     WIRE_ROLE_NONE,
     WIRE_ROLE_VIEWER,
@@ -62,12 +61,12 @@ typedef enum {
     WIRE_ROLE_PEER
 } WireRole;
 
-/* Whether who has one role may call what needs another. */
+/* Returns whether role `has` may call a method that requires role `needed`. */
 bool wire_role_permits(WireRole has, WireRole needed);
 
 const char *guest_kind_name(GuestKind kind); /* "vm", "ct" */
 const char *guest_state_name(GuestState state);
-/* It has processes: it runs, is paused, or is on its way to or from that. */
+/* Returns whether the guest has processes: it is running, paused, starting or stopping. */
 bool guest_state_is_active(GuestState state);
 const char *guest_act_name(GuestAct act);
 const char *wire_role_name(WireRole role);
@@ -78,9 +77,9 @@ bool guest_state_from_name(const char *name, GuestState *out);
 bool guest_act_from_name(const char *name, GuestAct *out);
 bool wire_role_from_name(const char *name, WireRole *out);
 
-/* Why this act makes no sense for a guest of this kind in this state, as the
- * end of the sentence "vm/100 can't be started: it ..."; NULL when it does.
- * The agent refuses with it, the console greys with it. */
+/* Returns why the action is invalid for this kind and state, as the end of the sentence "vm/100
+ * can't be started: it ..."; NULL if it is valid. The agent uses this to refuse actions, the
+ * console to grey them out. */
 const char *guest_act_refusal(GuestKind kind, GuestState state, GuestAct act);
 
 /* The act as a past participle: "started", "shut down". */

@@ -1,18 +1,16 @@
-/* datastore/datastore - the store of backups (store.h) that is a directory, as Proxmox Backup
- * Server lays it out. Any file system with POSIX files will do, also one that nodes share.
+/* datastore/datastore - a backup store (store.h) in a directory, with Proxmox Backup Server's
+ * layout. Works on any POSIX file system, including shared ones.
  *
- *   .lock                          sessions lock it for sharing, and a clean-up for itself
+ *   .lock                          shared lock for sessions, exclusive for garbage collection
  *   .chunks/ab12/ab12...           a chunk: a blob, named by the SHA-256 of its data
  *   vm/100/2026-12-17T20:00:00Z/   a backup: name.h
  *
- * A chunk appears whole under its name or not at all, but for a crash of the machine. So a
- * chunk that is found and that no finished backup vouches for is checked before it is relied
- * upon. New files belong to whoever owns the directory, so that a server of Proxmox that has
- * the same directory can go on with them. A reserve of the disk is never used: full disks stop
- * guests.
+ * Chunks are written atomically, except across a machine crash. So an existing chunk that no
+ * finished backup references is verified before it is reused. New files get the directory's
+ * owner, so that a Proxmox Backup Server on the same directory can use them. Some disk space is
+ * always kept free, because a full disk stops guests.
  *
- * Format: https://pbs.proxmox.com/docs/technical-overview.html
- */
+ * Format: https://pbs.proxmox.com/docs/technical-overview.html */
 #pragma once
 
 #include "backend/backup/store.h"

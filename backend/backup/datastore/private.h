@@ -20,27 +20,27 @@ static inline const Datastore *datastore_of(const BackupStore *store)
 
 /* ---- datastore.c ---- */
 
-/* A descriptor that holds the lock until it is closed; -1: WIRE_ERROR_CANCELLED, or, without
- * wait, WIRE_ERROR_BUSY. Chunks go away only under the exclusive lock. */
+/* Returns a descriptor that holds the lock until it is closed; or -1 with WIRE_ERROR_CANCELLED
+ * or, without `wait`, WIRE_ERROR_BUSY. Chunks are deleted only under the exclusive lock. */
 int datastore_lock(const Datastore *store, gboolean exclusive, gboolean wait, const Job *job,
                    GError **error);
 /* WIRE_ERROR_STORAGE when so many bytes would eat into the reserve. */
 gboolean datastore_has_space(const Datastore *store, guint64 bytes, GError **error);
 /* Gives a new file or directory to the store's owner. */
 void datastore_adopt(const Datastore *store, int descriptor);
-/* Makes it unless it is there. */
+/* Creates the directory unless it exists. */
 gboolean datastore_make_folder(const Datastore *store, int parent, const char *name,
                                mode_t mode);
-/* What an errno of opening or reading says about the file:
- *   WIRE_ERROR_NOT_FOUND    it is not there
- *   WIRE_ERROR_PARSE        something else is in its place
- *   WIRE_ERROR_STORAGE      its bytes can't be read, for now or for good
- *   WIRE_ERROR_UNAVAILABLE  nothing: the node lacks memory or descriptors, or the mount is
- * stale
+/* Classifies the errno of opening or reading a file:
+ *   WIRE_ERROR_NOT_FOUND    the file is missing
+ *   WIRE_ERROR_PARSE        something else is at its path
+ *   WIRE_ERROR_STORAGE      its data is unreadable, temporarily or permanently
+ *   WIRE_ERROR_UNAVAILABLE  not the file's fault: the node lacks memory or descriptors,
+ *                           or the mount is stale
  */
 WireErrorCode datastore_error_code(int reason);
-/* The names in a directory below the store's, without hidden ones, in their order; none if it
- * is not there. NULL if it can't be read, which must not pass for empty. */
+/* Returns the sorted, non-hidden names in a subdirectory of the store; an empty array if it
+ * does not exist. Returns NULL if it is unreadable, which must not be mistaken for empty. */
 GPtrArray *datastore_names(const Datastore *store, const char *path, GError **error);
 /* The folders of chunks, such as "ab12": of 65536 that there may be, a small store has few. */
 GPtrArray *datastore_folders(const Datastore *store, GError **error);
@@ -73,7 +73,7 @@ gboolean datastore_put_blob(BackupSession *session, const char *file, GBytes *bl
 gboolean datastore_put_index(BackupSession *session, const char *file, const BackupIndex *index,
                              GError **error);
 gboolean datastore_finish(BackupSession *session, GBytes *manifest, GError **error);
-/* Sets a key of the manifest's "unprotected". value is taken over. */
+/* Sets a key of the manifest's "unprotected". Takes ownership of value. */
 gboolean datastore_annotate(BackupStore *store, const char *name, const char *key,
                             json_t *value, GError **error);
 

@@ -1,14 +1,12 @@
-/* backup/boot_test - restores a source into a scratch directory, boots that copy, and waits for
- * a sign of life: an answer of its agent, or a login prompt.
+/* backup/boot_test - restores a source into a scratch directory, boots the copy, and waits for
+ * a guest agent reply or a login prompt.
  *
- * The copy's definition is made from an allowlist. It has its own disks and nothing else of the
- * node that it could write to: no network, no devices, no directories, no hooks. It is not a
- * guest: a container lies outside of the LXC paths, and a VM is a transient domain that the
- * observer passes over by its name.
+ * The copy's definition is built from an allowlist. It can write only to its own disks: it has
+ * no network, host devices, host directories or hooks. It is not listed as a guest: a container
+ * is outside the LXC paths, and a VM is a transient domain that the observer skips by name.
  *
- * All that a test leaves is found from its directory's path, which the caller puts into its
- * journal first. Calls block.
- */
+ * Everything that a test creates can be found from its directory's path, which the caller
+ * records in its journal first. Calls block. */
 #pragma once
 
 #include "backend/guest/backup/restore.h"
@@ -22,11 +20,11 @@ typedef struct {
 
 /* A new path for a test, below a directory that exists. The caller frees it. */
 char *boot_test_path(const char *scratch);
-/* TRUE when there is a verdict, good or bad. FALSE when the fault is the node's, as for a lack
- * of space or memory. boot_test_remove() must follow in both cases. */
+/* Returns TRUE if there is a verdict, pass or fail. Returns FALSE if the node is at fault, e.g.
+ * out of space or memory. Call boot_test_remove() afterwards in both cases. */
 gboolean boot_test_run(const GuestSettings *settings, GuestSource *source, const char *path,
                        guint seconds, const Job *job, BootVerdict *verdict, GError **error);
-/* Stops the copy and deletes it. Can be done at any point, and again. */
+/* Stops the copy and deletes it. Idempotent, and safe at any stage. */
 gboolean boot_test_remove(const GuestSettings *settings, GuestKind kind, const char *path,
                           GError **error);
 
@@ -49,16 +47,18 @@ typedef struct GuestBootTester {
      * boot_test_goes_on() is FALSE. */
     gboolean (*boot)(BootTest *test, const GuestSource *source, const GuestSpec *spec,
                      GError **error);
-    /* Ends it, and removes what it has outside of its directory. */
+    /* Stops the copy and removes its resources outside its directory. */
     gboolean (*stop)(const BootTest *test, GError **error);
 } GuestBootTester;
 
 extern const GuestBootTester guest_boot_tester_kvm, guest_boot_tester_lxc;
 
-/* The first verdict counts. The time since the start is added to what: "it powered off". */
+/* Records the verdict unless there already is one. Appends the elapsed time to `what`, e.g. "it
+ * powered off". */
 void boot_test_decide(BootTest *test, gboolean passed, const char *what);
-/* Reads what a console's descriptor (-1: none) has now, and decides at a login prompt. */
+/* Reads pending output from the console descriptor (-1: none); passes the test at a login
+ * prompt. */
 void boot_test_read(BootTest *test, int console);
-/* Waits a moment. FALSE once there is a verdict, which it gives itself when the time is over,
- * or when the job is cancelled. */
+/* Sleeps briefly. Returns FALSE once there is a verdict or the job is cancelled. Sets the
+ * verdict itself on timeout. */
 gboolean boot_test_goes_on(BootTest *test);

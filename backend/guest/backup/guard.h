@@ -1,18 +1,18 @@
-/* backup/guard - lets a guest go on when whoever saves it can't.
+/* backup/guard - a watchdog that releases a guest when its backup hangs.
  *
- * A storage that does not answer holds every thread that writes there, in the kernel and for as
- * long as it likes; such a thread hears of nothing and can't even be killed. So what a backup
- * holds of the guest meanwhile is watched by a thread that touches no storage of backups.
- */
+ * An unresponsive storage blocks every writing thread in the kernel indefinitely; such a thread
+ * cannot be notified or even killed. So whatever a backup holds on the guest is watched by a
+ * separate thread that never touches backup storage. */
 #pragma once
 
 #include <glib.h>
 
 typedef struct GuestGuard GuestGuard;
 
-/* Asks is_due() twice a second. When it has said TRUE for some seconds, in which the owner
- * could have ended it himself, let_go() is called, once. Both run in the guard's thread. */
+/* Polls is_due() twice a second. Once it has returned TRUE for a few seconds, which gives the
+ * owner time to release the guest itself, calls let_go() once. Both run in the guard's
+ * thread. */
 GuestGuard *guest_guard_start(gboolean (*is_due)(gpointer user), void (*let_go)(gpointer user),
                               gpointer user);
-/* Waits for a let_go() that is under way; afterwards there is none. Whether there was one. */
+/* Stops the guard, waiting for a let_go() in progress. Returns whether let_go() was called. */
 gboolean guest_guard_stop(GuestGuard *guard);

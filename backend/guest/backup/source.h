@@ -21,60 +21,60 @@ typedef struct {
 } GuestSourceTarget;
 
 typedef struct {
-    const GuestSourceTarget *targets; /* disks that have none are passed over */
+    const GuestSourceTarget *targets; /* disks without a target are skipped */
     guint count;
-    ArchiveIds ids;   /* a container's on this node; none: it is privileged */
+    ArchiveIds ids;   /* a container's ID map here; none: it is privileged */
     gboolean salvage; /* go on past damaged data, with a warning */
-    gboolean trusted; /* limits that only guard against malice do not hold */
+    gboolean trusted; /* skip limits that only guard against malicious input */
     const Job *job;
-    gboolean shut_down; /* a guest that runs where it is may be shut down there */
+    gboolean shut_down; /* a guest running at the source may be shut down */
 } GuestSourceRead;
 
 typedef struct {
     /* Writes the disks, and sets nvram and tpm. Called once. */
     gboolean (*read)(GuestSource *source, const GuestSourceRead *read, GError **error);
-    /* The most bytes that read() writes to an image. It may take as long as that. */
+    /* Gets an upper bound of the bytes that read() writes to an image. May take as long as
+     * read(). */
     gboolean (*data_size)(GuestSource *source, const GuestDiskSpec *disk,
                           const GuestSourceRead *read, guint64 *bytes, GError **error);
-    /* Of what its kind has besides the members below. May be NULL. */
+    /* Frees the members that are specific to this kind of source. May be NULL. */
     void (*clear)(GuestSource *source);
 } GuestSourceOps;
 
-/* Each kind has it as the first member of a struct of its own. It owns all members. */
+/* Base struct, the first member of each kind's own struct. Owns all its members. */
 struct GuestSource {
     const GuestSourceOps *ops;
-    char *name; /* for people */
-    /* With a name, and with the `size` of each disk that has content: of a container's, its
-     * limit. If it has a `definition`, that is what is restored, with all that no field says.
-     */
+    char *name; /* display name */
+    /* Has a name, and a `size` for each disk with content (for a container, the disk's limit).
+     * If it has a `definition`, that is restored, including settings that no field covers. */
     GuestSpec *spec;
-    char *native;         /* the guest's native identifier where it was; may be NULL */
-    GHashTable *contents; /* for each GuestDiskSpec that has some, what the source calls it */
-    GPtrArray *warnings;  /* sentences about what does not come back */
+    char *native;         /* native identifier at the source; may be NULL */
+    GHashTable *contents; /* GuestDiskSpec with content -> its name in the source */
+    GPtrArray *warnings;  /* messages about what is not restored */
     GBytes *nvram, *tpm;  /* a VM's UEFI variables, and swtpm's state; may be NULL */
 
-    /* Where the guest is now, as far as the source knows. */
+    /* The guest's current state at the source, as far as known. */
     gint64 number;               /* 0: it has none */
     gboolean running;            /* then read() needs shut_down */
     gboolean has_nvram, has_tpm; /* read() is going to look for them */
     guint64 stored;         /* bytes that read() is going to fetch, roughly; 0: not known */
-    GPtrArray *changes;     /* sentences about what comes back in another form */
-    GPtrArray *refusals;    /* sentences about what it can't be imported without */
+    GPtrArray *changes;     /* messages about what is restored in another form */
+    GPtrArray *refusals;    /* messages about what prevents the import */
     GStrv id_map;           /* a container's own, as values of lxc.idmap; may be NULL */
-    gboolean proxmox_slots; /* a VM knows its NICs by the PCI addresses of Proxmox VE */
+    gboolean proxmox_slots; /* the VM's NICs use Proxmox VE's PCI addresses */
     char *proxmox_config;   /* the text that its spec was read from; may be NULL */
     char *firewall;         /* its rules as Proxmox VE keeps them in VMID.fw; may be NULL */
     char *cluster_firewall; /* the cluster.fw that they refer to; may be NULL */
 };
 
-/* A zeroed struct of that size, which begins with a source without a spec. */
+/* Allocates a zeroed struct of `size` bytes that begins with a GuestSource without a spec. */
 gpointer guest_source_new(size_t size, const GuestSourceOps *ops, const char *name);
 void guest_source_free(GuestSource *source);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(GuestSource, guest_source_free)
 
 /* NULL: the source has no content for it. */
 const char *guest_source_content(const GuestSource *source, const GuestDiskSpec *disk);
-/* Takes the name over. */
+/* Takes ownership of name. */
 void guest_source_add_content(GuestSource *source, GuestDiskSpec *disk, char *name,
                               guint64 size);
 void guest_source_warn(GuestSource *source, const char *format, ...) G_GNUC_PRINTF(2, 3);

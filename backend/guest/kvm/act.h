@@ -1,8 +1,7 @@
-/* guest/kvm/act - one act on one domain while it is being done.
+/* guest/kvm/act - the context of one action on one domain.
  *
- * Private to the files that do acts. An act runs in a process of its own, so it
- * may block; where it waits it asks the job whether to stop.
- */
+ * Private to the files that implement actions. An action runs in its own process, so it may
+ * block; while waiting it checks the job for cancellation. */
 #pragma once
 
 #include "backend/guest/kvm/kvm.h"
@@ -16,7 +15,7 @@ typedef struct {
     const json_t *params;
     const Job *job;
     const GuestSettings *settings;
-    json_t **result; /* what it answers, when it is more than that it is done */
+    json_t **result; /* the action's result, if it has one */
 } KvmAct;
 
 gboolean kvm_act_start(const KvmAct *act, GError **error);
@@ -28,16 +27,15 @@ gboolean kvm_act_delete(const KvmAct *act, GError **error);
 
 gboolean kvm_act_define(const KvmAct *act, GError **error);
 
-/* removal.c: which files go with the domain as act->params say, {"files":[{target, path,
- * device, inode, bytes, layer}], "kept":[{path, why}], "disks_kept":B}; an error when one can't
- * go, or it is not known who needs it. */
+/* removal.c: returns the files to delete with the domain according to act->params,
+ * {"files":[{target, path, device, inode, bytes, layer}], "kept":[{path, why}],
+ * "disks_kept":B}. Fails if a file cannot be deleted or its users cannot be determined. */
 json_t *kvm_removal_plan(const KvmAct *act, GError **error);
 
-/* Finish or undo an act that was interrupted. act->domain is NULL when it has gone;
- * act->params is the note that the act had left. *outcome is set on success. */
+/* Complete or roll back an interrupted action. act->domain is NULL if the domain is gone;
+ * act->params is the action's journal. *outcome is set on success. */
 gboolean kvm_save_recover(const KvmAct *act, char **outcome, GError **error);
 gboolean kvm_delete_recover(const KvmAct *act, char **outcome, GError **error);
 
-/* Fails with WIRE_ERROR_STATE when the act makes no sense in the state that the
- * domain is in right now. */
+/* Fails with WIRE_ERROR_STATE if the action is invalid in the domain's current state. */
 gboolean kvm_act_permitted(const KvmAct *act, GError **error);

@@ -1,7 +1,6 @@
-/* guest/kvm/disk - one disk as an element of a definition, and where its content is.
+/* guest/kvm/disk - the <disk> element of a definition, and its source.
  *
- * Format: https://libvirt.org/formatdomain.html#hard-drives-floppy-disks-cdroms
- */
+ * Format: https://libvirt.org/formatdomain.html#hard-drives-floppy-disks-cdroms */
 #pragma once
 
 #include "backend/guest/disks.h"
@@ -11,11 +10,11 @@
 
 /* The element with that name; NULL: there is none. */
 xmlNode *kvm_disk_find(KvmXml *xml, const char *target);
-/* What QEMU calls that disk of a running VM, borrowed; or NULL. */
+/* Returns QEMU's alias for the disk of a running VM, borrowed, or NULL. */
 const char *kvm_disk_alias(KvmXml *live, const char *target);
-/* Where its content is; the element has no <source> yet. */
+/* Adds a <source> for the address to a disk element that has none. */
 void kvm_disk_put_source(xmlNode *disk, const StorageAddress *address);
-/* The same in place of what it says, with the format. address NULL: the drive is empty. */
+/* Replaces the disk's source and format. address NULL: the drive is empty. */
 void kvm_disk_replace_source(xmlNode *disk, const StorageAddress *address);
 /* The usage name of the libvirt secret of a <disk>, borrowed; or NULL. */
 const char *kvm_disk_secret(const xmlNode *disk);

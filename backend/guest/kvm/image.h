@@ -1,10 +1,8 @@
-/* guest/kvm/image - disk image files: which file one is, and what it stands on.
+/* guest/kvm/image - disk image files and their backing chains.
  *
- * The header of an image names its backing file; libvirt's XML of a domain that does not
- * run leaves the chain out, so it is read here. A guest writes what it likes into a raw disk,
- * also such a header: one counts only where the definition, or the image above, says that the
- * file is of that format.
- */
+ * An image's header names its backing file. libvirt omits the chain from the XML of an inactive
+ * domain, so it is read here. A guest can write a fake header into a raw disk, so a header is
+ * trusted only if the definition, or the image above, declares that format for the file. */
 #pragma once
 
 #include <glib.h>
@@ -14,6 +12,6 @@
  * absolute, or as written where it is no plain path (json:, nbd:). NULL when it has none, or is
  * not a regular file. *below is the backing file's format, or NULL. Caller frees both. */
 char *kvm_image_backing(const char *path, const char *format, char **below);
-/* All that the image is based on, nearest first: a new array of {source, format}. It ends at a
- * storage that does not answer. */
+/* Returns the backing chain, nearest first, as a new array of {source, format}. Stops at an
+ * unresponsive storage. */
 json_t *kvm_image_chain(const char *path, const char *format);

@@ -1,16 +1,13 @@
-/* guest/kvm/kvm - what the files of the KVM driver share: the connection to libvirt,
- * its errors as ours, and how a domain becomes a GuestSummary.
+/* guest/kvm/kvm - helpers shared within the KVM driver: the libvirt connection, error
+ * translation, and building a GuestSummary from a domain.
  *
- * Private to backend/guest/kvm*.c. A domain's native identifier is its UUID in
- * lower case, which libvirt keeps over a rename. Functions here block; who calls
- * them decides in which thread. Calls on one connection may come from any
- * threads at once.
+ * Private to the KVM driver. A domain's native identifier is its UUID in lower case, which
+ * survives a rename. Functions here block; the caller chooses the thread. Any number of threads
+ * may use one connection at once.
  *
- * started: libvirt does not say when a domain was started. It is the start of
- * the QEMU process, found through the pid file that libvirt keeps in
- * /run/libvirt/qemu (so it survives a restart of the agent and of libvirt), and
- * unknown (0) where there is no such file.
- */
+ * started: libvirt does not report a domain's start time. It is the start time of the QEMU
+ * process, found through libvirt's pid file in /run/libvirt/qemu (so it survives a restart of
+ * the agent and of libvirt), and unknown (0) if there is no such file. */
 #pragma once
 
 #include "backend/base/error.h"
@@ -26,21 +23,21 @@ typedef virDomain KvmDomain;
 /* Opens a connection; it has events and keepalives only where kvm_events_start()
  * was called before. WIRE_ERROR_UNAVAILABLE with what to do. */
 KvmConnection *kvm_connect(const char *uri, GError **error);
-/* The same for what has to be put right in a VM: waits up to a minute for a daemon that has
- * ended and is started anew. */
+/* Like kvm_connect(), but waits up to a minute for a restarting daemon. For cleanup that must
+ * reach a VM. */
 KvmConnection *kvm_connect_patiently(const char *uri, GError **error);
-/* define.c: virDomainDefineXMLFlags() for tasks, with libvirt's last error after a failure.
+/* define.c: virDomainDefineXMLFlags() for tasks; libvirt's last error is set on failure.
  *
- * libvirtd finishes the call of a task that is killed meanwhile, and tells nobody when. A
- * recovery that looked too early would remove the disks of a VM that appears a moment later. So
- * each call leaves a mark while it lasts, and kvm_settle() (GuestDriver.settle) gives libvirtd
- * up to ten seconds, counted from its first answer, when it finds the mark of a dead task. */
+ * If a task is killed during the call, libvirtd still completes it, at an unknown time. A
+ * recovery that checked too early would remove the disks of a VM that appears a moment later.
+ * So each call holds a marker while it runs. If kvm_settle() (GuestDriver.settle) finds a dead
+ * task's marker, it waits up to ten seconds from libvirtd's first reply. */
 KvmDomain *kvm_define(KvmConnection *connection, const char *text, unsigned flags);
-/* virDomainAttachDeviceFlags(), with the same mark. */
+/* virDomainAttachDeviceFlags(), with the same marker. */
 gboolean kvm_attach(KvmDomain *domain, const char *native, const char *text, unsigned flags);
 gboolean kvm_settle(const GuestSettings *settings, const char *native, GError **error);
-/* By which libvirt tells hosts apart: it moves no running domain between two that have the
- * same. The caller frees it; NULL: it does not say. */
+/* Returns libvirt's host UUID, or NULL if unknown; libvirt refuses live migration between hosts
+ * with the same one. The caller frees it. */
 char *kvm_host_uuid(KvmConnection *connection);
 void kvm_disconnect(KvmConnection *connection);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(KvmConnection, kvm_disconnect)
@@ -53,15 +50,15 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(KvmDomain, kvm_domain_free)
 /* A domain's definition, parsed (see spec/xml.h); flags are virDomainXMLFlags. */
 struct _xmlDoc *kvm_domain_xml(KvmDomain *domain, unsigned flags, GError **error);
 
-/* The same as a spec: the saved one, or the one that runs. */
+/* Returns the domain's persistent (saved) or live definition as a spec. */
 GuestSpec *kvm_domain_spec(KvmDomain *domain, gboolean saved, GError **error);
 
-/* Sets *error from the libvirt error of this thread: the code that fits it, and
- * the text given with libvirt's message behind a colon. */
+/* Sets *error from this thread's libvirt error: the matching code, and the given text followed
+ * by a colon and libvirt's message. */
 void kvm_error_set(GError **error, const char *format, ...) G_GNUC_PRINTF(2, 3);
 
-/* The same for a domain whose name is not at hand: "BEFOREvm NAME AFTER: ...".
- * Asking libvirt for the name first would make it forget its error. */
+/* Like kvm_error_set(), but looks up the domain's name: "BEFOREvm NAME AFTER: ...". If the
+ * caller fetched the name first, libvirt would reset its error. */
 void kvm_domain_error_set(GError **error, KvmDomain *domain, const char *before,
                           const char *after);
 /* Both as expressions, like wire_fail(). */
@@ -70,15 +67,16 @@ void kvm_domain_error_set(GError **error, KvmDomain *domain, const char *before,
 #define kvm_domain_fail(...)      (kvm_domain_error_set(__VA_ARGS__), FALSE)
 #define kvm_domain_fail_null(...) (kvm_domain_error_set(__VA_ARGS__), NULL)
 
-/* The same after virDomainDestroy() has failed, with what to do where libvirt never will. */
+/* Sets the error after virDomainDestroy() has failed, and adds advice if libvirt can never
+ * destroy the domain. */
 void kvm_end_error_set(GError **error, KvmDomain *domain, const char *after);
 
-/* State and reason as they are now; *reason (may be NULL) is a constant, and
- * NULL where there is nothing to say. */
+/* Reads the current state. *reason (may be NULL) is set to a constant, or NULL if there is
+ * none. */
 gboolean kvm_state_read(KvmDomain *domain, GuestState *state, const char **reason,
                         GError **error);
 
-/* libvirt's numbers in our words. saved: the domain has a managed save image. */
+/* Translate libvirt's state and reason codes. saved: the domain has a managed save image. */
 GuestState kvm_state_from(int state, int reason, gboolean saved);
 const char *kvm_state_reason(int state, int reason);
 
@@ -92,7 +90,7 @@ gint64 kvm_started_read(const char *name);
 /* The ID of that process, or 0. */
 gint64 kvm_pid_read(const char *name);
 
-/* The faces of the driver, one file each; see GuestDriver. */
+/* The driver's operations, one file each; see GuestDriver. */
 GuestObserver *kvm_observe(const GuestSettings *settings, GMainContext *context,
                            const GuestEvents *events, gpointer user);
 void kvm_observe_stop(GuestObserver *observer);

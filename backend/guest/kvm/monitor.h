@@ -7,14 +7,14 @@
 
 #include "backend/guest/kvm/kvm.h"
 
-/* Runs a command. arguments: a new object, which is taken over, or NULL. file: a descriptor
- * that goes with it, or -1. The answer's "return" as a new reference; NULL:
- * WIRE_ERROR_FAILED with QEMU's words. */
+/* Runs a QMP command. Takes ownership of arguments (may be NULL). file: a descriptor to pass
+ * with it, or -1. Returns the reply's "return" as a new reference, or NULL with
+ * WIRE_ERROR_FAILED and QEMU's message. */
 json_t *kvm_monitor(KvmDomain *domain, const char *command, json_t *arguments, int file,
                     GError **error);
 /* The same where only success matters. */
 gboolean kvm_monitor_do(KvmDomain *domain, const char *command, json_t *arguments,
                         GError **error);
-/* Which of the drives that query-block told is the disk of that alias, which is a part of
- * QEMU's path of it. NULL: none, or no alias. */
+/* Finds the drive in a query-block result whose QEMU path contains the alias. Returns NULL if
+ * there is none, or no alias. */
 const json_t *kvm_monitor_drive(const json_t *drives, const char *alias);

@@ -1,36 +1,32 @@
-/* guest/lxc/act - acts on a container.
+/* guest/lxc/act - actions on a container.
  *
- * Each looks at the state first and is refused with WIRE_ERROR_STATE where
- * guest_act_refusal() says so, WIRE_ERROR_NOT_FOUND when the container vanished,
- * WIRE_ERROR_UNAVAILABLE when its monitor does not answer. Then:
+ * Each action first checks the state. It fails with WIRE_ERROR_STATE if guest_act_refusal()
+ * forbids it, WIRE_ERROR_NOT_FOUND if the container has vanished, and WIRE_ERROR_UNAVAILABLE if
+ * its monitor does not answer. Then:
  *
- *   start      the container belongs to nobody: its monitor leaves this process's
- *              session, control group and descriptors, and survives it.
- *   shutdown   asks init to end and waits params.timeout seconds (180); then fails,
- *              or stops it with params.then "stop".
- *   reboot     is done when another init runs; a container that stops instead is
- *              a failure.
- *   delete     with params.all_disks: the container, its snapshots and its root file
- *              system. Without:
- *              only the definition goes, LXCPATH/NAME/config becomes
- *              config.deleted-DATE-TIME beside the untouched root file system, and
- *              naming it config again brings the container back, with its snapshots. The
- *              result says {"kept": directory, "config": file}.
- *   rename     the directory, the paths to it in the configuration and the host name
- *              where it was the old name, also in /etc/hostname and /etc/hosts. The result says
- * {"native": the new one}. autostart  changes lxc.start.auto in the configuration and no other
- * line.
+ *   start      detaches the container: its monitor leaves this process's session, control
+ *              group and descriptors, and outlives it.
+ *   shutdown   asks init to exit and waits params.timeout seconds (180); then fails, or
+ *              stops the container if params.then is "stop".
+ *   reboot     completes when a new init runs; fails if the container stops instead.
+ *   delete     with params.all_disks, removes the container, its snapshots and its root
+ *              file system. Otherwise only renames LXCPATH/NAME/config to
+ *              config.deleted-DATE-TIME and leaves the root file system untouched;
+ *              renaming it back restores the container with its snapshots. The result is
+ *              {"kept": directory, "config": file}.
+ *   rename     renames the directory, updates the paths to it in the configuration, and
+ *              changes the host name if it was the old name, also in /etc/hostname and
+ *              /etc/hosts. The result is {"native": the new identifier}.
+ *   autostart  changes lxc.start.auto in the configuration and no other line.
  *
- * A program that starts or enters a container lends it its own /proc/self/exe: a script in
- * the container whose interpreter is that path gets hold of the file, and root in there may
- * overwrite it (CVE-2019-5736). With LXC_MEMFD_REXEC in the environment liblxc runs the program
- * again from a sealed copy in memory; without such a copy start and exec are refused.
+ * A program that starts or enters a container exposes its own /proc/self/exe: a script in the
+ * container with that path as its interpreter can open the file, and the container's root may
+ * overwrite it (CVE-2019-5736). With LXC_MEMFD_REXEC in the environment, liblxc re-executes the
+ * program from a sealed copy in memory; without such a copy, start and exec are refused.
  *
- * A task that is killed in delete or rename is finished, or undone where nothing
- * irreversible had happened, by lxc_recover(); the notes are
- * {"act": "delete", "device", "inode"} and {"act": "rename", "name": NEW}. All other acts are
- * one step of liblxc's and leave nothing to recover.
- */
+ * lxc_recover() completes a delete or rename whose task was killed, or rolls it back if nothing
+ * irreversible had happened. The journals are {"act": "delete", "device", "inode"} and {"act":
+ * "rename", "name": NEW}. All other actions are a single liblxc step and need no recovery. */
 #pragma once
 
 #include "backend/guest/disks.h"
@@ -47,31 +43,32 @@ gboolean lxc_snapshot_act(const GuestSettings *settings, const char *native, Gue
 gboolean lxc_snapshot_recover(const GuestSettings *settings, const char *native, GuestAct which,
                               const json_t *note, const Job *job, char **outcome,
                               GError **error);
-/* As GuestDisks has them. */
+/* See GuestDisks. */
 gboolean lxc_read_snapshot(const GuestSettings *settings, const char *native,
                            const char *snapshot, GuestOriginsRead read, gpointer user,
                            GError **error);
 json_t *lxc_rollback_plan(const GuestSettings *settings, const char *native,
                           const char *snapshot, GError **error);
-/* snapshot/record.c. A snapshot's configuration has this name while it is not whole. */
+/* snapshot/record.c. File name of a snapshot's configuration while the snapshot is
+ * incomplete. */
 #define LXC_SNAPSHOT_DRAFT "config.part"
 /* The content of a file of a snapshot or a container; or NULL. The caller frees it. */
 char *lxc_snapshot_text(const char *directory, const char *name);
-/* The names of those that there are, and of what an interrupted act left: a new array. */
+/* Returns a new array of snapshot names, including leftovers of interrupted actions. */
 GPtrArray *lxc_snapshot_names(const char *native);
-/* The snapshot that a snapshot or a container came after, by its directory; or NULL. */
+/* Returns the parent snapshot of the snapshot or container in this directory, or NULL. */
 char *lxc_snapshot_parent(const char *directory);
-/* It only tells people, and no files depend on it: no act fails for it. parent may be NULL. */
+/* Sets the parent (may be NULL). It is informational only, so errors are ignored. */
 void lxc_snapshot_set_parent(const char *directory, const char *parent);
-/* What came after that snapshot comes after its parent from now on. */
+/* Reparents the snapshot's children to its own parent. */
 void lxc_snapshot_hand_down(const char *native, const char *snapshot);
-/* The paths of one's copies, of the root file system and of each volume. The caller frees them.
- */
+/* Returns the paths of a snapshot's copies of the root file system and of each volume. The
+ * caller frees them. */
 GPtrArray *lxc_snapshot_files(const char *native, const char *snapshot);
-/* The volume that a copy is a storage's own snapshot of, and goes with; NULL: it is a tree of
- * its own. The caller frees it. */
+/* If the copy is a storage-level snapshot, returns the volume that it belongs to and is deleted
+ * with; NULL if it is an independent tree. The caller frees it. */
 char *lxc_snapshot_origin(const char *copy, const char *snapshot);
-/* All of them go, for good. Can be done again. */
+/* Permanently deletes all snapshots of the container. Idempotent. */
 gboolean lxc_snapshots_remove(const GuestSettings *settings, const char *native, const Job *job,
                               GError **error);
 /* create.c: see GuestDriver. */
@@ -82,7 +79,7 @@ gboolean lxc_create(const GuestSettings *settings, const char *native, GuestSpec
  * liblxc gives up a start whose caller has died. */
 void lxc_act_settle(const char *path, const char *name);
 
-/* create.c: with this file, whole when it gets its name, there is a container. */
+/* create.c: creates the configuration file atomically, which makes the container exist. */
 gboolean lxc_config_create(const char *native, const char *text, GError **error);
 /* Removes that file's draft, and the container's directory if it is empty then. */
 gboolean lxc_create_tidy(const GuestSettings *settings, const char *native, GError **error);
@@ -99,12 +96,12 @@ gboolean lxc_change(const GuestSettings *settings, const char *native, const Gue
                     GuestSpec *spec, const Job *job, GError **error);
 gboolean lxc_hotplug(const GuestSettings *settings, const char *native, const GuestSpec *old,
                      const GuestSpec *spec, const Job *job, GError **error);
-/* Puts params.text in the place of its configuration, if liblxc can read it. */
+/* Replaces the container's configuration with params.text, if liblxc can parse it. */
 gboolean lxc_define(const char *path, const char *name, const json_t *params, const Job *job,
                     GError **error);
 
-/* The container opened for an act that makes sense in its state now, or NULL with
- * the refusal. */
+/* Opens the container for an action. Returns NULL with an error if its current state forbids
+ * the action. */
 LxcHandle *lxc_act_open(const char *path, const char *name, GuestAct act, GError **error);
 
 /* delete.c */
@@ -115,8 +112,8 @@ gboolean lxc_delete_recover(const GuestSettings *settings, const char *native,
 /* GuestDriver.removal */
 json_t *lxc_removal(const GuestSettings *settings, const char *native, const json_t *params,
                     GError **error);
-/* Removes PATH/NAME with all in it, following no links and leaving no file system. That
- * it is not there is no error. */
+/* Removes PATH/NAME recursively, without following symlinks or crossing file systems. A missing
+ * directory is not an error. */
 gboolean lxc_tree_remove(const char *path, const char *name, GError **error);
 /* rename.c */
 gboolean lxc_rename(const char *path, const char *name, const json_t *params, const Job *job,
@@ -124,12 +121,13 @@ gboolean lxc_rename(const char *path, const char *name, const json_t *params, co
 gboolean lxc_rename_recover(const char *path, const char *name, const json_t *note,
                             const Job *job, char **outcome, GError **error);
 
-/* Lets a frozen container go on, also when a kill has cut its freezing off. */
+/* Thaws a frozen container, even if the freeze was interrupted by a kill. */
 gboolean lxc_act_thaw(LxcHandle *handle);
 
-/* Why liblxc failed, from its log of this process: to be called right after. Adds
- * to *error "container NAME could not be WHAT: REASON". */
+/* Sets *error to "container NAME could not be WHAT: REASON", with the reason from this
+ * process's liblxc log. Call right after the failure. */
 void lxc_act_fail(LxcHandle *handle, const char *what, GError **error);
-/* Writes what differs into the text of a configuration, and into the files of spec's root. */
+/* Writes the differences between the specs to the configuration text and to the files in spec's
+ * root file system. */
 gboolean lxc_write_system(GString *config, const GuestSpec *old, const GuestSpec *spec,
                           const Job *job, GError **error);

@@ -52,15 +52,15 @@ int lxc_directory_open(const char *path, const char *name, GError **error);
  * made, WIRE_ERROR_CONFIG when liblxc does not take its configuration. */
 LxcHandle *lxc_handle_open(const char *path, const char *name, GError **error);
 
-/* Has liblxc read a configuration of a container that is not here, with what it includes here.
- * WIRE_ERROR_CONFIG when it does not take it. */
+/* Has liblxc parse the configuration of a container that does not exist here, with this node's
+ * include files. Fails with WIRE_ERROR_CONFIG if liblxc rejects it. */
 LxcHandle *lxc_handle_try(const char *config, GError **error);
 
 /* A configuration item, stripped, or NULL when empty or unknown. For a key given
  * more than once, all values, one a line. */
 char *lxc_handle_item(LxcHandle *handle, const char *key);
 
-/* liblxc's word for a state ("RUNNING") as ours. */
+/* Converts a liblxc state name ("RUNNING") to a GuestState. */
 GuestState lxc_state_parse(const char *word);
 
 /* Whether a monitor of this container listens: liblxc's command socket has the

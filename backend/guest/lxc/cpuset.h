@@ -21,19 +21,22 @@ typedef struct {
     guint users[CPU_SETSIZE]; /* running containers on each CPU */
 } LxcCpus;
 
-/* This node's, without the container of that name. Reads only control groups: never hangs. */
+/* Reads this node's CPU usage, ignoring the container `except`. Reads only control groups, so
+ * it never hangs. */
 void lxc_cpus_read(LxcCpus *cpus, const char *except);
 /* Counts one more container on each CPU of a list such as "0-3,7". */
 void lxc_cpus_add(LxcCpus *cpus, const char *list);
 
 /* Gives the configuration that many CPUs, or all of a node that has fewer. */
 void lxc_cpuset_assign(GString *config, int cores, const LxcCpus *cpus);
-/* Chooses anew where the node lacks one of the CPUs or has less busy ones. Whether it did. */
+/* Reassigns the CPUs if the node lacks one of them or has less busy ones. Returns whether it
+ * did. */
 gboolean lxc_cpuset_rebalance(GString *config, const LxcCpus *cpus);
-/* The same on the file of a container that is about to start. A failure is a warning. */
+/* Rebalances the configuration file of a container that is about to start. A failure is only a
+ * warning. */
 void lxc_cpuset_prepare_start(const char *path, const char *name, const Job *job);
 
-/* The number that was asked for, or that the list has; 0: no limit. */
+/* Returns the requested number of cores, or the size of the CPU list; 0: no limit. */
 int lxc_cpuset_cores(const char *config);
 /* A CPU that the administrator's own list names and the node lacks, or -1. */
 int lxc_cpuset_find_missing(const char *config, const LxcCpus *cpus);

@@ -1,23 +1,25 @@
-/* guest/lxc/identity - what makes the system in a container one of its own: host name, machine
- * ID, SSH host keys, and who may log in as root. Errors are those of rootfs.h. */
+/* guest/lxc/identity - a container's identity: host name, machine ID, SSH host keys, and root's
+ * login credentials. Errors are those of rootfs.h. */
 #pragma once
 
 #include "backend/base/job.h"
 #include "backend/guest/lxc/rootfs.h"
 #include "backend/guest/spec/spec.h"
 
-/* For a root file system that is a copy of a template or of another container: the host name, a
- * new machine ID, no DHCP leases, and new host keys where it has an SSH server. systemd's units
- * for the kernel are masked. */
+/* Gives a root file system copied from a template or container its own identity: the host name,
+ * a new machine ID, no DHCP leases, and new host keys if it has an SSH server. Masks systemd's
+ * kernel-related units. */
 gboolean lxc_identity_renew(const LxcRootfs *root, const char *name, const Job *job,
                             GError **error);
-/* A host name other than the old name was chosen inside, and stays. Can be done again. */
+/* Changes the host name if it is still the old name; any other was set inside the container and
+ * is kept. Idempotent. */
 gboolean lxc_identity_rename(const LxcRootfs *root, const char *old, const char *new,
                              const Job *job, GError **error);
-/* zone: Europe/Berlin, host for the one that the node has now, or NULL to change nothing. */
+/* Sets the time zone: "Europe/Berlin", "host" for the node's current one, or NULL for no
+ * change. */
 gboolean lxc_identity_set_zone(const LxcRootfs *root, const char *zone, const Job *job,
                                GError **error);
-/* Applies the fields password (a hash) and sshkeys, where given. Keys that root has stay. */
+/* Applies the fields password (a hash) and sshkeys, if given. Root's existing keys are kept. */
 gboolean lxc_identity_set_login(const LxcRootfs *root, const GuestSpec *spec, const Job *job,
                                 GError **error);
 /* ID and then ID_LIKE of its os-release(5), in lower case with blanks between: a new text. NULL

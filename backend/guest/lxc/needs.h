@@ -1,10 +1,8 @@
-/* guest/lxc/needs - what containers need of the files of their host: see
- * backend/guest/needs.h.
+/* guest/lxc/needs - the host files that containers reference: see backend/guest/needs.h.
  *
- * A container has its directory and its root file system with all that is in them; every other
- * path in its configuration, in what that includes, in its table of mounts and in those of its
- * snapshots is needed as such.
- */
+ * A container owns its directory and root file system, recursively. Every other path in its
+ * configuration, its include files, its mount table and those of its snapshots is referenced
+ * individually. */
 #pragma once
 
 #include "backend/guest/driver.h"

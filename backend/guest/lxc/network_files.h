@@ -23,7 +23,7 @@ typedef struct {
     void (*add_nic)(const LxcNic *nic, GHashTable *files);
     const char *path, *preamble; /* of the file that all NICs share; NULL: there is none */
     mode_t mode;
-    gboolean sets_resolver; /* it hands the DNS settings to whoever writes resolv.conf */
+    gboolean sets_resolver; /* the network manager passes DNS settings on to resolv.conf */
 } LxcNetworkFormat;
 
 extern const LxcNetworkFormat lxc_format_ifupdown, lxc_format_alpine, lxc_format_networkd,

@@ -10,12 +10,12 @@
 
 #include <sys/types.h>
 
-/* If spec has a rate that old (may be NULL) lacks: tries a limit in a network namespace of its
- * own, since not every kernel can do it. */
+/* If spec has a rate limit that old (may be NULL) lacks, tests one in a temporary network
+ * namespace, since not every kernel supports it. */
 gboolean lxc_ports_check(const GuestSpec *old, const GuestSpec *spec, GError **error);
 /* For LXC's hook start-host, when the NICs are there and init has yet to run. */
 gboolean lxc_ports_start(const GuestSpec *spec, pid_t init, GError **error);
-/* Sets what differs between two specs on the ports of running, whose NICs have their `tap`. It
- * can be done again. */
+/* Applies the differences between two specs to the ports of `running`, whose NICs must have
+ * `tap` set. Idempotent. */
 gboolean lxc_ports_change(const GuestSpec *running, const GuestSpec *old, const GuestSpec *spec,
                           GError **error);

@@ -24,7 +24,7 @@ gboolean lxc_process_read(pid_t pid, LxcProcess *process);
 
 /* When it was started, in seconds since 1970, as near as the clock allows. */
 gint64 lxc_process_started(const LxcProcess *process);
-/* Processor time in seconds. */
+/* Returns the CPU time in seconds. */
 double lxc_process_cpu(const LxcProcess *process);
 
 /* The last number of the NSpid line of /proc/PID/status: the process's own number

@@ -1,11 +1,9 @@
-/* guest/lxc/pump - carries bytes between a person and a program in a container.
+/* guest/lxc/pump - copies bytes between a user and a program in a container.
  *
- * One buffer for each direction, and a side is read only when what was read
- * before is written: a peer that does not read stops the program, not the
- * machine's memory. Lines "resize ROWS COLUMNS" on the control descriptor set the
- * size of the terminal; other lines are left out, and so are sizes over
- * LXC_PUMP_SIZE_MAX. Descriptors stay the caller's.
- */
+ * There is one buffer per direction, and a side is read only after its previous data has been
+ * written, so a peer that does not read blocks the program instead of consuming memory. Lines
+ * "resize ROWS COLUMNS" on the control descriptor set the terminal size; other lines, and sizes
+ * over LXC_PUMP_SIZE_MAX, are ignored. The caller keeps ownership of the descriptors. */
 #pragma once
 
 #include <glib.h>
@@ -13,18 +11,18 @@
 #define LXC_PUMP_SIZE_MAX 1000 /* rows or columns */
 
 typedef struct {
-    int data;    /* the person: a socket or a terminal, both directions */
-    int control; /* or -1 */
-    int input;   /* to the program; a pipe here is closed at the end of the person's input, */
-    int output;  /* and from it; a terminal's master is both */
-    int end;     /* readable or hung up once the program ended: a pidfd, a socket */
+    int data;        /* the user: a socket or a terminal, both directions */
+    int control;     /* or -1 */
+    int input;       /* to the program; a pipe is closed at EOF from the user */
+    int output;      /* from the program; a pty master is both input and output */
+    int end;         /* readable or hung up once the program ended: a pidfd, a socket */
     gint64 deadline; /* monotonic microseconds, 0: none */
     gboolean hang_up;
 } LxcPump;
 
 typedef enum {
-    LXC_PUMP_PERSON,  /* the person is gone */
-    LXC_PUMP_PROGRAM, /* the program ended, and all that it wrote was handed over */
+    LXC_PUMP_PERSON,  /* the user disconnected */
+    LXC_PUMP_PROGRAM, /* the program exited and its output was flushed */
     LXC_PUMP_LATE,    /* the deadline passed */
 } LxcPumpEnd;
 

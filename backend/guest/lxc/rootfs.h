@@ -21,7 +21,8 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(LxcRootfs, lxc_rootfs_free)
 gboolean lxc_rootfs_has(const LxcRootfs *root, const char *path);
 /* A link that leads nowhere, such as one into the /run of a container. */
 gboolean lxc_rootfs_is_dangling(const LxcRootfs *root, const char *path);
-/* The last part of the path that all links lead to, or NULL. The caller frees it. */
+/* Returns the base name of the path after resolving all symlinks, or NULL. The caller frees
+ * it. */
 char *lxc_rootfs_target_name(const LxcRootfs *root, const char *path);
 
 /* The whole text, "" for a file that is missing; the caller frees it. NULL for what is no
@@ -31,8 +32,8 @@ char *lxc_rootfs_read(const LxcRootfs *root, const char *path, GError **error);
  * private ones when their names begin with a dot. */
 gboolean lxc_rootfs_write(const LxcRootfs *root, const char *path, mode_t mode,
                           const char *text, GError **error);
-/* Leaves alone what is there already. */
+/* Creates a symlink unless the path already exists. */
 gboolean lxc_rootfs_symlink(const LxcRootfs *root, const char *path, const char *target,
                             GError **error);
-/* Removes a link itself. That nothing is there is no error. */
+/* Removes the path without following a final symlink. A missing file is not an error. */
 gboolean lxc_rootfs_remove(const LxcRootfs *root, const char *path, GError **error);

@@ -1,24 +1,22 @@
-/* guest/lxc/stream - a container's console, a shell in it, a program in it.
+/* guest/lxc/stream - a container's console, or a shell or program inside it.
  *
- *   console  the container's tty1, where getty asks for a login, as lxc-console
- *            shows it. /dev/console, after what its ring buffer kept, of a container without
- *            ttys (lxc.tty.max 0) or whose systemd runs nothing on tty1. Nothing comes until
- *            something is written to it: pressing Enter brings the prompt again.
- *            One at a time: WIRE_ERROR_BUSY while another has it. liblxc can't take
- *            it from somebody: with `take` it is waited for LXC_STREAM_TAKE seconds,
- *            which is enough when the agent ends the stream that has it; a foreign
- *            lxc-console has to be ended by whoever runs it.
- *   shell    a login shell of the container's root, as /etc/passwd there says or
- *            /bin/sh, in a terminal of its own.
- *   exec     the command, never through a shell; in a terminal when rows is set,
- *            otherwise its output and errors come together and the end of the
- *            input is passed on. A program that can't be run is exit status 127
- *            (not there) or 126. After the timeout it is killed: WIRE_ERROR_TIMEOUT.
+ *   console  the container's tty1 with getty's login prompt, as in lxc-console. If the
+ *            container has no ttys (lxc.tty.max 0) or its systemd runs nothing on tty1,
+ *            /dev/console instead, preceded by its ring buffer. Nothing is shown until
+ *            there is new output: pressing Enter repeats the prompt.
+ *            One user at a time, else WIRE_ERROR_BUSY. liblxc cannot take a console
+ *            over, so `take` waits LXC_STREAM_TAKE seconds, enough for the agent to end
+ *            the stream that holds it; an external lxc-console must be ended by its user.
+ *   shell    the container root's login shell, from its /etc/passwd or /bin/sh, in a
+ *            new terminal.
+ *   exec     the command, never through a shell; in a terminal if rows is set,
+ *            otherwise stdout and stderr are merged and EOF on input is forwarded.
+ *            A program that cannot be run gives exit status 127 (not found) or 126.
+ *            On timeout it is killed: WIRE_ERROR_TIMEOUT.
  *
- * Programs get a clean environment, no descriptor but the terminal or the pipes,
- * and end with the stream: by SIGHUP at a terminal, killed otherwise. Exit status
- * is the program's, 128 and the signal's number when one ended it, -1 for consoles.
- */
+ * Programs get a clean environment and no descriptors but the terminal or the pipes. They end
+ * with the stream: by SIGHUP on a terminal, otherwise they are killed. The exit status is the
+ * program's, 128 plus the signal number if a signal ended it, and -1 for consoles. */
 #pragma once
 
 #include "backend/guest/driver.h"

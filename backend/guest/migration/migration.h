@@ -1,18 +1,16 @@
-/* migration/migration - what the node that has a guest tells the node that is to get it, and
- * what that one says to it.
+/* migration/migration - the source node's offer of a guest, and the target node's verdict.
  *
- * An offer says everything by which the target can judge: the definition, where each disk
- * lies and how large it is, and what is asked for. The verdict lists all that stands in the
- * way at once, each with what would help, and says of each disk whether it is on storage that
- * both nodes share or has to be copied, and where to.
+ * An offer has everything that the target needs to decide: the definition, each disk's location
+ * and size, and the requested options. The verdict lists all obstacles at once, each with a
+ * remedy, and says for each disk whether it is on shared storage or must be copied, and where
+ * to.
  *
- * Shared storage is proved, never guessed: the source writes a file with a random
- * word beside the disk (probe, token), and only a target that reads the same word at the
- * same path has the same storage.
+ * Shared storage is verified, never assumed: the source writes a file with a random token next
+ * to the disk (probe, token), and the storage is shared only if the target reads the same token
+ * at the same path.
  *
- * Both cross the wire as JSON. Parsing is pure and believes nothing: kinds, limits, paths
- * that are absolute and have no "..", names without a slash.
- */
+ * Both are sent as JSON. Parsing is pure and validates everything: kinds, limits, absolute
+ * paths without "..", names without a slash. */
 #pragma once
 
 #include "backend/storage/driver.h"
@@ -21,15 +19,15 @@
 #include <glib.h>
 #include <jansson.h>
 
-#define MIGRATION_OFFER_MAX (1u << 20) /* bytes of one as text */
+#define MIGRATION_OFFER_MAX (1u << 20) /* bytes of a serialized offer */
 #define MIGRATION_DISKS_MAX 512
-/* Of an offer and of the conversation that follows it. Members that are not known are passed
- * over; it is raised only for what an older target must not pass over, which then refuses the
- * offer. */
+/* Version of the offer and of the protocol that follows it. Unknown members are ignored, so
+ * raise it only for something that an older target must not ignore; that target then refuses
+ * the offer. */
 #define MIGRATION_VERSION 1
 
 typedef enum {
-    MIGRATION_LIVE,    /* it runs on; VMs only */
+    MIGRATION_LIVE,    /* keeps running; VMs only */
     MIGRATION_OFFLINE, /* it is stopped, and stays so */
     MIGRATION_RESTART, /* it runs: stopped here, started there */
     MIGRATION_MODE_COUNT
@@ -46,15 +44,15 @@ typedef struct {
     guint64 allocation;     /* bytes on disk: what a copy moves */
     gboolean readonly;      /* never written: a medium */
     gboolean seed;          /* cloud-init's: never written either, but the guest's own */
-    gboolean of_snapshot;   /* no disk, but the memory or the UEFI variables of a snapshot */
-    gboolean replicated;    /* the target has a replica of it, which takes its place */
+    gboolean of_snapshot;   /* not a disk, but a snapshot's memory or UEFI variables */
+    gboolean replicated;    /* the target's replica of it is used instead */
     unsigned owner;         /* of a tree: the container's root */
     char *probe, *token;    /* path and content; NULL: none could be written */
     StorageAddress address; /* the target learns only its kind */
     char *storage, *volume; /* at the source; NULL: it is in no storage */
     guint64 limit;          /* of a tree, in bytes; 0: none */
     GPtrArray *snapshots;   /* of char *: those of its volume */
-    gboolean linked;        /* an image that stands on another; only the source knows */
+    gboolean linked;        /* has a backing image; known only at the source */
 } MigrationDisk;
 
 typedef struct MigrationOffer {
@@ -65,14 +63,14 @@ typedef struct MigrationOffer {
     char *from; /* node */
     MigrationMode mode;
     gboolean with_disks; /* what is not shared may be copied */
-    gboolean paused;     /* it is paused, and shall be so there */
+    gboolean paused;     /* paused, and stays paused at the target */
     gboolean persistent, autostart;
     char *storage;         /* where copies go; NULL: the same path */
     char *definition;      /* libvirt's XML as saved, or the container's configuration */
     char *live;            /* live XML (migratable), for MIGRATION_LIVE; or NULL */
-    guint64 memory;        /* bytes it needs there at once; 0: it does not run */
+    guint64 memory;        /* bytes needed at once at the target; 0: not running */
     guint64 libvirt, qemu; /* versions at the source, as libvirt counts them; 0: not known */
-    char *lxc;             /* the same of liblxc, as text, or NULL */
+    char *lxc;             /* liblxc's version at the source, or NULL */
     char *host;            /* libvirt's UUID of the source, or NULL */
     gboolean cgroup_v2;    /* the source has no v1 controllers */
     json_t *document;      /* tags, notes */
@@ -85,17 +83,16 @@ MigrationOffer *migration_offer_new(void);
 void migration_offer_free(MigrationOffer *offer);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(MigrationOffer, migration_offer_free)
 MigrationDisk *migration_offer_add_disk(MigrationOffer *offer);
-/* What a VM has beside its definition, the variables of its firmware and the state of its TPM:
- * small, and of no use to anybody else. Nobody has to ask for it to go along. It keeps its
- * path, and what an earlier stay has left there is put aside
- * (agent/migration/incoming/incoming.c). */
+/* Returns whether target names a VM's NVRAM or TPM state. These files are small and useful only
+ * to that VM, so they are always copied. They keep their path, and leftovers at the target from
+ * an earlier migration are moved aside (agent/migration/incoming/incoming.c). */
 gboolean migration_target_goes_along(const char *target);
-/* Such a file, or one of a snapshot. It is copied byte for byte, and QEMU does not mirror it.
- */
+/* Returns whether the disk is such a state file, or one of a snapshot. These are copied byte
+ * for byte, not mirrored by QEMU. */
 gboolean migration_disk_is_state(const MigrationDisk *disk);
 /* The names of its snapshots: a new array. */
 json_t *migration_disk_snapshots(const MigrationDisk *disk);
-/* A container's files, which are a directory; NULL: it has disks. */
+/* Returns the entry for a container's directory, or NULL if the guest has disks instead. */
 const MigrationDisk *migration_offer_tree(const MigrationOffer *offer);
 
 /* As text; caller frees with g_free. */
@@ -105,7 +102,7 @@ MigrationOffer *migration_offer_parse(const char *text, size_t length, GError **
 
 typedef struct {
     char *text; /* "the CPU of node2 lacks avx2" */
-    char *fix;  /* what would help */
+    char *fix;  /* the remedy */
 } MigrationObstacle;
 
 /* What becomes of one disk. */
@@ -113,11 +110,11 @@ typedef struct {
     char *target;
     gboolean copy; /* else: it is the same on both nodes, or never written */
     char *path;    /* where it is or will be at the target */
-    /* Of a copy that is to be a volume; NULL: a file or directory at exactly that path. */
+    /* Set if the copy is to be a volume; NULL: a file or directory at exactly `path`. */
     char *storage, *name;
     char *kind;   /* of the storage that receives it; NULL from 0.1.0 */
     char *format; /* there; NULL: as it was */
-    /* Once the copy is made; until then it has neither path nor network. */
+    /* Set once the copy is made; until then it has neither path nor network. */
     StorageAddress address;
     guint64 size; /* bytes of an empty one, which a storage may have rounded up; or 0 */
 } MigrationDestination;
@@ -139,10 +136,10 @@ MigrationDestination *migration_verdict_place(MigrationVerdict *verdict, const c
 /* NULL when the verdict has no such disk. */
 MigrationDestination *migration_verdict_find(const MigrationVerdict *verdict,
                                              const char *target);
-/* The same, but NULL also for one that is not copied. */
+/* Like migration_verdict_find(), but also returns NULL for a disk that is not copied. */
 MigrationDestination *migration_verdict_copy(const MigrationVerdict *verdict,
                                              const char *target);
-/* Takes over the obstacles of another, and its destinations in place of its own. */
+/* Adds the obstacles of `other`, and replaces the destinations with those of `other`. */
 void migration_verdict_merge(MigrationVerdict *verdict, const MigrationVerdict *other);
 /* Whether QEMU copies the disk while the guest runs. */
 gboolean migration_is_mirrored(const MigrationOffer *offer, const MigrationVerdict *verdict,
@@ -154,7 +151,7 @@ guint64 migration_verdict_bytes(const MigrationVerdict *verdict, const Migration
 
 json_t *migration_verdict_json(const MigrationVerdict *verdict);
 MigrationVerdict *migration_verdict_parse(const json_t *json, GError **error);
-/* WIRE_ERROR_STATE with all obstacles in a line; TRUE when there are none. */
+/* Returns TRUE if there are no obstacles; else WIRE_ERROR_STATE, listing them on one line. */
 gboolean migration_verdict_allows(const MigrationVerdict *verdict, const char *what,
                                   GError **error);
 
@@ -163,6 +160,6 @@ const MigrationDisk *migration_offer_find(const MigrationOffer *offer, const cha
 /* At the target: whether this node reads the probe that the source has written beside the disk.
  */
 gboolean migration_disk_is_shared(const MigrationDisk *disk);
-/* Whether it is a root file system in the container's own directory, which goes with that. Any
- * other tree is a volume of a storage. */
+/* Returns whether the disk is a root file system inside the container's own directory, and so
+ * moves with that. Any other tree is a storage volume. */
 gboolean migration_disk_is_within(const MigrationOffer *offer, const MigrationDisk *disk);

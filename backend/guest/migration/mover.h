@@ -1,21 +1,20 @@
-/* migration/mover - how guests of one kind change their node: one table a driver, beside its
- * GuestDriver. agent/migration puts the steps together and speaks with the other node; high
- * availability uses those that bring a guest here when its node is lost.
+/* migration/mover - migration operations for one kind of guest: one table per driver, beside
+ * its GuestDriver. agent/migration sequences the steps and talks to the other node; high
+ * availability uses the steps that bring a guest here after its node has failed.
  *
- *   source   offer()       what there is, and what stands in the way here
- *   target   check()       what stands in the way there, but for its disks
- *   source   live()        its memory, and the disks that both do not share; or the
- *                          agents copy its files while it does not run, and then
- *   target   define()      makes it a guest there
+ *   source   offer()       describes the guest and finds obstacles at the source
+ *   target   check()       finds obstacles at the target, except for disks
+ *   source   live()        migrates memory and unshared disks; or else the agents
+ *                          copy the files of the stopped guest, and then
+ *   target   define()      defines the guest there
  *   both     look(), resume(), remove(), take_back()
  *
- * Never twice. What comes live waits, paused, until the source says that it has given it up.
- * What comes by files is not a guest anywhere for a moment: the source removes it, or puts it
- * aside, before the target may start it, and can take it back.
+ * A guest must never run on both nodes. After a live migration it stays paused until the source
+ * confirms that it has released it. After a file copy it is briefly defined nowhere: the source
+ * removes or hides it before the target may start it, and can restore it.
  *
- * All functions block, and are for a worker or a process of their own. They set a WIRE_ERROR.
- * A function that is NULL is not needed for that kind.
- */
+ * All functions block, run in a worker or their own process, and set a WIRE_ERROR. A NULL
+ * function is not needed for that kind. */
 #pragma once
 
 #include "backend/base/job.h"
@@ -29,22 +28,22 @@ typedef struct MigrationVerdict MigrationVerdict;
 typedef struct {
     const char *id, *node, *from; /* of the migration; target; this node */
     int number;
-    int mode; /* a MigrationMode, or -1: as its state has it */
+    int mode; /* a MigrationMode, or -1: chosen from the guest's state */
     gboolean with_disks;
     const char *storage; /* or NULL */
 } MigrationOptions;
 
-/* Where a guest is, by its driver's word. */
+/* A guest's state on this node, as its driver reports it. */
 typedef struct {
-    gboolean defined; /* it is a guest here */
+    gboolean defined; /* the guest is defined here */
     gboolean active, paused;
-    gboolean working; /* a move of its memory is still at work on it */
+    gboolean working; /* a live migration job is still active */
 } GuestPresence;
 
 typedef struct {
     const MigrationOffer *offer;
     const MigrationVerdict *verdict;
-    const char *target;                      /* a socket here that leads to libvirtd there */
+    const char *target;                      /* local socket to the target's libvirtd */
     const char *memory_socket, *disk_socket; /* paths, the same at both ends */
     guint bandwidth;                         /* MiB a second; 0: no limit */
     const Job *job;
@@ -56,7 +55,7 @@ typedef struct {
 } MigrationStatistics;
 
 typedef struct GuestMover {
-    /* NULL: it can't be read. */
+    /* Returns NULL if the guest cannot be read. */
     MigrationOffer *(*offer)(const struct GuestSettings *settings, const char *native,
                              const MigrationOptions *options, MigrationVerdict *verdict,
                              GError **error);
@@ -64,25 +63,25 @@ typedef struct GuestMover {
     gboolean (*check)(const struct GuestSettings *settings, const MigrationOffer *offer,
                       MigrationVerdict *verdict, GError **error);
 
-    /* Who reads the sockets of a live move, which is the user that guests run as. */
+    /* Gets the user that guests run as, which must read the sockets of a live migration. */
     gboolean (*owner)(const struct GuestSettings *settings, uid_t *uid, gid_t *gid,
                       GError **error);
-    /* Until it has moved and is paused at the target. After a failure only look() tells where
-     * it is. */
+    /* Blocks until the guest has migrated and is paused at the target. After a failure, only
+     * look() can tell where it is. */
     gboolean (*live)(const struct GuestSettings *settings, const GuestLiveMigration *move,
                      MigrationStatistics *statistics, GError **error);
-    /* One has come live: sets what did not come along. */
+    /* After an incoming live migration, applies the settings that were not transferred. */
     void (*complete)(const struct GuestSettings *settings, const MigrationOffer *offer);
 
-    /* Makes the empty directory of one whose files come as a tree. */
+    /* Creates the empty directory for an incoming guest whose files are a directory tree. */
     gboolean (*make)(const char *native, GError **error);
-    /* Removes that directory with all that is in it, unless it is a guest's. */
+    /* Removes that directory recursively, unless it belongs to a defined guest. */
     gboolean (*clear)(const char *native, GError **error);
-    /* The definition with the disks where the verdict says, once they are there. It writes the
-     * records of snapshots that are not part of it. */
+    /* Returns the definition with the verdict's disk locations, once the disks have arrived.
+     * Also writes the snapshot records that are stored outside the definition. */
     char *(*placed)(const struct GuestSettings *settings, const MigrationOffer *offer,
                     const MigrationVerdict *verdict, GError **error);
-    /* Makes it a guest here, unless it is one. */
+    /* Defines the guest on this node, unless it is already defined. */
     gboolean (*define)(const struct GuestSettings *settings, const char *native,
                        const char *definition, gboolean autostart, GError **error);
 
@@ -93,18 +92,18 @@ typedef struct GuestMover {
     /* FALSE when its library does not answer. */
     gboolean (*look)(const struct GuestSettings *settings, const char *native,
                      GuestPresence *presence, GError **error);
-    /* Gives up the move of its memory that is still at work. */
+    /* Aborts a live migration that is still in progress. */
     void (*abort)(const struct GuestSettings *settings, const char *native);
     gboolean (*resume)(const struct GuestSettings *settings, const char *native,
                        GError **error);
-    /* It is no guest here any more: ends it if it is active. Its files stay. */
+    /* Undefines the guest on this node, stopping it if it is active. Its files are kept. */
     gboolean (*remove)(const struct GuestSettings *settings, const char *native, const Job *job,
                        GError **error);
-    /* The opposite, for one that this node has just removed. */
+    /* Undoes remove() for a guest that this node has just removed. */
     gboolean (*take_back)(const struct GuestSettings *settings, const char *native,
                           const char *definition, gboolean autostart, GError **error);
-    /* After remove(), when the guest will not be taken back: clears its place, so that it can
-     * move here one day. Removes no data. May be NULL. */
+    /* After remove(), once the guest will not be restored: frees its location so that it can
+     * migrate back later. Removes no data. May be NULL. */
     void (*vacate)(const char *native);
 } GuestMover;
 

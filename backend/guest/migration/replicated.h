@@ -1,10 +1,10 @@
-/* migration/replicated - what this node has of replicated guests, for those who ask no agent:
- * who is about to start a guest, or to remove a volume. agent/replication writes these files.
+/* migration/replicated - this node's replication state, readable without the agent by code that
+ * is about to start a guest or remove a volume. agent/replication writes these files.
  *
  *   REPLICA_DIRECTORY/NUMBER.claim   a ReplicaClaim
- *   REPLICA_RUN/NUMBER.open          the cluster has said, since this node last had no quorum,
- *                                    that the guest is still this node's
- *   REPLICA_RUN/NUMBER.rest          a random word, removed by whatever may change its disks
+ *   REPLICA_RUN/NUMBER.open          the cluster has confirmed, since this node last lost
+ *                                    quorum, that this node still owns the guest
+ *   REPLICA_RUN/NUMBER.rest          a random token, removed before its disks may change
  */
 #pragma once
 

@@ -1,7 +1,6 @@
-/* migration/replicator - what replication (agent/replication) asks of a kind of guest: one
- * table a driver. All functions block, and are for a process of their own that may be killed at
- * any moment. The notes that they leave in the job are for GuestSaver.save_recover.
- */
+/* migration/replicator - the driver operations that replication (agent/replication) needs: one
+ * table per driver. All functions block and run in their own process, which may be killed at
+ * any moment. The journal that they write to the job is for GuestSaver.save_recover. */
 #pragma once
 
 #include "backend/guest/driver.h"
@@ -11,8 +10,8 @@
 typedef struct {
     char *definition; /* the saved one, with its passwords */
     gboolean autostart;
-    /* What its snapshots are called on its volumes -> a text that is another for each snapshot
-     * that ever has that name. */
+    /* Maps each snapshot's name on the volumes to a string that differs between snapshots that
+     * reuse that name. */
     json_t *snapshots;
     json_t *records;  /* of these snapshots, where the definition does not have them; or NULL */
     GPtrArray *files; /* paths: UEFI variables, a TPM's state, the memory of snapshots */
@@ -24,28 +23,28 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(GuestDescription, guest_description_clear)
 /* A disk that a VM may be writing to. */
 typedef struct {
     const char *name, *source; /* as in the saved spec */
-    gboolean known;            /* the copy has it as it was when a mark was begun */
-    guint64 size; /* that it had then, or 0: the same; afterwards that of an open one */
-    /* The rest is found out. */
+    gboolean known;            /* the replica has its state at the start of a mark */
+    guint64 size;              /* in: its size then, 0: unchanged; out: its size if open */
+    /* The remaining members are outputs. */
     gboolean open;    /* QEMU has it open */
-    gboolean tracked; /* it is known, and the bitmap has all that has changed since */
-    gboolean clean;   /* and that is nothing */
+    gboolean tracked; /* `known`, and the bitmap has all changes since */
+    gboolean clean;   /* `tracked`, and nothing has changed */
 } GuestTrackedDisk;
 
-/* Dirty bitmaps live in QEMU's memory, so one that is there is right. Those whose names begin
- * with `family` belong to one copy; only `before` or `bitmap` is left of them afterwards. */
+/* Dirty bitmaps live in QEMU's memory, so one that exists is valid. Bitmaps whose names begin
+ * with `family` belong to one replica; afterwards only `before` or `bitmap` remains. */
 typedef struct GuestTracking {
     const char *family;
-    WireStrings marks;  /* any of these bitmaps has all that the copy lacks */
-    const char *before; /* is found out: the first of them that is there, or NULL */
-    const char *bitmap; /* begins at the moment; NULL: the VM will never run here again */
+    WireStrings marks;  /* each of these bitmaps covers all that the replica lacks */
+    const char *before; /* output: the first of them that exists, or NULL */
+    const char *bitmap; /* the new bitmap; NULL: the VM will never run here again */
     GuestTrackedDisk *disks;
     guint count;
     const char *scratch; /* a directory for what the VM overwrites meanwhile */
     const Job *job;
-    /* Gets the open disks as of one moment, by their names, from the NBD server at socket; that
-     * is NULL when all of them are clean, and then `before` goes on. `bitmap` counts from then
-     * on if this succeeds. job also fails when the scratch directory is full. */
+    /* Reads a point-in-time view of the open disks, exported under their names by the NBD
+     * server at socket. socket is NULL if all disks are clean, and `before` then stays in use.
+     * On success `bitmap` takes over. job also fails when the scratch directory is full. */
     gboolean (*read)(const struct GuestTracking *tracking, const char *socket, const Job *job,
                      GError **error);
     gpointer user;
@@ -58,10 +57,10 @@ typedef struct {
                          GError **error);
     /* Writes the records of a description, in place of any that are here. May be NULL. */
     gboolean (*put_records)(const char *native, const json_t *records, GError **error);
-    /* After GuestMover.remove: removes the records, and the place if that is empty then. May be
-     * NULL. */
+    /* After GuestMover.remove: removes the records, and their directory if it is then empty.
+     * May be NULL. */
     gboolean (*vacate)(const char *native, GError **error);
-    /* Calls still() while the guest writes nothing. */
+    /* Calls still() while the guest's writes are suspended. */
     gboolean (*hold)(const GuestSettings *settings, const char *native, const Job *job,
                      gboolean (*still)(gpointer user, GError **error), gpointer user,
                      GError **error);

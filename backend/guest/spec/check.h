@@ -1,23 +1,24 @@
-/* spec/check - from the spec that somebody asks for to one that a writer can take. Pure.
+/* spec/check - completes and validates a requested spec before it is written. Pure.
  *
- * old is the guest's saved spec, or NULL for a new guest. Both name their volumes in one way.
- */
+ * old is the guest's persistent spec, or NULL for a new guest. Both must name their volumes in
+ * the same way. */
 #pragma once
 
 #include "backend/guest/spec/spec.h"
 
-/* Fills in what a guest cannot be without, and takes over from old what is only read. A disk
- * that continues one of old gets its name and address; no other keeps a name that old has. */
+/* Fills in required fields and copies read-only ones from old. A disk that corresponds to one
+ * in old inherits its name and address; no other disk keeps a name that old uses. */
 void guest_spec_complete(GuestSpec *spec, const GuestSpec *old);
 
-/* Checks a completed spec where it differs from old, so that whatever others have written into
- * a definition passes. WIRE_ERROR_PARAMS with a field such as memory, net1.mtu or sdb.size. */
+/* Validates a completed spec, but only where it differs from old, so that values written by
+ * other tools are accepted. WIRE_ERROR_PARAMS with a field such as memory, net1.mtu or
+ * sdb.size. */
 gboolean guest_spec_check(const GuestSpec *spec, const GuestSpec *old, GError **error);
 
-/* The disk of old that this one continues, or NULL: a drive with its name or label, the seed,
- * or a disk with its volume; on the same bus or mount point. */
+/* Returns the corresponding disk in old, or NULL: a drive with the same name or label, the
+ * seed, or a disk with the same volume; always on the same bus or mount point. */
 const GuestDiskSpec *guest_spec_disk_before(const GuestSpec *old, const GuestDiskSpec *disk);
 
-/* In words, a setting that libvirt and LXC carry along but only Gantry applies, since 0.2.0.
- * NULL: the guest has none. */
+/* Describes a setting of the guest that libvirt and LXC store but only Gantry (since 0.2.0)
+ * applies. Returns NULL if there is none. */
 const char *guest_spec_find_hooked(const GuestSpec *spec);

@@ -1,24 +1,23 @@
-/* spec/cloud_init - what a VM is told at its first start: the files of cloud-init's seed.
+/* spec/cloud_init - generates the files of a VM's cloud-init seed.
  *
- * The data source is NoCloud: a CD named "cidata" with meta-data, user-data and network-config.
- * The files are JSON, which is YAML too, so no text of anybody's can break out of its place.
- * A VM's own user data is passed on as it is. Gantry's settings are then in vendor-data, so
- * they hold for each key that the user data does not have. Format:
+ * The data source is NoCloud: a CD labelled "cidata" with meta-data, user-data and
+ * network-config. The files are JSON, which is valid YAML, so user input cannot inject YAML
+ * structure. A VM's custom user data is passed on unchanged. Gantry's settings then go into
+ * vendor-data, and apply to each key that the user data does not set. Format:
  * https://cloudinit.readthedocs.io/en/latest/reference/datasources/nocloud.html
  *
- * Pure: a spec in, texts out.
- */
+ * Pure: a spec in, texts out. */
 #pragma once
 
 #include "backend/guest/spec/spec.h"
 
 #define CLOUD_INIT_VOLUME "cidata"
 
-/* The files by their paths, a new object of strings. The password is a hash. The
+/* Returns a new object that maps file paths to their content. The password is a hash. The
  * guest's name becomes its host name.
  *
- * cloud-init sets a system up once for each instance. So the instance is a digest of all that
- * the files say: it changes with the settings, and is another one for each guest. */
+ * cloud-init configures a system once per instance ID. So the ID is a digest of the files'
+ * content: it changes with the settings and differs between guests. */
 json_t *cloud_init_files(const GuestSpec *spec, const char *native);
 
 /* The files that the spec replaces by snippets, a new object: {"user-data":
@@ -27,9 +26,8 @@ json_t *cloud_init_snippets(const GuestSpec *spec);
 /* The files with the snippets' own texts, which are an object of the same keys. */
 json_t *cloud_init_files_with(const GuestSpec *spec, const char *native, const json_t *texts);
 
-/* With `config_drive` the seed is OpenStack's instead, which Windows and Ignition read. This
- * takes over what cloud_init_files_with() gave, and returns the files of the spec's kind of
- * seed. */
+/* Converts the result of cloud_init_files_with() to the spec's seed format, taking ownership of
+ * files. With `config_drive` that is OpenStack's format, which Windows and Ignition read. */
 json_t *cloud_init_arrange(const GuestSpec *spec, json_t *files);
 /* The name of the seed's file system. */
 const char *cloud_init_label(const GuestSpec *spec);

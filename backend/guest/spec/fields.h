@@ -1,13 +1,12 @@
-/* spec/fields - a spec's fields by their flat names, and what addresses mean. Pure.
+/* spec/fields - access to a spec's fields by flat name, and interpretation of addresses. Pure.
  *
- * The flat form is a JSON object: what guest.fields shows and guest.configure takes, and how a
- * definition keeps the fields that it has no place for. A field of one device has the device's
- * name in front: "net1.bridge", "sdb.cache". The first NIC needs no name: "bridge". In a
- * change, null unsets a field.
+ * The flat form is a JSON object. guest.fields returns it, guest.configure takes it, and a
+ * definition uses it to store fields that its native format lacks. A device's field is prefixed
+ * with the device name: "net1.bridge", "sdb.cache". The first NIC needs no prefix: "bridge". In
+ * a change, null unsets a field.
  *
- * Most fields are hardware. The others are for the system inside: its addresses, and who may
- * log in. A VM reads those from cloud-init's seed, and a container has them in its own files.
- */
+ * Most fields describe hardware. The others configure the guest OS: its addresses and logins. A
+ * VM reads those from the cloud-init seed, and a container from its own files. */
 #pragma once
 
 #include "backend/guest/spec/spec.h"
@@ -19,29 +18,29 @@ const char *guest_field_of_nic(gint64 index, const char *base);
 gboolean guest_field_is_inside(const char *name);
 /* An address or a gateway of a NIC, of either family. */
 gboolean guest_field_is_address(const char *name);
-/* Whether any of them is for the system inside. */
+/* Returns whether any of the fields configures the guest OS. */
 gboolean guest_fields_tell_inside(const json_t *fields);
 
 /* The fields that guest.fields shows: a new object. With all, every field of the spec. */
 json_t *guest_fields_of(const GuestSpec *spec, gboolean all);
 /* Those of them in which two specs differ, with old's values or null: a new object. */
 json_t *guest_fields_diff(const GuestSpec *old, const GuestSpec *spec, gboolean all);
-/* Changes the spec as guest.configure's parameters say. A bridge makes a NIC, and the bridge
- * "none" removes it; a VM's later NICs move up. A disk's field without a disk is for all that
- * the guest writes to. WIRE_ERROR_PARAMS for a field or a device that the guest does not have.
- */
+/* Applies guest.configure's parameters to the spec. Setting a bridge creates a NIC, and the
+ * bridge "none" removes it; a VM's later NICs are renumbered. A disk field without a disk name
+ * applies to all writable disks. WIRE_ERROR_PARAMS for a field or device that the guest
+ * lacks. */
 gboolean guest_fields_apply(GuestSpec *spec, const json_t *changes, GError **error);
-/* Only sets the values, and passes over those that have no place. */
+/* Only sets the values, skipping those for which the spec has no field or device. */
 void guest_fields_overlay(GuestSpec *spec, const json_t *fields);
 /* Checks the form of addresses, SSH keys and names. WIRE_ERROR_PARAMS names the field. */
 gboolean guest_fields_check(const json_t *fields, GError **error);
 
-/* A definition keeps the fields that it has no place for as one line of JSON. */
+/* A definition stores the fields that its native format lacks as one line of JSON. */
 typedef gboolean (*GuestFieldFilter)(const char *name);
 /* text may be NULL. */
 void guest_fields_unpack(GuestSpec *spec, const char *text, GuestFieldFilter is_kept);
-/* The new text, with the keys of the old one that this version does not know; NULL: it would
- * say nothing. The caller frees it. */
+/* Returns the new text, preserving keys of the old one that this version does not know; NULL if
+ * it would be empty. The caller frees it. */
 char *guest_fields_pack(const GuestSpec *spec, const char *text, GuestFieldFilter is_kept);
 
 typedef enum { GUEST_IPV4, GUEST_IPV6, GUEST_IP_FAMILIES } GuestIpFamily;

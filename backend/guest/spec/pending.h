@@ -1,8 +1,8 @@
-/* spec/pending - what a running guest gets at its next start, and taking that back. Pure.
+/* spec/pending - lists and reverts the changes that a running guest gets at its next start.
+ * Pure.
  *
  * An item is a field by its flat name (fields.h), or a whole disk, NIC or device that only one
- * of the two specs has: "memory", "sda.cache", "sdb", "net1", "hostpci0".
- */
+ * of the two specs has: "memory", "sda.cache", "sdb", "net1", "hostpci0". */
 #pragma once
 
 #include "backend/guest/spec/spec.h"
@@ -11,8 +11,8 @@
  * set. Secrets are hidden. */
 json_t *guest_pending(const GuestSpec *running, const GuestSpec *saved);
 
-/* Makes the items (none: all) in spec as they are in running, which must outlive it. The name
- * of a disk, NIC or device stands for all of its fields. WIRE_ERROR_NOT_FOUND for one that is
- * not pending. */
+/* Reverts the items (empty: all) in spec to their values in running, which must outlive spec.
+ * The name of a disk, NIC or device selects all its fields. WIRE_ERROR_NOT_FOUND for an item
+ * that is not pending. */
 gboolean guest_pending_revert(GuestSpec *spec, const GuestSpec *running, WireStrings items,
                               GError **error);

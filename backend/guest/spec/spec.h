@@ -24,8 +24,8 @@
 
 #define GUEST_NICS_MAX  32
 #define GUEST_DISKS_MAX 256
-/* What clients read in the place of a password's hash, and those who are no admins in the place
- * of user data, `args` and `lxc`. Sent back, it changes nothing. */
+/* Placeholder that clients see instead of a password hash, and that non-administrators see
+ * instead of user data, `args` and `lxc`. Sending it back changes nothing. */
 #define GUEST_PASSWORD_HIDDEN "**********"
 /* The key of those lines of the field `lxc` that are variables for the container's init. */
 #define GUEST_ENV_KEY "lxc.environment.runtime"
@@ -51,7 +51,7 @@ typedef struct GuestDiskSpec {
     bool own;           /* the guest's data or seed: snapshots, clones and backups have it */
     bool optional;      /* the guest starts without it too */
     gint64 boot_order;  /* 0: none */
-    struct GuestDiskSpec *backing; /* the image below, if the definition names it */
+    struct GuestDiskSpec *backing; /* the backing image, if the definition names it */
     const char *archive; /* for GuestDriver.create: the path of the template for this root */
 } GuestDiskSpec;
 
@@ -65,12 +65,12 @@ typedef struct GuestNicSpec {
     gint64 boot_order;
 } GuestNicSpec;
 
-/* Something of the node that the guest uses: a PCI or USB device, a directory that a VM shares,
- * a container's device file. See passthrough.h. */
+/* A host resource that the guest uses: a PCI or USB device, a directory shared with a VM, or a
+ * container's device file. See passthrough.h. */
 typedef struct GuestDeviceSpec {
     struct GuestDeviceSpec *next;
     GUEST_SPEC_MEMBERS(SPEC_DEVICE_FIELDS);
-    bool located; /* a definition has had its source already; not in the JSON form */
+    bool located; /* its source was already in a definition; not in the JSON form */
 } GuestDeviceSpec;
 
 typedef struct GuestSpec {
@@ -95,8 +95,8 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(GuestSpec, guest_spec_free)
 #define GUEST_UNSET(object, member)                                                            \
     ((object)->member = 0, (void)((object)->given.member = false))
 
-/* These live as long as the spec: a copy of the text (NULL stays NULL), a block from g_malloc()
- * that is taken over, and a JSON value that is taken over. */
+/* Tie a value to the spec's lifetime: a copy of text (NULL stays NULL), a g_malloc() block, or
+ * a JSON value. The last two take ownership. */
 const char *guest_spec_keep(GuestSpec *spec, const char *text);
 void *guest_spec_take(GuestSpec *spec, void *block);
 json_t *guest_spec_take_json(GuestSpec *spec, json_t *value);
@@ -117,18 +117,18 @@ GuestDeviceSpec *guest_spec_device(const GuestSpec *spec, const char *name);
 GuestDiskSpec *guest_spec_seed(const GuestSpec *spec);
 GuestNicSpec *guest_spec_nic(const GuestSpec *spec, gint64 index);
 GuestNicSpec *guest_spec_nic_by_mac(const GuestSpec *spec, const char *mac);
-/* 1 of "net1"; -1: that is no NIC's name. */
+/* Returns the index in a NIC name, e.g. 1 for "net1"; -1 if it is not a NIC name. */
 int guest_nic_index(const char *name);
-/* The NIC of old that a NIC of spec continues: the one with its MAC address, or else the one
- * with its index, unless that has moved elsewhere in spec. */
+/* Returns the NIC of old that corresponds to a NIC of spec: the one with the same MAC address,
+ * or else the one with the same index, unless that one has another index in spec. */
 GuestNicSpec *guest_spec_nic_before(const GuestSpec *old, const GuestSpec *spec,
                                     const GuestNicSpec *nic);
 
-/* "hostpci" of "pci": how the names of such devices begin. */
+/* Returns the name prefix for devices of a kind, e.g. "hostpci" for "pci". */
 const char *guest_device_stem(const char *kind);
 /* Gives each device without a name the first free one. */
 void guest_spec_name_devices(GuestSpec *spec);
-/* Of its huge pages, in bytes; 0: it has none. */
+/* Returns the guest's huge page size in bytes, or 0 if it uses none. */
 gint64 guest_spec_page_size(const GuestSpec *spec);
 
 /* Sets address (a copy), source and volume. NULL empties a drive. */
@@ -141,7 +141,7 @@ void guest_spec_set_address(GuestSpec *spec, GuestDiskSpec *disk,
 typedef struct {
     const WireParameter *rows;
     const WireMember *fields; /* in the order of the rows */
-    const char *const *fixed; /* names of those that are only read, ended by NULL */
+    const char *const *fixed; /* names of the read-only fields, NULL-terminated */
 } GuestSpecPart;
 
 extern const GuestSpecPart guest_spec_part_guest, guest_spec_part_disk, guest_spec_part_nic,
@@ -165,12 +165,14 @@ gboolean guest_field_applies(const GuestSpecPart *part, const WireMember *field,
 /* A new value; NULL: it is not set. object is the spec, or one of its disks, NICs or devices.
  */
 json_t *guest_field_get(const WireMember *field, const void *object);
-/* Takes the value over. NULL, or one of another type, unsets the field and gives FALSE. */
+/* Sets a field, taking ownership of value. NULL or a value of the wrong type unsets the field
+ * and returns FALSE. */
 gboolean guest_field_set(GuestSpec *spec, const WireMember *field, void *object, json_t *value);
-/* Whether a writer has to write it. Unsetting what was 0, false or empty is no difference. */
+/* Returns whether the field has changed and must be written. Unsetting a value that was 0,
+ * false or empty is not a change. */
 gboolean guest_field_differs(const WireMember *field, const void *old, const void *object);
 
-/* Whether any of its fields does. One of the two may be NULL. */
+/* Returns whether any field of the device has changed. One of the two may be NULL. */
 gboolean guest_device_differs(const GuestDeviceSpec *old, const GuestDeviceSpec *device);
 
 /* ---- the JSON form: the fields that are set, and the lists disks, nics and devices ---- */

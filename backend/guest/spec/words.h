@@ -1,4 +1,5 @@
-/* spec/words - the texts of a spec that stand for lists. Pure; they may come from anywhere. */
+/* spec/words - parses and formats spec strings that hold lists. Pure; the input is
+ * untrusted. */
 #pragma once
 
 #include <glib.h>
@@ -6,7 +7,7 @@
 /* A command line as Proxmox VE splits `args`: at blanks, except inside of '' or "" and after a
  * backslash. Nothing is expanded, and # begins no comment. NULL: a quote is not closed. */
 GStrv guest_words_split(const char *text);
-/* A new text that is split into these words again. */
+/* Returns a new string that guest_words_split() splits into this argv. */
 char *guest_words_join(char *const *words);
 
 #define GUEST_VLAN_MAX 4094
@@ -18,6 +19,6 @@ typedef struct {
 /* "10,20-30", with commas, semicolons or white space between. NULL is the empty set. FALSE: it
  * is no such list. */
 gboolean guest_vlans_parse(const char *text, GuestVlans *vlans);
-/* The list as a spec has it: sorted, with ranges and commas. A new text; NULL for an empty one,
- * and for what is none. */
+/* Returns a new string with the list in canonical form: sorted, with ranges and commas. Returns
+ * NULL if the list is empty or invalid. */
 char *guest_vlans_tidy(const char *text);

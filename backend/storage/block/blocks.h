@@ -14,7 +14,7 @@ typedef struct {
     StorageAddress address;
     const char *snapshot;
     gboolean blank; /* only its size counts: it is sent as zeros */
-    /* What that is for its storage, which may know where its data is; volume may be NULL. */
+    /* The source's volume (may be NULL), whose storage may know its allocated extents. */
     const StorageHandle *volume;
     const char *state; /* a snapshot, or NULL */
 } StorageBlocksSource;

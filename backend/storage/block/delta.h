@@ -1,16 +1,15 @@
-/* block/delta - what a copy of a disk lacks, as a section that storage_blocks_receive()
- * takes.
+/* block/delta - sends the blocks that a copy of a disk lacks, as a section for
+ * storage_blocks_receive().
  *
- * What is lacking is known from a dirty bitmap of QEMU's, or from a comparison: the side that
- * has the copy sends a digest of each STORAGE_DELTA_CHUNK first. All functions block.
- */
+ * The changed blocks come from a QEMU dirty bitmap, or from a comparison, for which the side
+ * with the copy first sends a digest of each STORAGE_DELTA_CHUNK. All functions block. */
 #pragma once
 
 #include "backend/storage/stream.h"
 
 #define STORAGE_DELTA_CHUNK (1u << 20)
 
-/* A disk that an NBD server shows, and that does not change meanwhile. */
+/* A disk exported by an NBD server. It must not change during the transfer. */
 typedef struct {
     const char *socket, *name;
     const char *bitmap;        /* only what this one marks is sent; or NULL */
@@ -20,9 +19,8 @@ typedef struct {
 
 gboolean storage_delta_send(const StorageDelta *delta, StorageStream *stream, GError **error);
 
-/* The digests of a disk that nobody writes to, as a section; it is ended after a failure too.
- */
+/* Sends the digests of an idle disk as a section, which is terminated even after a failure. */
 gboolean storage_digests_send(const StorageAddress *disk, StorageStream *stream,
                               GError **error);
-/* Those for a disk of that size. WIRE_ERROR_UNREACHABLE when the section has too few. */
+/* Receives the digests for a disk of this size. WIRE_ERROR_UNREACHABLE if there are too few. */
 GByteArray *storage_digests_receive(guint64 size, StorageStream *stream, GError **error);

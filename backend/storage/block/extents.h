@@ -1,12 +1,11 @@
-/* block/extents - where a disk has data, and a copy of only that.
+/* block/extents - a disk's allocated extents, and copying only those.
  *
- * QEMU finds the holes of a file quickly. It sees none in a block device, and for each stretch
- * of a Ceph image it reads the whole object map anew. So these kinds say it once, by their
- * driver's extents(), and a copy takes the time of its data.
+ * QEMU finds the holes of a file quickly, but sees none in a block device, and rereads a Ceph
+ * image's whole object map for each range. So these kinds report their extents once, through
+ * the driver's extents(), and the copy time depends only on the amount of data.
  *
- * A list is a GArray of StorageExtent, in order and apart. What it leaves out reads as zeros;
- * what it has may be zeros too.
- */
+ * A list is a GArray of sorted, non-overlapping StorageExtent. Ranges outside it read as zeros;
+ * ranges in it may be zeros too. */
 #pragma once
 
 #include "backend/storage/driver.h"
@@ -16,17 +15,17 @@ typedef struct {
 } StorageExtent;
 
 GArray *storage_extents_new(void);
-/* Makes a list of extents that were appended in any order, and may overlap. */
+/* Normalizes extents that were appended in any order and may overlap. */
 void storage_extents_sort(GArray *extents);
 guint64 storage_extents_bytes(const GArray *extents);
 /* The first byte from offset on that is in an extent; G_MAXUINT64: there is none. */
 guint64 storage_extents_next(const GArray *extents, guint64 offset);
 
-/* Of a volume, at a snapshot or NULL. NULL: its kind does not tell, or could not now. Blocks.
- */
+/* Returns the extents of a volume, or of its snapshot unless that is NULL. Returns NULL if the
+ * kind does not report them, or failed to. Blocks. */
 GArray *storage_extents_read(const StorageHandle *volume, const char *snapshot);
 
-/* Copies them into a volume that reads as zeros, is as large, and has no stale_block. The copy
- * is on the disk afterwards. Blocks. */
+/* Copies the extents into a zeroed volume of the same size without a stale_block, and flushes
+ * it. Blocks. */
 gboolean storage_extents_copy(const StorageAddress *from, const GArray *extents,
                               const StorageHandle *to, const Job *job, GError **error);

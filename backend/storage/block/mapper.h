@@ -8,10 +8,10 @@
 #include <glib.h>
 #include <sys/types.h>
 
-/* The arguments of a device that is one target of that type, such as "thin". NULL: it is not.
- * Free with g_strfreev(). */
+/* Returns the table arguments of a device that is a single target of this type, such as "thin";
+ * otherwise NULL. Free with g_strfreev(). */
 GStrv mapper_table(dev_t device, const char *type);
-/* The device that a table calls "253:2"; 0: the word is none. */
+/* Parses a table's device number, such as "253:2". Returns 0 if it is invalid. */
 dev_t mapper_device(const char *word);
 
 /* Replaces the inactive thin device `id` of a pool by a snapshot of origin, an active device of

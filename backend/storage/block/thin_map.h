@@ -6,5 +6,6 @@
 /* The extents of an active device that nobody writes to, in any order. NULL: they are not
  * known, as while another program holds the pool's one snapshot of its metadata. Blocks. */
 GArray *thin_map_read(const char *device);
-/* Of what thin_dump prints for one device; NULL unless it is whole and understood. */
+/* Parses thin_dump's output for one device. Returns NULL if it is incomplete or
+ * unrecognized. */
 GArray *thin_map_parse(const char *dump);

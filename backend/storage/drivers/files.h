@@ -1,10 +1,9 @@
-/* drivers/files - what kinds of storages have in common that keep volumes as files and
- * directories below one directory: dir, btrfs, nfs.
+/* drivers/files - helpers for the storage kinds that keep volumes as files and directories
+ * below one directory: dir, btrfs, nfs.
  *
- * A volume's name is its path below that directory. It is made under a name that begins with a
- * dot, which no listing shows, and renamed when it is whole; what a killed process left there
- * goes when the volume is made once more.
- */
+ * A volume's name is its path below that directory. It is created under a name that begins with
+ * a dot, hidden from listings, and renamed when complete. Leftovers of a killed process are
+ * removed when the volume is created again. */
 #pragma once
 
 #include "backend/storage/driver.h"
@@ -19,20 +18,20 @@ int storage_files_open(const StoragePlace *place, GError **error);
 
 /* Whether all nodes that have the storage reach the same one. */
 gboolean storage_place_is_shared(const StorageDriver *driver, const StoragePlace *place);
-/* A storage of a catalog that answers and keeps images as files: the oldest that is shared or
- * not, as asked, or else the oldest. NULL: there is none. Blocks. */
+/* Chooses a responsive file-based image storage from the catalog: the oldest that matches
+ * `shared`, or else the oldest. Returns NULL if there is none. Blocks. */
 const StorageDriver *storage_files_choose(const json_t *catalog, gboolean shared,
                                           StoragePlace *place);
 
-/* As the driver's functions. */
+/* Implementations of the driver functions of the same names. */
 gboolean storage_files_marker(const StoragePlace *place, const char *fresh, char **marker,
                               GError **error);
 char *storage_files_volume_at(const StoragePlace *place, const char *where);
 char *storage_files_where(const StoragePlace *place, const char *volume, StorageFormat format);
-/* Offers the places where disks are mounted with that file system (NULL: any) as `path`. */
+/* Offers the mount points of disks with this file system (NULL: any) as values for `path`. */
 void storage_files_offer(const char *filesystem, json_t *offers);
 
-/* A volume comes from people and from documents: FALSE unless it stays below the directory. */
+/* Validates an untrusted volume name: returns FALSE if it escapes the storage's directory. */
 gboolean storage_files_check(const StoragePlace *place, const char *volume, GError **error);
 gboolean storage_files_check_name(const StoragePlace *place, const VolumeSpec *spec,
                                   GError **error);
@@ -41,13 +40,12 @@ char *storage_files_temporary(const char *path);
 
 gboolean storage_files_has_room(const StoragePlace *place, const VolumeSpec *spec,
                                 GError **error);
-/* The folder that such a volume stands in, open to QEMU, or to the users of containers alone.
- */
+/* Creates the volume's parent directory, accessible to QEMU, or only to container users. */
 gboolean storage_files_make_parent(const char *path, const VolumeSpec *spec, GError **error);
-/* Lets QEMU through the VM's folder that the file lies in. Proxmox VE makes such folders for
- * root alone, as does a script with a strict umask. */
+/* Makes the VM folder that contains the file traversable by QEMU. Proxmox VE creates such
+ * folders as root-only, as does a script with a strict umask. */
 void storage_files_open_folder(const char *path);
-/* Puts what is whole into its place, which must be free; it survives a loss of power there. */
+/* Durably renames a completed temporary to path, which must not exist. */
 gboolean storage_files_put(const char *temporary, const char *path, GError **error);
 
 /* Syncs the folder of a path that has just got its name; 0 or an errno. */
@@ -61,7 +59,7 @@ void storage_files_list_trees(const StoragePlace *place, const char *folder,
 
 /* ---- the kind dir ---- */
 
-/* What a kind uses as it is whose storages are directories once they are mounted. */
+/* Reused unchanged by kinds whose storages are plain directories once mounted. */
 extern const StorageAbility storage_dir_abilities[STORAGE_FORMATS];
 gboolean storage_dir_measure(const StoragePlace *place, StorageRoom *room, GError **error);
 gboolean storage_dir_list(const StoragePlace *place, StorageListing *listing, GError **error);

@@ -27,7 +27,7 @@ typedef struct {
     guint64 size;     /* bytes */
 } Lun;
 
-/* These ask no SAN. They return arrays of LunSession and of Lun. */
+/* These do not contact the SAN. They return arrays of LunSession and of Lun. */
 GPtrArray *lun_sessions(const char *target);
 GPtrArray *lun_list(const char *target);
 Lun *lun_find(const GPtrArray *luns, const char *name); /* borrowed, or NULL */
@@ -42,7 +42,7 @@ gboolean lun_entry_is_remote(const char *entry);
 void lun_scan(const LunSession *session);
 void lun_refresh(const Lun *lun);
 
-/* Makes the storage's links those to these LUNs. NULL removes its directory. */
+/* Sets the storage's symlinks to exactly these LUNs. NULL removes its directory. */
 void lun_link_all(const char *storage, const char *target, const GPtrArray *luns);
 gboolean lun_is_path(const char *path); /* accepts NULL */
 /* Makes sure that the link leads to the LUN of its name. Blocks. */
@@ -51,5 +51,5 @@ gboolean lun_check_link(const char *path, GError **error);
 gboolean lun_is_claimed(const char *path);
 /* The link of STORAGE:LUN, which the caller frees; NULL: that is no such name. */
 char *lun_path_of_volume(const char *volume);
-/* All that have a link, as STORAGE:LUN: a new array. */
+/* Returns a new array of all LUNs that have a link, as STORAGE:LUN. */
 json_t *lun_linked_volumes(void);

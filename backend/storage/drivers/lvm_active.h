@@ -22,7 +22,7 @@
 
 /* Records that the storage works on this node, with its group's UUID; NULL: it does not. */
 void lvm_active_register(const StoragePlace *place, const char *uuid);
-/* Whether that was recorded last, with the storage as shared as it is now. */
+/* Returns whether the storage was last recorded as working, with its current shared setting. */
 gboolean lvm_active_works(const StoragePlace *place);
 /* The driver's marker(): the UUID that was recorded last. */
 gboolean lvm_active_marker(const StoragePlace *place, const char *fresh, char **marker,

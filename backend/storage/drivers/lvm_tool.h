@@ -1,7 +1,7 @@
-/* drivers/lvm_tool - LVM's programs, for the kinds lvm and lvmthin.
+/* drivers/lvm_tool - runs LVM commands for the kinds lvm and lvmthin.
  *
- * The place's parameter `group` is the volume group. Everything that takes a GError blocks.
- */
+ * The storage's parameter `group` is the volume group. Everything that takes a GError
+ * blocks. */
 #pragma once
 
 #include "backend/storage/tool.h"
@@ -12,17 +12,17 @@ gboolean lvm_run(const StoragePlace *place, const char *const *argv, char **outp
 #define LVM_RUN(place, output, error, ...)                                                     \
     lvm_run(place, (const char *const[]){__VA_ARGS__, NULL}, output, error)
 
-/* LVM suspends a volume while it changes it, and one that is killed then leaves the guest's
- * disk hanging. So a change runs to its end even when its caller is killed; or, unless seconds
- * is 0, for that long at most. */
+/* Runs a command that changes metadata. LVM suspends a volume while changing it, and killing
+ * LVM then would hang the guest's disk. So the command runs to completion even if its caller is
+ * killed, for at most `seconds` unless that is 0. */
 gboolean lvm_change(const StoragePlace *place, guint seconds, const char *const *argv,
                     GError **error);
 #define LVM_CHANGE(place, error, ...)                                                          \
     lvm_change(place, 0, (const char *const[]){__VA_ARGS__, NULL}, error)
-/* For a change without LVM's programs: it lasts until all copies of this descriptor are closed.
- * -1: see errno. */
+/* Marks a change made without LVM commands as in progress until all copies of the returned
+ * descriptor are closed. Returns -1 and sets errno on failure. */
 int lvm_begin_change(void);
-/* Until all changes on this node have ended, also those of killed processes. */
+/* Waits until all changes on this node have finished, including those of killed processes. */
 void lvm_await_changes(void);
 
 /* What program ("lvs", "vgs", "pvs") reports about a group, volume or device (NULL: all): an
@@ -39,7 +39,7 @@ const char *lvm_group(const StoragePlace *place);
 char *lvm_full_name(const StoragePlace *place, const char *volume);
 char *lvm_device(const StoragePlace *place, const char *volume);
 
-/* As the driver's functions. */
+/* Implementations of the driver functions of the same names. */
 char *lvm_volume_at(const StoragePlace *place, const char *where);
 char *lvm_where(const StoragePlace *place, const char *volume, StorageFormat format);
 char *lvm_name(const VolumeSpec *spec);

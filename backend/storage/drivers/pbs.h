@@ -7,5 +7,6 @@
 
 extern const StorageDriver storage_driver_pbs;
 
-/* With the token's secret, for which it reads the node's key: see storage_secret(). */
+/* Creates a client with the token's secret, decrypted with the node's key: see
+ * storage_secret(). */
 PbsClient *storage_pbs_client(const StoragePlace *place, GError **error);

@@ -1,17 +1,17 @@
-/* drivers/remote - what the kinds have in common that have a server: nfs, cifs, iscsi.
+/* drivers/remote - helpers for the server-based kinds: nfs, cifs, iscsi.
  *
- * Whoever touches the mount of a dead server waits for it, on NFS without end. So the server's
- * port is asked first, with a time limit, and whether something is mounted is read from the
- * kernel's list. A storage is mounted at storage_files_path().
- */
+ * Any access to the mount of a dead server blocks, on NFS forever. So the server's port is
+ * probed first, with a timeout, and the mount state is read from the kernel's mount table. A
+ * storage is mounted at storage_files_path(). */
 #pragma once
 
 #include "backend/storage/driver.h"
 
 #include <gio/gio.h>
 
-/* server may have a port of its own. service: "NFS server", for the error, which is
- * WIRE_ERROR_UNAVAILABLE. *address (may be NULL) is where it answered, and the caller's. */
+/* Probes the server, whose name may include its own port. service ("NFS server") is used in the
+ * error, WIRE_ERROR_UNAVAILABLE. *address (may be NULL) is set to the address that answered;
+ * the caller owns it. */
 gboolean remote_answers(const StoragePlace *place, const char *server, guint16 port,
                         const char *service, GInetSocketAddress **address, GError **error);
 
@@ -25,7 +25,7 @@ gboolean remote_mount(const StoragePlace *place, const char *source,
 /* The driver's deactivate(). */
 gboolean remote_unmount(const StoragePlace *place, GError **error);
 
-/* For measure(), when activate() has failed; takes failure and returns FALSE. A storage that is
- * mounted and whose server is gone fails with a timeout: it then counts as silent, and work on
- * other storages keeps away from it. */
+/* For measure(), after activate() has failed. Takes ownership of failure and returns FALSE. A
+ * mounted storage whose server is gone fails with a timeout; it then counts as unresponsive,
+ * and operations on other storages avoid it. */
 gboolean remote_fail_measure(const StoragePlace *place, GError *failure, GError **error);

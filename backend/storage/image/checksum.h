@@ -1,18 +1,17 @@
-/* image/checksum - a file's SHA-256 or SHA-512 sum, from what publishers and people write.
+/* image/checksum - parses a file's SHA-256 or SHA-512 sum from user input or a checksum list.
  * Pure.
  *
- * Both functions return it in lower case, to be g_freed.
- */
+ * Both functions return the sum in lower case; free it with g_free(). */
 #pragma once
 
 #include <glib.h>
 
-/* From one that is given by itself, as HEX or sha256:HEX. WIRE_ERROR_PARAMS. */
+/* Parses a single sum, HEX or sha256:HEX. WIRE_ERROR_PARAMS. */
 char *storage_checksum_parse(const char *text, GError **error);
 
-/* From a list in UTF-8, Latin-1 or UTF-16, whose lines are as GNU's, BSD's or OpenSSL's tools
- * write them, or have the name and the sum among other words, or one after the other. A list
- * that names no file is about any. path: where the file is, such as its URL; of names with
- * directories, the one that fits it best counts. WIRE_ERROR_NOT_FOUND, which says so if there
- * are only other kinds of sums. */
+/* Finds a file's sum in a list encoded in UTF-8, Latin-1 or UTF-16. Accepts the GNU, BSD and
+ * OpenSSL formats, and lines with the name and the sum among other words or one after the
+ * other. A list without file names matches any file. path is the file's location, such as its
+ * URL; among names with directories, the best match wins. WIRE_ERROR_NOT_FOUND, which says so
+ * if the list has only other kinds of sums. */
 char *storage_checksum_find(const char *list, gsize size, const char *path, GError **error);

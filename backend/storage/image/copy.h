@@ -1,17 +1,16 @@
-/* image/copy - disks from one address to another, by qemu-img, whatever lies between; and
- * trees of files.
+/* image/copy - copies disks between any two addresses with qemu-img, and copies directory
+ * trees.
  *
- * place is the storage that an image is written to, whose limit holds.
+ * The StoragePlace argument is the destination storage, whose bandwidth limit applies.
  *
- * Functions that make a file leave a part of it behind when they fail: the caller removes it. A
- * copy that is made is on the disk, so that what it was made from may be deleted.
- */
+ * Functions that create a file leave a partial one behind on failure; the caller removes it. A
+ * successful copy has been flushed to disk, so its source may be deleted. */
 #pragma once
 
 #include "backend/storage/driver.h"
 
-/* What qemu-img calls an address: a path, or rbd:pool/image:id=admin:conf=... Caller frees.
- * It holds the device for qemu-img (device.h), and so may block. */
+/* Returns the address in qemu-img's syntax: a path, or rbd:pool/image:id=admin:conf=... The
+ * caller frees it. Holds the device for qemu-img (device.h), and so may block. */
 char *storage_address_name(const StorageAddress *address);
 
 typedef enum {
@@ -20,17 +19,17 @@ typedef enum {
     STORAGE_COPY_SPARSE,    /* the same, but it reads as zeros: holes stay unallocated */
 } StorageCopyTarget;
 
-/* The whole disk at from (at a snapshot inside of a qcow2 image, or NULL) into to. Between raw
- * files of one file system nothing is copied where that can share blocks. */
+/* Copies the whole disk `from` (at an internal qcow2 snapshot, or NULL) to `to`. Raw files on
+ * one file system share their blocks instead, where that is supported. */
 gboolean storage_copy_image(const StoragePlace *place, const StorageAddress *from,
                             const char *snapshot, const StorageAddress *to,
                             StorageCopyTarget kind, const Job *job, GError **error);
-/* What was written at that path is on the disk; of a directory, all of its file system. 0, or
- * an errno. */
+/* Flushes the file at path or, for a directory, its whole file system. Returns 0 or an
+ * errno. */
 int storage_copy_settle(const char *path);
 /* The size that a guest sees. */
 gboolean storage_image_size(const StorageAddress *image, guint64 *size, GError **error);
-/* About what a copy without its holes takes. A block device shows no holes. */
+/* Estimates the size of a sparse copy. Holes in a block device are not detected. */
 gboolean storage_image_data(const StorageAddress *image, guint64 *bytes, GError **error);
 gboolean storage_image_resize(const StorageAddress *image, guint64 size, GError **error);
 

@@ -1,9 +1,7 @@
-/* image/download - files from the web into a storage: whole and as their publisher made them,
- * or not at all.
+/* image/download - downloads a file into a storage, either complete and intact or not at all.
  *
- * What has come so far stands beside the file under a hidden name (drivers/files.h). A download
- * that was cut goes on there when it is asked for again. curl does the work.
- */
+ * Partial data is kept next to the file under a hidden name (drivers/files.h), so that an
+ * interrupted download resumes when it is requested again. Uses curl. */
 #pragma once
 
 #include "backend/storage/driver.h"
@@ -18,26 +16,25 @@ typedef struct {
     gboolean reuse;    /* a file that is there and has the sum counts as downloaded */
 } StorageDownload;
 
-/* Makes the file at path, which must not be there. The limit of the storage that the path is in
- * holds. */
+/* Downloads to path, which must not exist. The bandwidth limit of its storage applies. */
 gboolean storage_download(const StoragePlace *place, const StorageDownload *download,
                           const char *path, const Job *job, GError **error);
 
 /* FALSE and WIRE_ERROR_STATE, for a file that a download would overwrite. */
 gboolean storage_download_refuse(const char *path, GError **error);
 
-/* Opens and locks a part, which is made if need be; -1 on an error. Two that write to one file
- * would spoil it, so the second waits. The first renames or removes the part before it closes
+/* Opens and locks a partial file, creating it if needed. Returns -1 on error. A second writer
+ * would corrupt the file, so it waits; the first renames or removes the file before closing
  * it. */
 int storage_part_take(const char *part, const Job *job, GError **error);
-/* A lock counts only on the file that still has that name. */
+/* Returns whether the open file is still the one at path; only then is its lock valid. */
 gboolean storage_part_is_at(int file, const char *path);
 
 /* Refuses and removes a part that is a web page. name: for the message. */
 gboolean storage_part_check(const char *part, const char *name, GError **error);
 
-/* The file's sum of the same kind as `like`, whose length tells it, else SHA-256; NULL when it
- * can't be read, or the job is cancelled. */
+/* Returns the file's checksum, with the algorithm implied by the length of `like`, else
+ * SHA-256. Returns NULL if the file cannot be read or the job is cancelled. */
 char *storage_file_sum(const char *path, const char *like, const Job *job, GError **error);
 
 /* What the server says of the file at url, without sending it: a new object with name and,

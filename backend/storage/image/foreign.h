@@ -1,13 +1,14 @@
-/* image/foreign - qemu-img on an image file from outside, in any format that it reads.
+/* image/foreign - runs qemu-img on an untrusted image file, in any format that it reads.
  *
- * format is what storage_image_judge() has found, and it must have passed the file: qemu-img
- * opens the other files that a header names. Messages call the file "it". Both block.
- */
+ * The file must have passed storage_image_judge(), which also gives the format, because
+ * qemu-img opens any other files that a header names. Messages call the file "it". Both
+ * functions block. */
 #pragma once
 
 #include "backend/base/job.h"
 
-/* Proves that it is whole and needs no other file. *size: the bytes that a guest sees. */
+/* Verifies that the image is complete and self-contained. Sets *size to its virtual size in
+ * bytes. */
 gboolean storage_foreign_check(const char *path, const char *format, guint64 *size,
                                GError **error);
 /* Overwrites the file `to` with a thin qcow2 image. */

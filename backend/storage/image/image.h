@@ -1,15 +1,14 @@
-/* image/image - what a disk image says of itself in its first bytes.
+/* image/image - identifies a disk image from its header.
  *
- * Pure, and made for bytes that a guest may have written: nothing is believed beyond
- * its stated limits. Formats: qcow2 docs/interop/qcow2.txt, qed docs/interop/qed_spec.txt
- * and the headers of block/vmdk.c, vdi.c, vpc.c and vhdx.c in QEMU; LUKS on-disk format;
- * ECMA-119 for ISO images; the UEFI specification for partition tables.
- */
+ * Pure, and safe for bytes that a guest may have written: every value is checked against its
+ * limits. Formats: qcow2 docs/interop/qcow2.txt, qed docs/interop/qed_spec.txt and the headers
+ * of block/vmdk.c, vdi.c, vpc.c and vhdx.c in QEMU; LUKS on-disk format; ECMA-119 for ISO
+ * images; the UEFI specification for partition tables. */
 #pragma once
 
 #include <glib.h>
 
-/* How much of a file storage_image_probe() wants: an ISO image says so at 32 KiB. */
+/* Bytes that storage_image_probe() needs: an ISO image's signature is at 32 KiB. */
 #define STORAGE_IMAGE_HEAD  33280
 #define STORAGE_BACKING_MAX 1023 /* bytes of a backing file's name, as in QEMU */
 #define STORAGE_FORMAT_MAX  15   /* bytes of a format's name */
@@ -23,8 +22,8 @@ typedef struct {
     gboolean damaged;       /* the header contradicts itself, or is marked corrupt */
     gboolean encrypted;
     gboolean packed;    /* the format is a compressor's name */
-    gboolean dependent; /* it needs another file, also when that one's name is not at hand */
-    gboolean data_file; /* its own data is in another file, whatever it stands on */
+    gboolean dependent; /* needs another file, even if its name is unknown */
+    gboolean data_file; /* uses an external data file, apart from any backing file */
 } StorageImage;
 
 /* head is the file's first bytes, at most STORAGE_IMAGE_HEAD of them; fewer only where
@@ -33,9 +32,8 @@ void storage_image_probe(const guint8 *head, size_t length, StorageImage *image)
 
 /* ---- images from outside ---- */
 
-#define STORAGE_IMAGE_TAIL 512 /* a VHD ends with a footer */
-#define STORAGE_IMAGE_DEPENDENT                                                                \
-    "it stands on another file; make it whole with 'qemu-img convert'"
+#define STORAGE_IMAGE_TAIL      512 /* a VHD ends with a footer */
+#define STORAGE_IMAGE_DEPENDENT "it depends on another file; flatten it with 'qemu-img convert'"
 
 typedef struct {
     const guint8 *head; /* as for storage_image_probe() */
@@ -44,10 +42,10 @@ typedef struct {
     guint64 size;
 } StorageImageFile;
 
-/* Probes a file that a disk is to be made from. NULL when it is raw, qcow2, vmdk, vhdx, vpc or
- * vdi, needs no other file and is not seen to be cut short; else a static text that says what
- * it is, and what to do. */
+/* Probes a file that is to become a disk. Returns NULL if it is raw, qcow2, vmdk, vhdx, vpc or
+ * vdi, self-contained and not visibly truncated; otherwise a static message with the problem
+ * and the remedy. */
 const char *storage_image_judge(const StorageImageFile *file, StorageImage *image);
 
-/* The same kind of text for what a server sends in place of a file; else NULL. */
+/* Returns such a message if the data is a web page instead of the file; otherwise NULL. */
 const char *storage_image_web_page(const guint8 *head, size_t length);

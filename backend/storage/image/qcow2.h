@@ -8,15 +8,16 @@
 /* Of char *, oldest first. A file that is not there has none. */
 GPtrArray *qcow2_snapshots(const char *path, GError **error);
 gboolean qcow2_snapshot(const char *path, const char *snapshot, GError **error);
-/* One that is not there is no error. */
+/* Deletes a snapshot; a missing one is not an error. */
 gboolean qcow2_snapshot_delete(const char *path, const char *snapshot, GError **error);
 /* The image loses its dirty bitmaps, which would be wrong afterwards. */
 gboolean qcow2_roll_back(const char *path, const char *snapshot, GError **error);
-/* Corrects the reference counts that a process has left which died while it changed them. */
+/* Repairs the reference counts after a process died while updating them. */
 gboolean qcow2_repair(const char *path, const Job *job, GError **error);
 
 /* Makes an empty overlay above a disk, which it does not open. Only root can read it. */
 gboolean qcow2_overlay(const char *path, const StorageAddress *below, guint64 size,
                        GError **error);
-/* Writes an overlay into the disk below it. It keeps its content, so this may be repeated. */
+/* Commits an overlay into its backing disk. The overlay keeps its content, so this is
+ * idempotent. */
 gboolean qcow2_merge(const char *path, GError **error);

@@ -11,12 +11,12 @@ typedef struct {
     char *socket; /* in it */
 } ImageServer;
 
-/* Shows the image until image_server_stop(). Read-only, a VM may
- * start meanwhile and use the image. */
+/* Exports the image until image_server_stop(). If the export is read-only, a VM may start and
+ * use the image meanwhile. */
 gboolean image_server_start(ImageServer *server, const StorageAddress *image,
                             const char *format, gboolean read_only, GError **error);
 /* The same, read-only, at a snapshot inside of a qcow2 image; NULL: as the image is now. */
 gboolean image_server_start_snapshot(ImageServer *server, const StorageAddress *image,
                                      const char *snapshot, GError **error);
-/* Ends it. FALSE when what was written may not be on the disk. */
+/* Stops the server. Returns FALSE if written data may not have been flushed. */
 gboolean image_server_stop(ImageServer *server, GError **error);

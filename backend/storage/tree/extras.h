@@ -25,9 +25,9 @@ gboolean tree_extras_have(const json_t *extras, const char *key);
 /* Whether tree_extras_apply() would fail where no flag can be set. */
 gboolean tree_extras_need_flags(const json_t *extras);
 
-/* Makes what must exist before the files do. What is there already stays. */
+/* Creates the entries that must exist before the files are copied. Existing ones are kept. */
 gboolean tree_extras_prepare(const char *top, const json_t *extras, GError **error);
-/* Last: files may be immutable afterwards. */
+/* Applies the extras. Call it last, since files may be immutable afterwards. */
 gboolean tree_extras_apply(const char *top, const json_t *extras, const Job *job,
                            GError **error);
 

@@ -3,5 +3,6 @@
 
 #include <glib.h>
 
-/* WIRE_ERROR_UNAVAILABLE when it is missing or has known holes. Blocks. */
+/* Fails with WIRE_ERROR_UNAVAILABLE if rsync is missing or has known vulnerabilities.
+ * Blocks. */
 gboolean storage_rsync_check(GError **error);

@@ -1,15 +1,15 @@
-/* tree/snapshot - snapshots that are copies of a directory and lie beside it, as the
- * kinds dir and btrfs keep them.
+/* tree/snapshot - snapshots stored as sibling copies of a directory, for the kinds dir and
+ * btrfs.
  *
- * A rollback copies the snapshot to a stage beside the directory, and the two change places in
- * one step, so there is always a whole tree. `staged` is the identity of that copy: by it a
- * repeated call knows whether they have changed places already. All functions block.
- */
+ * A rollback copies the snapshot to a staging directory next to the live one and swaps the two
+ * atomically, so there is always a complete tree. `staged` identifies that copy, so a repeated
+ * call can tell whether the swap has already happened. All functions block. */
 #pragma once
 
 #include "backend/base/job.h"
 
-/* What follows the directory's name and the separator in the names beside it; of char *. */
+/* Returns the snapshot names (char *): the suffixes of siblings named path + separator +
+ * suffix. */
 GPtrArray *tree_snapshots(const char *path, char separator);
 
 /* Whether a rollback can put another directory in its place. */

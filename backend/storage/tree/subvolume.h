@@ -10,7 +10,7 @@
 gboolean subvolume_is_here(int directory); /* a directory on btrfs */
 gboolean subvolume_path_is_on_btrfs(const char *path);
 gboolean subvolume_is_top(int directory); /* which may be opened with O_PATH */
-/* What tells it from the others of its file system, for good; 0: it is no subvolume. */
+/* Returns the subvolume's permanent ID within its file system; 0 if it is not a subvolume. */
 guint64 subvolume_id(int directory);
 
 int subvolume_make(int folder, const char *name);
@@ -18,7 +18,7 @@ int subvolume_make(int folder, const char *name);
 int subvolume_copy(int folder, const char *name, int from, gboolean read_only);
 /* ENOTEMPTY when there are subvolumes in it: tree_remove() removes those too. */
 int subvolume_destroy(int folder, const char *name);
-/* What it may take of the file system. ENOTCONN: its quotas are off. ENOTDIR: it is a plain
+/* Sets the subvolume's size limit. ENOTCONN: quotas are off. ENOTDIR: it is a plain
  * directory. */
 int subvolume_limit(int subvolume, guint64 bytes);
 guint64 subvolume_get_limit(int subvolume); /* 0: none, or it is no subvolume */

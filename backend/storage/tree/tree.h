@@ -13,7 +13,7 @@ typedef struct {
     int parent;       /* its directory, open */
     const char *name; /* in parent */
     const char *path; /* from the top of the tree, which is "." itself: "./srv/db" */
-    int file;         /* itself, opened with O_PATH; -1 when it is left */
+    int file;         /* the entry, opened with O_PATH; -1 in `leave` */
     guint depth;      /* the top has 0 */
     unsigned mode;
     gboolean subvolume; /* the top of one */
@@ -28,8 +28,8 @@ typedef gboolean (*TreeVisit)(const TreeEntry *entry, gpointer user, GError **er
 gboolean tree_walk(const char *top, TreeVisit enter, TreeVisit leave, gpointer user,
                    GError **error);
 
-/* Opens a regular file or a directory for reading; -1 and errno for these, else -1 and ENOTTY.
- */
+/* Opens a regular file or directory for reading. Returns -1 and sets errno on failure, ENOTTY
+ * for any other file type. */
 int tree_entry_open(const TreeEntry *entry);
 
 /* Removes a file or a whole tree, with its subvolumes and immutable files. One that is not

@@ -1,9 +1,8 @@
-/* methods/table - what the files of methods/ write their rows with. For them only.
+/* methods/table - macros for the method tables, private to methods/.
  *
- * One file a noun, one row a method (backend/wire/method.h). Checking, authorisation, audit,
- * the command line, completion, the form in the console and gantry-protocol(7) come from the
- * row; what serves it stands in agent/NOUN/.
- */
+ * One file per noun, one row per method (backend/wire/method.h). Validation, authorisation,
+ * audit, the command line, completion, the console form and gantry-protocol(7) are derived from
+ * the row; the handler is in agent/NOUN/. */
 #pragma once
 
 #include "backend/wire/method.h"
@@ -19,10 +18,10 @@ enum { SECONDS_MAX = 86400 };
 #define GUEST             ROW("guest", WIRE_TYPE_GUEST, true, .help = "vm/100, 100 or the guest's name")
 #define TASK              ROW("task", WIRE_TYPE_TASK, true, .help = "the task's identifier")
 
-/* What all schedules have, those of backups too; see agent/schedule/schedules.h. */
+/* Parameters common to all schedules, including backups; see agent/schedule/schedules.h. */
 #define SCHEDULE_NAME                                                                          \
     ROW("name", WIRE_TYPE_STRING, true, 1, 64, .label = "Name", .help = "the schedule's name")
-/* Of one that is there: a form that knows it does not ask. */
+/* The name of an existing schedule; a form that already has it does not prompt for it. */
 #define SCHEDULE_KNOWN ROW("name", WIRE_TYPE_STRING, true, 1, 64, .help = "the schedule's name")
 #define SCHEDULE_WHEN(needed)                                                                  \
     ROW("when", WIRE_TYPE_STRING, (needed), 1, 256, .label = "When",                           \

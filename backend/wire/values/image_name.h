@@ -1,8 +1,8 @@
-/* values/image_name - what the name of a file says it is, and what it is called in a storage.
+/* values/image_name - derives an image's kind, and its name in a storage, from its file name.
  * Pure.
  *
- * Endings count in any case. A disk or a tar archive may have a second one for its compressor.
- */
+ * Extensions are case-insensitive. A disk or tar archive may have a second one for its
+ * compression. */
 #pragma once
 
 #include <glib.h>
@@ -13,12 +13,12 @@
 
 typedef enum { IMAGE_UNKNOWN, IMAGE_DISK, IMAGE_CD, IMAGE_TEMPLATE } ImageKind;
 
-/* *stem (may be NULL) is the length of the name without its ending. */
+/* Returns the kind. *stem (may be NULL) is set to the name's length without the extension. */
 ImageKind image_name_kind(const char *name, size_t *stem);
 
-/* "my_disc_1.iso" of "my disc (1).ISO": letters, digits, '.', '-' and '_', and the ending in
- * lower case. A name without a known ending gets that of `file`, unless that is NULL. Caller
- * frees. */
+/* Sanitizes a name, e.g. "my disc (1).ISO" to "my_disc_1.iso": only letters, digits, '.', '-'
+ * and '_', with a lower-case extension. A name without a known extension gets that of `file`,
+ * unless that is NULL. The caller frees it. */
 char *image_name_clean(const char *name, const char *file);
 
 /* The path of a URL, without its query and with %2B as '+'. Caller frees. */

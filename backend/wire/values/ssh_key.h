@@ -1,8 +1,7 @@
-/* values/ssh_key - a public key of SSH, as files have it and as people compare it. Pure.
+/* values/ssh_key - parses an SSH public key and computes its fingerprint. Pure.
  *
- * A line of authorized_keys (options may stand before the key) or of id_ed25519.pub. The key
- * itself says its type once more, so that half of a line is not taken for one.
- */
+ * The input is a line of authorized_keys (options may precede the key) or of id_ed25519.pub.
+ * The key blob repeats the type, which prevents a partial line from being accepted as a key. */
 #pragma once
 
 #include <glib.h>
@@ -10,9 +9,9 @@
 typedef struct {
     char *type;    /* "ED25519", as ssh names it */
     char *print;   /* "SHA256:...", as ssh-keygen -l shows it */
-    char *comment; /* "anna@laptop", harmless for terminals; "" when it has none */
+    char *comment; /* "anna@laptop", sanitized for terminals; "" if there is none */
 } SshKey;
 
-/* FALSE for a line without a key, such as a remark. */
+/* Returns FALSE for a line without a key, such as a comment. */
 gboolean ssh_key_parse(const char *line, SshKey *out);
 void ssh_key_clear(SshKey *key);

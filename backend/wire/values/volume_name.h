@@ -1,39 +1,39 @@
-/* values/volume_name - whose a volume is by its name, and which volume a name means. Pure.
+/* values/volume_name - derives a volume's owner from its name, and resolves aliases. Pure.
  *
- * In a directory a VM's disk lies in one of two places:
+ * In a directory storage a VM's disk has one of two locations:
  *
- *   images/vm-101-disk-0.qcow2       made by Gantry's own commands
- *   images/101/vm-101-disk-0.qcow2   in the VM's folder, as in Proxmox VE: made by qm or the
- *                                    API, or written there by a script, under any name
+ *   images/vm-101-disk-0.qcow2       created by Gantry's own commands
+ *   images/101/vm-101-disk-0.qcow2   in the VM's folder, as in Proxmox VE: created by qm or
+ *                                    the API, or written there by a script, under any name
  *
- * A volume may be given with its storage, STORAGE:NAME, unless a function says otherwise.
- */
+ * A volume may be given with its storage, STORAGE:NAME, unless a function says otherwise. */
 #pragma once
 
 #include "backend/wire/vocabulary.h"
 
 #include <glib.h>
 
-/* The number of the VM in whose folder the volume, or the file at that path, lies; 0: none, or
- * it is NULL. */
+/* Returns the number of the VM whose folder contains the volume or path; 0 if there is none or
+ * volume is NULL. */
 int volume_name_folder(const char *volume);
 
-/* The number of the guest that owns it; 0: none, or it is NULL. A VM owns the disks in its
- * folder, but no CD, archive or foreign image there; any other volume belongs to the guest that
- * it is named after. kind may be NULL. */
+/* Returns the number of the owning guest; 0 if there is none or volume is NULL. A VM owns the
+ * disks in its folder, but not CDs, archives or foreign images there; any other volume belongs
+ * to the guest that it is named after. kind may be NULL. */
 int volume_name_owner(const char *volume, GuestKind *kind);
 
-/* Whether `given` is that volume, or one of the other names that scripts have for it: in the
- * other of the two places, without folder and ending as on LVM, or with base- and subvol- for
- * vm- and ct-. Both have a storage, or neither. */
+/* Returns whether `given` is the volume or an alias that scripts use for it: the other of the
+ * two locations, no folder and extension as on LVM, or base- and subvol- for vm- and ct-.
+ * Either both names include a storage or neither does. */
 gboolean volume_name_means(const char *given, const char *volume);
 
-/* The one of names (of char *, without a storage) that `given` means, borrowed; `given` itself
- * when there is none. With `exact`, a volume of that very name goes before the others.
- * WIRE_ERROR_AMBIGUOUS when several are left. */
+/* Returns the item of names (of char *, without a storage) that `given` refers to, borrowed, or
+ * `given` itself if none matches. With `exact`, an exact match takes precedence. Fails with
+ * WIRE_ERROR_AMBIGUOUS if several match. */
 const char *volume_name_choose(const char *given, const GPtrArray *names, gboolean exact,
                                GError **error);
 
-/* What follows the news that a storage does not exist: which ones do (of char *), and for those
- * that Proxmox VE's installer makes, the command that adds it. The caller frees it. */
+/* Returns the hint to append to an unknown-storage error: the existing storages (of char *)
+ * and, for a storage that the Proxmox VE installer creates, the command that adds it. The
+ * caller frees it. */
 char *volume_name_advise_storage(const char *storage, const GPtrArray *existing);

@@ -1,16 +1,15 @@
-/* backup/frozen - the disks of a running VM as they were at one moment, while it writes on.
+/* backup/frozen - a point-in-time view of a running VM's disks.
  *
- * QEMU's filter copy-before-write is put above each disk: before the VM changes a part of it,
- * the old content goes to a scratch file of this node. So the VM never waits for whoever reads,
- * and when the scratch file is full it is the reading that fails. An NBD server in QEMU shows
- * the frozen state, on a Unix socket that only root can reach.
+ * QEMU's copy-before-write filter is inserted above each disk: before the VM overwrites a
+ * block, the old data is copied to a local scratch file. So the VM never waits for the reader,
+ * and if the scratch file fills up, it is the reader that fails. An NBD server in QEMU exports
+ * the frozen state on a Unix socket that only root can reach.
  *
- * From then on QEMU also keeps a list, in its memory, of what the VM changes (a dirty bitmap of
- * the name `bitmap`), so that the next time only that is read. The list is gone with the QEMU
- * process, and so can't be wrong.
+ * From then on QEMU also tracks the VM's writes in an in-memory dirty bitmap named `bitmap`, so
+ * that the next backup reads only changed blocks. The bitmap disappears with the QEMU process,
+ * so it cannot be stale.
  *
- * Whatever dies on the way, the note leads back: kvm_frozen_recover().
- */
+ * After any crash, kvm_frozen_recover() cleans up from the journal. */
 #pragma once
 
 #include "backend/guest/backup/backup.h"
@@ -21,22 +20,22 @@ typedef struct {
     char *device; /* QEMU's path of the drive */
     char *node;   /* of the disk's own image */
     guint64 size;
-    gboolean changes; /* the list of what changed since is there and can be trusted */
+    gboolean changes; /* the previous dirty bitmap exists and is valid */
     int scratch;      /* -1: none */
 } KvmFrozenDisk;
 
 typedef struct {
     KvmDomain *domain;
-    const GuestBackup *backup; /* whom it is for */
-    const char *bitmap;        /* the new list's name */
-    const char *before; /* the name of the list that the last backup began; may be NULL */
-    GPtrArray *disks;   /* of KvmFrozenDisk */
-    char *place;        /* the socket's directory */
+    const GuestBackup *backup; /* the backup being made */
+    const char *bitmap;        /* name of the new dirty bitmap */
+    const char *before;        /* name of the previous backup's dirty bitmap; may be NULL */
+    GPtrArray *disks;          /* of KvmFrozenDisk */
+    char *place;               /* the socket's directory */
     char *socket;
-    gboolean held;   /* the VM stands still, or it is not known whether it goes on */
+    gboolean held;   /* the VM is paused, or may still be */
     guint64 reserve; /* bytes of the scratch files' disk that must stay free */
-    /* A VM with one disk is not paused. The old list then ends a moment after the new one has
-     * begun, and all of the disk can be read. */
+    /* Do not pause a VM with one disk. The old bitmap then stops just after the new one starts,
+     * and the whole disk is readable. */
     gboolean seamless;
 } KvmFrozen;
 
@@ -52,24 +51,25 @@ typedef enum {
  */
 KvmFreeze kvm_agent_freeze(KvmDomain *domain, guint seconds, const Job *job);
 gboolean kvm_agent_thaw(KvmDomain *domain);
-/* Thaws them if an agent runs in the guest. FALSE when one does, or may, and has not answered.
- */
+/* Thaws the file systems if a guest agent is running. Returns FALSE if one is or may be running
+ * and has not answered. */
 gboolean kvm_agent_ensure_thawed(KvmDomain *domain);
 
-/* What can be frozen: writable disks. Fills disks; changes nothing. WIRE_ERROR_UNAVAILABLE
- * where this QEMU would not survive it. */
+/* Fills frozen->disks with the writable disks, without changing the VM. Fails with
+ * WIRE_ERROR_UNAVAILABLE if freezing would crash this QEMU. */
 gboolean kvm_frozen_look(KvmFrozen *frozen, GError **error);
-/* Freezes them. The caller may set changes of a disk to FALSE before. */
+/* Freezes the disks. The caller may first set a disk's `changes` to FALSE. */
 gboolean kvm_frozen_begin(KvmFrozen *frozen, GError **error);
 /* The `reserve` for scratch files in that directory. */
 guint64 kvm_frozen_reserve(const char *scratch);
 /* Whether the scratch files still have room. */
 gboolean kvm_frozen_goes_on(const KvmFrozen *frozen, GError **error);
-/* Ends it, also one that has failed to begin; the VM goes on. good: the new list counts from
- * now on; else the old one goes on with all that has changed. May be called again. FALSE when
- * libvirt could not be reached for it: then kvm_frozen_recover() has to follow. */
+/* Removes the frozen view, even after a failed begin; the VM continues. With `good` the new
+ * bitmap takes over; otherwise the old one continues and includes all changes. Idempotent.
+ * Returns FALSE if libvirt was unreachable; kvm_frozen_recover() must then follow. */
 gboolean kvm_frozen_end(KvmFrozen *frozen, gboolean good, GError **error);
 void kvm_frozen_clear(KvmFrozen *frozen);
 
-/* After a crash: as a bad end, from the note, which is an object with "frozen" in it. */
+/* Cleans up after a crash, like kvm_frozen_end() without `good`. The journal is an object that
+ * contains "frozen". */
 void kvm_frozen_recover(KvmDomain *domain, const json_t *note, const Job *job);

@@ -3,11 +3,11 @@
 
 #include "backend/guest/kvm/kvm.h"
 
-/* Of all that is ours in QEMU: nodes, exports, descriptors. */
+/* Prefix of Gantry's objects in QEMU: nodes, exports, descriptors. */
 #define KVM_NODE_PREFIX "gantry-"
 
-/* Starts it on a new Unix socket, which QEMU gets as a descriptor: its directory can be closed
- * to all but root. The caller removes the socket. */
+/* Starts the server on a new Unix socket. QEMU receives it as a descriptor, so its directory
+ * can be root-only. The caller removes the socket. */
 gboolean kvm_nbd_start(KvmDomain *domain, const char *path, GError **error);
-/* Ends it with its exports, unless those are somebody else's. There need not be one. */
+/* Stops the server and its exports, unless they are not Gantry's. No server need be running. */
 void kvm_nbd_stop(KvmDomain *domain);

@@ -1,20 +1,19 @@
-/* migration/move - moving a domain to another node's libvirt.
+/* migration/move - migrating a domain to another node's libvirt.
  *
- * The steps, in their order, are put together by agent/migration; here is what needs libvirt:
+ * agent/migration runs the steps in order; these are the ones that need libvirt:
  *
- *   source   kvm_move_offer()     what there is, and what stands in the way at the source
- *   target   kvm_move_check()     what stands in the way there, but for its disks
+ *   source   kvm_move_offer()     describes the domain and finds obstacles at the source
+ *   target   kvm_move_check()     finds obstacles at the target, except for disks
  *   source   kvm_move_live()      libvirt's migration, over Unix sockets
- *   target   kvm_move_define()    for a domain that does not run
+ *   target   kvm_move_define()    for an inactive domain
  *   both     kvm_move_state(), kvm_move_resume(), kvm_move_remove()
  *
- * Never twice. A live migration ends with the domain paused at the target: libvirt calls
- * it moved before it ever ran there, and also when its last step, which ends and undefines the
- * domain at the source, has failed. Only once the source has seen it gone does
- * it say "commit", at which the target lets it run. So a target that never heard
- * it holds a domain that did not run, and a source whose domain is still there may always let
- * it go on; libvirt alone would let both run when the connection breaks in its last step.
- */
+ * The domain must never run on both nodes. A live migration ends with it paused at the target:
+ * libvirt reports success before it has run there, even if the last step, destroying and
+ * undefining it at the source, failed. The source sends "commit" only after seeing the domain
+ * gone, and the target then resumes it. So without "commit" the target's domain has never run,
+ * and a source that still has the domain may always resume it. libvirt alone would run both if
+ * the connection broke in the last step. */
 #pragma once
 
 #include "backend/guest/kvm/kvm.h"
@@ -25,27 +24,28 @@
 /* Bytes of a VM's name that fit into the path of a migration's socket. */
 #define KVM_MOVE_NAME_MAX 43
 
-/* Reads the domain. What stands in the way here is put into verdict. NULL: it can't be read. */
+/* Describes the domain and adds local obstacles to verdict. Returns NULL if it cannot be
+ * read. */
 MigrationOffer *kvm_move_offer(KvmConnection *connection, KvmDomain *domain,
                                const MigrationOptions *options, MigrationVerdict *verdict,
                                GError **error);
-/* Checks it against this node, into verdict. */
+/* Checks the offer against this node and adds obstacles to verdict. */
 gboolean kvm_move_check(KvmConnection *connection, const MigrationOffer *offer,
                         MigrationVerdict *verdict, GError **error);
 
-/* Versions as libvirt counts them, 0: not known. A domain that runs is taken by the same QEMU
- * and libvirt or newer ones; patch levels do not count. Pure. */
+/* Checks versions, in libvirt's encoding (0: unknown). A running domain needs the same or a
+ * newer QEMU and libvirt; patch levels are ignored. Pure. */
 void kvm_move_check_versions(const MigrationOffer *offer, guint64 libvirt, guint64 qemu,
                              MigrationVerdict *verdict);
 /* Whether the text of domain capabilities offers a value of an <enum> in <os>, such as
  * firmware efi. Pure. */
 gboolean kvm_move_capable(const char *capabilities, const char *name, const char *value);
 
-/* The definition with the disks where the verdict says, also in the record of its snapshots.
- * Caller frees. */
+/* Returns the definition with the verdict's disk locations, also in its snapshot record. The
+ * caller frees it. */
 char *kvm_move_xml(const char *xml, const MigrationOffer *offer,
                    const MigrationVerdict *verdict, GError **error);
-/* Who QEMU's processes are, by libvirt's word. */
+/* Gets the user and group of QEMU processes, as libvirt reports them. */
 gboolean kvm_move_owner(KvmConnection *connection, uid_t *uid, gid_t *gid, GError **error);
 
 typedef struct {
@@ -58,25 +58,25 @@ typedef struct {
     const Job *job;
 } KvmLiveMove;
 
-/* Blocks until it has moved and is paused at the target. On failure nothing is known about
- * where it is: see kvm_move_state(). */
+/* Blocks until the domain has migrated and is paused at the target. After a failure its
+ * location is unknown: see kvm_move_state(). */
 gboolean kvm_move_live(const KvmLiveMove *move, MigrationStatistics *statistics,
                        GError **error);
 
-/* Persistently; it must not be there yet. */
+/* Defines the domain persistently; it must not exist yet. */
 gboolean kvm_move_define(KvmConnection *connection, const char *xml, gboolean autostart,
                          GError **error);
 
-/* FALSE when libvirt does not say. */
+/* Returns FALSE if libvirt cannot report the state. */
 gboolean kvm_move_state(KvmConnection *connection, const char *native, GuestPresence *state,
                         GError **error);
-/* Asks libvirt to give up the job that it does on it. */
+/* Asks libvirt to abort the domain's current job. */
 void kvm_move_abort(KvmConnection *connection, const char *native);
-/* Before a domain is resumed. The libvirt of the node that a migration has left, or has failed
- * to reach, gives the disk files back to root unless it knows their file system as shared; and
- * QEMU opens them anew when it goes on. So they are given to its user again. If that fails, the
- * resume says so. */
+/* Restores QEMU's ownership of the disk files; call before resuming a domain. libvirt on the
+ * node that a migration left, or failed to reach, chowns them to root unless it recognizes the
+ * file system as shared, and QEMU reopens them on resume. A failure here is reported by the
+ * resume. */
 void kvm_move_reclaim_disks(KvmDomain *domain);
 gboolean kvm_move_resume(KvmConnection *connection, const char *native, GError **error);
-/* Ends it if it is active, and removes its definition; its disks stay. */
+/* Destroys the domain if it is active, and undefines it. Its disks are kept. */
 gboolean kvm_move_remove(KvmConnection *connection, const char *native, GError **error);

@@ -38,11 +38,10 @@
 #include <jansson.h>
 #include <libvirt/libvirt.h>
 
-/* NIC addresses by MAC in lower case: {"52:54:..": {"addresses": [...], "from": S}}.
- * DHCP leases and the host's ARP table are read at once; the guest agent is asked
- * in a thread of its own and waited for so long (microseconds), since it answers
- * when it likes. That thread gives up by itself after a few seconds, by setting
- * the domain's agent timeout for as long as it asks. */
+/* Returns NIC addresses by lower-case MAC: {"52:54:..": {"addresses": [...], "from": S}}. DHCP
+ * leases and the host's ARP table are read directly. The guest agent may be slow, so it is
+ * queried in a separate thread and waited for up to the given time (microseconds). That thread
+ * gives up after a few seconds, by setting the domain's agent timeout during the query. */
 json_t *kvm_addresses_read(virDomainPtr domain, gboolean agent, gint64 patience);
 
 /* Appends the domain's snapshots to a new list. */

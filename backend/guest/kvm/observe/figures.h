@@ -1,13 +1,12 @@
-/* observe/figures - what libvirt's bulk statistics say, as rates.
+/* observe/figures - converts libvirt's bulk statistics to rates.
  *
- * Pure but for memory: the parameters of one domain and the time of their reading
- * go in, GuestFigures come out. A rate is the difference to the last known value
- * over the monotonic time between the two; it is NAN at the first value, where
- * the counter is missing, and where it went back (a restart, a disk taken away).
+ * Pure, apart from allocation: takes one domain's parameters and their sample time, and
+ * produces GuestFigures. A rate is the change since the last known value over the monotonic
+ * time between them. It is NAN for the first sample, a missing counter, or a counter that
+ * decreased (a restart, a detached disk).
  *
- * A turn is begin, add for each domain, end. Domains that a turn did not add are
- * forgotten.
- */
+ * A sampling round is begin, add for each domain, end. Domains not added in a round are
+ * forgotten. */
 #pragma once
 
 #include "backend/guest/driver.h"
@@ -19,9 +18,9 @@
 #define KVM_FIGURES_STATS                                                                      \
     (VIR_DOMAIN_STATS_CPU_TOTAL | VIR_DOMAIN_STATS_BALLOON | VIR_DOMAIN_STATS_VCPU |           \
      VIR_DOMAIN_STATS_INTERFACE | VIR_DOMAIN_STATS_BLOCK)
-/* Those that may be left out of a turn: what is known of virtual processors then stays,
- * and their next rate is the average since. They are up to half of all, and libvirt reads
- * files for each. */
+/* Statistics that a round may skip: the vCPU values are then retained, and the next rate is the
+ * average since they were read. They make up to half of all values, and libvirt reads files for
+ * each. */
 #define KVM_FIGURES_SLOW VIR_DOMAIN_STATS_VCPU
 
 /* A counter as it was last seen. */
@@ -30,14 +29,14 @@ typedef struct {
     gint64 when; /* microseconds of monotonic time; 0: never */
 } KvmCounter;
 
-/* Units a second since the last value; NAN as above. */
+/* Returns units per second since the last value; NAN as above. */
 double kvm_counter_rate(KvmCounter *counter, guint64 value, gint64 now);
 
-/* Figures of one turn, for GuestEvents.figures. */
+/* The metrics of one round, for GuestEvents.figures. */
 typedef struct {
     GuestFigures *figures;
     size_t count;
-    double *vcpu; /* what the figures' vcpu point into */
+    double *vcpu; /* storage for each item's vcpu array */
 } KvmBatch;
 
 void kvm_batch_free(KvmBatch *batch);
@@ -48,8 +47,8 @@ KvmFigures *kvm_figures_new(void);
 void kvm_figures_free(KvmFigures *figures);
 
 void kvm_figures_begin(KvmFigures *figures, gint64 now);
-/* TRUE when processors or memory differ from the turn before: there is no event
- * for such a change, so the domain is worth a look. */
+/* Returns TRUE if vCPUs or memory changed since the previous round. There is no event for that,
+ * so the domain should be read again. */
 gboolean kvm_figures_add(KvmFigures *figures, const unsigned char *uuid,
                          const virTypedParameter *parameters, int count);
 KvmBatch *kvm_figures_end(KvmFigures *figures);

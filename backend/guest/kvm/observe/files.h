@@ -1,9 +1,8 @@
-/* observe/files - hears of what libvirt's QEMU driver changes in its files.
+/* observe/files - watches the files of libvirt's QEMU driver for changes.
  *
- * libvirt has no event for autostart, for a saved image that is removed, for a saved
- * definition that is edited beside the live one (virsh ... --config), and for some
- * changes of the live one (the medium of a drive). Each of them changes a file by
- * which the driver remembers it:
+ * libvirt has no event for autostart, for removing a managed save image, for editing the
+ * persistent definition of a running domain (virsh ... --config), or for some live changes (a
+ * drive's medium). Each of these changes one of the driver's files:
  *
  *                qemu:///system                    qemu:///session
  *   NAME.xml     /etc/libvirt/qemu                 $XDG_CONFIG_HOME/libvirt/qemu
@@ -11,10 +10,9 @@
  *   NAME.save    /var/lib/libvirt/qemu/save        $XDG_CONFIG_HOME/libvirt/qemu/save
  *   NAME.xml     /run/libvirt/qemu (live)          $XDG_RUNTIME_DIR/libvirt/qemu/run
  *
- * These directories are watched by inotify; nothing in them is opened, since the
- * driver is to be asked. It writes them with the domain locked, so whoever asks
- * after the file changed is told what came of it.
- */
+ * These directories are watched with inotify. The files are never opened; libvirt is queried
+ * instead. It writes them with the domain locked, so a query made after the change sees its
+ * result. */
 #pragma once
 
 #include <glib.h>
@@ -26,13 +24,13 @@ typedef struct KvmFiles KvmFiles;
  * thread of events.h; must not block. */
 typedef void (*KvmFileChanged)(const char *name, gpointer user);
 
-/* uri: of the connection (virConnectGetURI). NULL, with user released, when its
- * daemon is on another machine or its directories can't be watched: then nothing
- * is heard. release is called for user when nothing more is. */
+/* Starts watching. uri is the connection's (virConnectGetURI). Returns NULL, after releasing
+ * user, if the daemon is remote or its directories cannot be watched. release(user) is called
+ * after the last callback. */
 KvmFiles *kvm_files_watch(const char *uri, KvmFileChanged changed, gpointer user,
                           GDestroyNotify release);
 void kvm_files_unwatch(KvmFiles *files); /* NULL is allowed */
 
-/* Which definitions there are outlives a loss of power from now on: the driver does not wait
- * for the disk. */
+/* Syncs the set of definitions to disk so that it survives a power failure; libvirt does
+ * not. */
 void kvm_files_sync(const char *uri);

@@ -1,10 +1,9 @@
-/* observe/finder - keeps looking for the addresses of the domains that run.
+/* observe/finder - polls for the IP addresses of running domains.
  *
- * There is no event for an address, and asking may take seconds (a guest agent
- * that hangs), so a thread of its own asks: at once, then with growing pauses
- * until there is one, then every few minutes. A domain that is paused gets no new
- * one and is asked about once. The thread sleeps while no domain runs.
- */
+ * There is no event for addresses, and a query may take seconds (a hung guest agent), so a
+ * dedicated thread polls: at once, then with backoff until an address is found, then every few
+ * minutes. A paused domain cannot get a new address and is queried once. The thread sleeps
+ * while no domain runs. */
 #pragma once
 
 #include <glib.h>
@@ -12,15 +11,15 @@
 
 typedef struct KvmFinder KvmFinder;
 
-/* Called in the finder's thread, with addresses without prefix length, sorted, of
- * no loopback or link-local kind; takes them. */
+/* Called in the finder's thread with sorted addresses, without prefix length and excluding
+ * loopback and link-local ones. Takes ownership of addresses. */
 typedef void (*KvmFound)(const char *native, GStrv addresses, gpointer user);
 
-/* release is called for user when nothing more will be found. */
+/* release(user) is called after the last callback. */
 KvmFinder *kvm_finder_new(KvmFound found, gpointer user, GDestroyNotify release);
 
-/* Looks at once; running: and then again and again; agent: a guest agent is
- * connected. Keeps a reference to the connection until the domain is forgotten. */
+/* Queries the domain now, and repeatedly if `running`. agent: a guest agent is connected. Holds
+ * a reference to the connection until the domain is forgotten. */
 void kvm_finder_look(KvmFinder *finder, virConnectPtr connection, const char *native,
                      gboolean running, gboolean agent);
 void kvm_finder_forget(KvmFinder *finder, const char *native); /* NULL: all */

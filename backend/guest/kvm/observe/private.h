@@ -1,38 +1,35 @@
-/* observe/private - finding domains and noticing what happens to them.
+/* observe/private - discovers domains and tracks their changes.
  *
  * libvirt can keep a domain locked for a long time, for example while a hook runs. Every call
  * that touches that domain then blocks, including those that list all domains, and libvirtd
  * serves only five calls per connection at once. So the work is split among threads:
- *   reader   (reader.c) owns the main connection, and sleeps on its inbox. It queues
- *            a query whenever an event names a domain, and never waits for one. What has no
- *            event (autostart, a changed saved definition) is told by libvirt's files; where
- *            they can't be watched it lists again after a quiet minute. What it knows of
- *            domains, and what it reports of them, is in known.c.
+ *   reader   (reader.c) owns the main connection and sleeps on its inbox. It queues a query
+ *            whenever an event names a domain, and never waits for one. Changes without an
+ *            event (autostart, the persistent definition) are detected from libvirt's files;
+ *            if these cannot be watched, it lists again after an idle minute. Its cache of
+ *            domains, and the reporting of changes, are in known.c.
  *   queries  (queries.c) each read one domain, or the list of domains.
- *   figures  (sampler.c) asks for the statistics of all domains once a second.
- *            Those of virtual processors, which only who looks at a guest sees, it leaves out
- *            of four turns of five while nobody does.
- *   finder   (finder.h) asks for addresses.
+ *   sampler  (sampler.c) fetches the statistics of all domains once a second. vCPU
+ *            statistics are shown only to a user viewing a guest, so without one they are
+ *            skipped in four rounds out of five.
+ *   finder   (finder.h) polls for addresses.
  *   libvirt  (events.h) runs its event loop; callbacks (subscribe.h) only write to
  *            the inbox.
- * What they find goes to the main context as sources (guest/report.h), in the order it was
- * found.
+ * Results are delivered to the main context as sources (guest/report.h), in the order found.
  *
- * Silence is noticed by a timer in the main context (observe.c) that is set to a while
- * after the last answer, so it hardly ever fires while answers come. It first pings the daemon
- * on a new connection. If that is answered, the statistics are only waiting for one guest:
- * another figures thread takes over, which skips a guest whose QEMU has a request pending, and
- * the old one ends when it is answered. If not, the driver is reported as stale. A domain
- * whose query is pending while the daemon answers other calls is reported as busy.
+ * A watchdog timer in the main context (observe.c) detects an unresponsive daemon. Each reply
+ * postpones it, so it rarely fires while replies arrive. It first pings the daemon on a new
+ * connection. If the ping succeeds, the statistics are only blocked on one guest: a new sampler
+ * thread takes over and skips guests whose QEMU has a request pending, and the old thread exits
+ * when its call returns. Otherwise the driver is reported as stale. A domain whose query is
+ * pending while the daemon answers other calls is reported as busy.
  *
- * The connection is dropped only when it breaks. A daemon that was stopped and goes on
- * delivers the events of the time between; one that was killed is connected to again with
- * growing pauses, and everything is listed and compared with what was known.
+ * The connection is dropped only when it breaks. A daemon that was suspended delivers the
+ * missed events when it continues. If it was killed, the observer reconnects with backoff,
+ * lists all domains and compares them with its cache.
  *
- * Each thread, and each callback that may still come, holds a reference to the observer: one
- * that waits for an answer when the observer is stopped is left behind, and ends when that
- * comes.
- */
+ * Each thread and each pending callback holds a reference to the observer. A thread that is
+ * blocked in a call when the observer stops is abandoned, and exits when the call returns. */
 #pragma once
 
 #include "backend/guest/kvm/kvm.h"
@@ -44,7 +41,7 @@
 
 typedef enum {
     KVM_NOTE_DOMAIN,    /* something happened to the domain `native` */
-    KVM_NOTE_LOOK,      /* somebody wants to see it as it is now */
+    KVM_NOTE_LOOK,      /* a refresh of the domain was requested */
     KVM_NOTE_ADDRESSES, /* the finder found its addresses */
     KVM_NOTE_FILE,      /* a file of the domain `name` changed */
     KVM_NOTE_CLOSED,    /* the connection broke */
@@ -54,7 +51,7 @@ typedef enum {
 
 typedef struct KvmQuery KvmQuery;
 
-/* What stands in the reader's inbox. */
+/* A message in the reader's inbox. */
 typedef struct {
     KvmNoteKind kind;
     char native[VIR_UUID_STRING_BUFLEN];
@@ -76,16 +73,16 @@ struct GuestObserver {
     GQueue queued;       /* reader's: KvmQuery that have not started */
     GPtrArray *running;  /* reader's: KvmQuery, borrowed from their threads */
     GHashTable *known;   /* reader's: GuestSummary by native */
-    guint happened;      /* atomic: what libvirt told of domains so far */
+    guint happened;      /* atomic: count of libvirt's domain events so far */
 
-    GMutex lock; /* for what follows */
+    GMutex lock; /* protects the following members */
     GCond wake;  /* stop, a connection, the end of a thread */
     gboolean stop;
     virConnectPtr connection; /* NULL while there is none */
-    guint generation;         /* of the figures thread at work; others end */
+    guint generation;         /* of the current sampler thread; others exit */
     guint threads;            /* that have not ended */
     guint figures_threads;
-    gint64 looked;        /* monotonic: when somebody last looked at a guest; 0: never */
+    gint64 looked;        /* monotonic: when a user last viewed a guest; 0: never */
     gint64 answered;      /* monotonic: last answer, or begin of connecting */
     gint64 answered_real; /* seconds since 1970; 0: never */
     gboolean pinged;
@@ -101,22 +98,22 @@ GuestObserver *kvm_observer_ref(GuestObserver *observer);
 void kvm_observer_unref(gpointer observer);
 gboolean kvm_observer_is_stopped(GuestObserver *observer);
 
-/* The daemon answered. statistics: it was a figures thread that heard it. */
+/* Records a reply from the daemon. statistics: a sampler thread received it. */
 void kvm_observer_note_answer(GuestObserver *observer, gboolean statistics);
-/* With the lock held, so that reports go out in the order of their making. Reports it if it
- * is news; reason may be NULL. */
+/* Sets the health and reports it if it changed; reason may be NULL. Call with the lock held, so
+ * that reports stay in order. */
 void kvm_observer_set_health(GuestObserver *observer, GuestDriverHealth health,
                              const char *reason);
-/* With the lock held: sets the timer so long after the last answer. */
+/* Sets the watchdog to fire `after` the last reply. Call with the lock held. */
 void kvm_observer_arm_watchdog(GuestObserver *observer, gint64 after);
 
-/* Puts a note into the inbox; native may be NULL. */
+/* Posts a message to the inbox; native may be NULL. */
 void kvm_observer_push(GuestObserver *observer, KvmNoteKind kind, const char *native);
 void kvm_note_free(gpointer note);
 
 /* ---- sampler.c ---- */
 
-/* With the lock held: begins a figures thread, in place of the one at work. */
+/* Starts a sampler thread that replaces the current one. Call with the lock held. */
 void kvm_observer_start_figures(GuestObserver *observer);
 
 /* ---- reader.c ---- */
@@ -140,13 +137,13 @@ gboolean kvm_queries_have_listed(const GuestObserver *observer);
 void kvm_queries_cancel(GuestObserver *observer);
 void kvm_query_free(gpointer query); /* in any thread; accepts NULL */
 
-/* ---- known.c: in the reader's thread. Each reports what is new. ---- */
+/* ---- known.c: in the reader's thread. Each function reports changes. ---- */
 
-/* Takes the summary. reconnected: it is the first one on this connection. */
+/* Takes ownership of summary. reconnected: it is the first one on this connection. */
 void kvm_known_update(GuestObserver *observer, virConnectPtr connection, GuestSummary *summary,
                       gboolean reconnected);
 void kvm_known_remove(GuestObserver *observer, const char *native);
 /* since: seconds since 1970; 0: it is not busy. Ignores an unknown domain. */
 void kvm_known_set_busy(GuestObserver *observer, const char *native, gint64 since);
-/* What the finder found; may take the note's addresses. */
+/* Stores the finder's result; may take ownership of the message's addresses. */
 void kvm_known_take_addresses(GuestObserver *observer, KvmNote *note);

@@ -1,5 +1,5 @@
-/* observe/subscribe - all that a connection tells by itself: libvirt's events,
- * the changes of its files (files.h), and that the daemon has gone. */
+/* observe/subscribe - notifications for a connection: libvirt's events, changes to its files
+ * (files.h), and disconnection. */
 #pragma once
 
 #include <glib.h>
@@ -17,11 +17,11 @@ typedef struct {
 
 typedef struct KvmSubscription KvmSubscription;
 
-/* news must outlive it. What the daemon does not offer is left out. release is
- * called for user when nothing more is told. */
+/* The callback table must outlive the subscription. Events that the daemon does not support are
+ * skipped. release(user) is called after the last callback. */
 KvmSubscription *kvm_subscribe(virConnectPtr connection, const KvmNews *news, gpointer user,
                                GDestroyNotify release);
-/* Whether files are heard of; else domains are to be looked at now and then. */
+/* Returns whether file changes are watched; if not, domains must be polled. */
 gboolean kvm_subscription_hears_files(const KvmSubscription *subscription);
-/* Before the connection is closed. */
+/* Call before closing the connection. */
 void kvm_unsubscribe(KvmSubscription *subscription);

@@ -11,15 +11,15 @@
 
 #include "backend/guest/kvm/disk.h"
 
-/* Makes disk->overlay and puts it above the disk, which has that size now. live: the VM's spec.
- */
+/* Creates disk->overlay and puts it on top of the disk, whose current size is `size`. live: the
+ * VM's live spec. */
 gboolean kvm_overlay_add(KvmDomain *domain, const GuestSpec *live, const GuestDisk *disk,
                          guint64 size, GError **error);
-/* Whether that <disk>, which may be NULL, is at the overlay. */
+/* Returns whether the <disk> (may be NULL) has the overlay as its source. */
 gboolean kvm_overlay_is_top(const xmlNode *disk, const char *overlay);
-/* Of a VM that is off: writes the overlay into the disk below it, and defines the VM with that.
- * It edits saved, and may be repeated. */
+/* For a stopped VM: commits the overlay into its backing disk and redefines the VM to use that
+ * disk. Modifies saved. Idempotent. */
 gboolean kvm_overlay_merge(KvmDomain *domain, KvmXml *saved, const char *name,
                            const char *overlay, GError **error);
-/* Deletes the file, which need not be there. WIRE_ERROR_BUSY while the VM has it. */
+/* Deletes the overlay file if it exists. Fails with WIRE_ERROR_BUSY while the VM uses it. */
 gboolean kvm_overlay_remove(KvmDomain *domain, const char *overlay, GError **error);

@@ -10,14 +10,14 @@
 #include "backend/guest/kvm/spec/edit.h"
 #include "backend/guest/spec/spec.h"
 
-/* Gives the spec's CPU type the case that libvirt knows it in, or refuses one that does not
- * exist. The only function here that blocks. */
+/* Normalizes the case of the spec's CPU type to libvirt's, or fails if the type is unknown. The
+ * only function here that blocks. */
 gboolean kvm_cpu_resolve(KvmConnection *connection, GuestSpec *spec, GError **error);
 
 /* Keeps the topology. */
 void kvm_cpu_put(xmlNode *domain, const char *type);
-/* After a change of the domain's type. Only KVM can pass the node's processor through: without
- * it, "host" is all that QEMU can emulate. */
+/* Adjusts the CPU after the domain's type has changed. Only KVM can pass the host CPU through;
+ * without it, "host" means everything that QEMU can emulate. */
 void kvm_cpu_fit(xmlNode *domain);
 /* Borrowed from the XML; NULL when the definition names no model. */
 const char *kvm_cpu_read(const xmlNode *domain);

@@ -12,11 +12,11 @@
 xmlNode *kvm_edit_root(KvmXml *xml);
 /* The element at the path; NULL when there is none. */
 xmlNode *kvm_edit_find(xmlNode *node, const char *path);
-/* Of the elements at the path, the first with that attribute at the path `below` it ("": its
- * own), for values from outside. NULL when there is none. */
+/* Returns the first element at path whose descendant `below` ("": itself) has this attribute
+ * value, or NULL. Use this for untrusted values. */
 xmlNode *kvm_edit_choose(const xmlNode *node, const char *path, const char *below,
                          const char *attribute, const char *value);
-/* As kvm_edit_find(), made with all above it when it is not there. */
+/* Like kvm_edit_find(), but creates the element and its ancestors if they are missing. */
 xmlNode *kvm_edit_element(xmlNode *node, const char *path);
 /* The next element of the same name, or NULL. */
 xmlNode *kvm_edit_next(xmlNode *node);
@@ -26,7 +26,8 @@ xmlNode *kvm_edit_next(xmlNode *node);
     for (xmlNode *item = kvm_edit_find((xmlNode *)(gintptr)(node), path); item;                \
          item = kvm_edit_next(item))
 /* NOLINTEND(bugprone-macro-parentheses) */
-/* A new last child, with attributes as name, value, ..., NULL; a value NULL leaves its out. */
+/* Appends a child with attributes given as name, value, ..., NULL. A NULL value omits that
+ * attribute. */
 xmlNode *kvm_edit_add(xmlNode *node, const char *name, ...) G_GNUC_NULL_TERMINATED;
 void kvm_edit_text(xmlNode *node, const char *path, const char *format, ...)
     G_GNUC_PRINTF(3, 4);

@@ -1,12 +1,11 @@
-/* spec/row - where a field of a spec stands in libvirt's XML. For kvm/spec*.c only.
- */
+/* spec/row - maps spec fields to libvirt's XML. Private to the KVM driver's spec code. */
 #pragma once
 
 #include "backend/guest/kvm/spec/spec.h"
 
 typedef enum {
-    KVM_PLAIN,     /* a text, a number, or a switch in the words yes and no */
-    KVM_PRESENT,   /* a switch: the element is there */
+    KVM_PLAIN,     /* a string, a number, or a boolean spelled as `yes` and `no` */
+    KVM_PRESENT,   /* a boolean: true if the element exists */
     KVM_MEGABYTES, /* libvirt counts KiB */
 } KvmForm;
 
@@ -15,14 +14,14 @@ typedef struct {
     const char *path, *attribute; /* see edit.h; without an attribute, the element's text */
     KvmForm form;
     const char *yes, *no; /* NULL: no attribute */
-    /* For a field of the guest that is more than that. */
+    /* Callbacks for a guest field that needs more than a simple mapping. */
     void (*read)(xmlNode *domain, GuestSpec *spec);
     void (*write)(xmlNode *domain, const GuestSpec *spec);
 } KvmRow;
 
 /* object: the spec, or its disk or NIC that the element stands for. */
 void kvm_rows_read(const KvmRow *rows, xmlNode *element, GuestSpec *spec, void *object);
-/* Those that differ from old and are not only read, in the order of the rows. */
+/* Writes the fields that differ from old and are not read-only, in row order. */
 void kvm_rows_write(const KvmRow *rows, const GuestSpecPart *part, xmlNode *element,
                     const void *old, const void *object);
 
@@ -44,7 +43,7 @@ void kvm_extras_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *sp
 /* devices.c */
 void kvm_devices_read(xmlNode *domain, GuestSpec *spec);
 void kvm_devices_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec);
-/* For q35, which has no IDE: a seed that is there gets another bus, and a name of that bus. */
+/* Moves an existing seed to another bus and renames it to match, because q35 has no IDE. */
 void kvm_seed_leave_ide(xmlNode *domain, const GuestSpec *spec);
 void kvm_boot_read(xmlNode *domain, GuestSpec *spec);
 void kvm_boot_write(xmlNode *domain, const GuestSpec *spec);
@@ -57,5 +56,5 @@ void kvm_host_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec
 void kvm_hostnodes_write(xmlNode *domain, const GuestSpec *spec);
 void kvm_pages_read(xmlNode *domain, GuestSpec *spec);
 void kvm_pages_write(xmlNode *domain, const GuestSpec *spec);
-/* What follows from several fields; after the rows. */
+/* Writes the settings derived from several fields. Call after the rows. */
 void kvm_memory_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec);

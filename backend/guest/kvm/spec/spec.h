@@ -1,16 +1,15 @@
-/* spec/spec - the reader and the writer of libvirt's domain XML (backend/guest/spec/spec.h).
- * Pure, but for asking which control groups this node has and where UEFI variables are.
+/* spec/spec - reads and writes libvirt's domain XML (backend/guest/spec/spec.h). Pure, except
+ * that it checks the node's control groups and the location of UEFI variables.
  *
- * A field is one line of a table: spec.c has the guest's, devices.c those of disks and
- * NICs. What libvirt has no element for (the OS type, what cloud-init is told) is JSON in the
- * metadata, so it goes with every migration, snapshot, clone and backup.
+ * Each field is one table row: spec.c has the guest's, devices.c those of disks and NICs.
+ * Settings without a libvirt element (the OS type, cloud-init data) are stored as JSON in the
+ * metadata, so they follow every migration, snapshot, clone and backup.
  *
- * A disk's label is its alias ua-LABEL. A NIC's index is its place among the NICs, unless an
- * alias ua-netN says otherwise. A disk of the node is a block device that says snapshot='no'.
- * Whether the VM starts with the node is not in the XML.
+ * A disk's label is its alias ua-LABEL. A NIC's index is its position among the NICs, unless an
+ * alias ua-netN overrides it. A passed-through host disk is a block device with snapshot='no'.
+ * Autostart is not in the XML.
  *
- * Format: https://libvirt.org/formatdomain.html
- */
+ * Format: https://libvirt.org/formatdomain.html */
 #pragma once
 
 #include "backend/guest/kvm/spec/edit.h"
@@ -23,17 +22,18 @@ GuestSpec *kvm_spec_read(const KvmXml *xml);
 /* GuestDriver.read_spec */
 GuestSpec *kvm_spec_parse(const char *definition, GError **error);
 
-/* Gives each disk that lacks them a bus, and a name that none of the specs has. old and running
- * may be NULL. */
+/* Assigns a bus, and a name unused in all three specs, to each disk that lacks them. old and
+ * running may be NULL. */
 void kvm_spec_name_disks(GuestSpec *spec, const GuestSpec *old, const GuestSpec *running);
-/* Writes what differs between old, which the XML says, and spec, whose disks have names. Disks
- * are matched by name; one with another source gets its address. */
+/* Writes the differences between old, which matches the XML, and spec, whose disks must be
+ * named. Disks are matched by name; a disk whose source changed gets its new address. */
 void kvm_spec_write(KvmXml *xml, const GuestSpec *old, const GuestSpec *spec);
 /* The same for one <interface>. */
 void kvm_spec_write_nic(xmlNode *element, const GuestNicSpec *old, const GuestNicSpec *nic);
-/* A device has one element for each of these, to be freed: the functions of a PCI card. */
+/* Returns the device's sources, one per XML element, e.g. the functions of a PCI device. The
+ * caller frees them. */
 GStrv kvm_spec_host_sources(const GuestDeviceSpec *device);
-/* That element, or NULL. */
+/* Returns the element for one such source, or NULL. */
 xmlNode *kvm_spec_find_host(KvmXml *xml, const GuestDeviceSpec *device, const char *source);
 /* The definition of a new VM. */
 KvmXml *kvm_spec_write_new(GuestSpec *spec);

@@ -37,44 +37,43 @@ KvmXmlBrief kvm_xml_brief(const KvmXml *xml);
 /* The hardware part of kvm_describe(): a new object, see observe/describe.h. */
 json_t *kvm_xml_hardware(const KvmXml *xml);
 
-/* Whether the live and the saved definition of one domain differ in something
- * that somebody wrote, leaving out what libvirt fills in while a domain runs
- * (identifiers, aliases, labels, ports, paths it made up, video memory, the
- * expanded CPU), and currentMemory, which is the balloon's in the live one. */
+/* Returns whether a domain's live and persistent definitions differ in a configured value.
+ * Ignores what libvirt fills in at run time (identifiers, aliases, labels, ports, generated
+ * paths, video memory, the expanded CPU), and currentMemory, which is the balloon size in the
+ * live definition. */
 gboolean kvm_xml_differ(const KvmXml *live, const KvmXml *saved);
 
-/* The same for the CPU. A CPU given exactly (mode custom, no optional features) is
- * started as it stands; libvirt tells what it was started with in the live
- * definition with VIR_DOMAIN_XML_MIGRATABLE. Whether model or features of the saved
- * one differ from that; features that were taken out are not noticed, since libvirt
- * may add some itself. Other CPUs become what the host has when a domain starts, and
- * a change from one of them to another is not noticed. */
+/* Compare the CPU. An exact CPU (mode custom, no optional features) is started unchanged, and
+ * the live definition with VIR_DOMAIN_XML_MIGRATABLE shows what it was started with.
+ * kvm_xml_cpu_differs() returns whether the persistent model or features differ from that;
+ * removed features are not detected, since libvirt may add some itself. Other CPUs are resolved
+ * against the host at start, so a change between them is not detected. */
 gboolean kvm_xml_cpu_is_exact(const KvmXml *saved);
 gboolean kvm_xml_cpu_differs(const KvmXml *migratable, const KvmXml *saved);
 
-/* By this name of a device a definition says which CD is the VM's own seed. */
+/* The device alias that marks a CD as the VM's own cloud-init seed. */
 #define KVM_SEED_ALIAS KVM_ALIAS_PREFIX "cloudinit"
-/* libvirt keeps the names that people give to devices if they begin so. */
+/* libvirt preserves user-defined device aliases with this prefix. */
 #define KVM_ALIAS_PREFIX "ua-"
 
-/* Where the firmware of the domain of that name keeps its variables; NULL when it has none.
- * Those of a firmware that libvirt chooses lie where libvirt puts them, which it does not
- * write into the saved definition. Caller frees. */
+/* Returns the NVRAM path of the named domain, or NULL if it has none. With firmware
+ * auto-selection this is libvirt's default path, which the persistent definition omits. The
+ * caller frees it. */
 char *kvm_xml_nvram(const KvmXml *xml, const char *name);
 /* Where libvirt keeps the state of the domain's emulated TPM, by its UUID; NULL when it has no
  * such TPM. Caller frees. */
 char *kvm_xml_tpm(const KvmXml *xml);
 
-/* For those who read further: the first child element of that name, the next of
- * the same name, an attribute, the text inside; NULL when absent (also when
- * node is NULL). Borrowed from the document. */
+/* Low-level accessors: the first child element with this name, the next sibling with the same
+ * name, an attribute, the text content. Return NULL if absent or if node is NULL. Results are
+ * borrowed from the document. */
 const xmlNode *kvm_xml_child(const xmlNode *node, const char *name);
 const xmlNode *kvm_xml_next(const xmlNode *node);
 const char *kvm_xml_attribute(const xmlNode *node, const char *name);
 const char *kvm_xml_text(const xmlNode *node);
 const xmlNode *kvm_xml_root(const KvmXml *xml);
 
-/* The number that a text is; FALSE when it is none or absent. */
+/* Parses text as a number. Returns FALSE if it is absent or not a number. */
 gboolean kvm_xml_number(const char *text, guint64 *out);
 /* An element <memory unit='KiB'>N</memory> in bytes; FALSE when absent. */
 gboolean kvm_xml_bytes(const xmlNode *node, guint64 *out);

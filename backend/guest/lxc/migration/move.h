@@ -1,10 +1,9 @@
-/* migration/move - moving a container: its directory LXCPATH/NAME, whose tree is copied
- * file by file, and whose configuration makes it a container.
+/* migration/move - migrating a container: its directory LXCPATH/NAME is copied file by file.
  *
- * A container is where its file "config" is. At the target it is written last, at the
- * source it is put aside (LXC_MOVED) before the target starts it, and either can be taken
- * back. Ownership stays by number, so that a container of mapped users finds its files.
- */
+ * A container exists on the node that has its "config" file. The target writes that file last,
+ * and the source renames it to LXC_MOVED before the target starts the container; both steps can
+ * be undone. Numeric ownership is preserved, so that an ID-mapped container can access its
+ * files. */
 #pragma once
 
 #include "backend/guest/driver.h"
@@ -12,26 +11,26 @@
 
 #define LXC_MOVED "config.gantry-moved"
 
-/* What there is of it; what stands in the way here goes into verdict. */
+/* Describes the container and adds local obstacles to verdict. */
 MigrationOffer *lxc_move_offer(const GuestSettings *settings, const char *native,
                                const MigrationOptions *options, MigrationVerdict *verdict,
                                GError **error);
 gboolean lxc_move_check(const GuestSettings *settings, const MigrationOffer *offer,
                         MigrationVerdict *verdict, GError **error);
 
-/* Whether it is a container here; *running (may be NULL): and runs. */
+/* Returns whether the container exists here, and sets *running (may be NULL). */
 gboolean lxc_move_exists(const GuestSettings *settings, const char *native, gboolean *running);
-/* The empty directory of one that comes. */
+/* Creates the empty directory for an incoming container. */
 gboolean lxc_move_make(const char *native, GError **error);
 /* GuestMover.placed */
 char *lxc_move_placed(const GuestSettings *settings, const MigrationOffer *offer,
                       const MigrationVerdict *verdict, GError **error);
-/* Writes its configuration: from now on it is here. */
+/* Writes the configuration, which makes the container exist on this node. */
 gboolean lxc_move_define(const char *native, const char *config, GError **error);
-/* Puts its configuration aside, and back. Either is no error when it was done already. */
+/* Rename the configuration to LXC_MOVED, and back. Both are idempotent. */
 gboolean lxc_move_hide(const char *native, GError **error);
 gboolean lxc_move_show(const char *native, GError **error);
-/* Removes the whole directory of one that is no container any more, or not yet. */
+/* Removes the whole directory of a container that is no longer, or not yet, defined. */
 gboolean lxc_move_remove(const char *native, GError **error);
 /* Removes the directory of a hidden container, unless it holds more than LXC's own files. */
 void lxc_move_vacate(const char *native);

@@ -20,7 +20,7 @@
 #include <glib.h>
 #include <sys/types.h>
 
-/* Running totals; a figure that is not there is G_MAXUINT64. */
+/* Cumulative counters; an unavailable one is G_MAXUINT64. */
 #define LXC_COUNTER_UNKNOWN G_MAXUINT64
 typedef struct {
     guint64 cpu;                   /* nanoseconds */

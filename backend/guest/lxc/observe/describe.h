@@ -1,10 +1,10 @@
-/* observe/describe - everything about a container, for people.
+/* observe/describe - all details of a container, for display.
  *
- * lxc_describe() answers an object of these keys; one whose value is not known or
- * not set is null. Sizes are bytes, times seconds since 1970 or seconds.
+ * lxc_describe() returns an object with these keys; an unknown or unset value is null. Sizes
+ * are in bytes, times in seconds since 1970, durations in seconds.
  *
  *   kind, native, name, state, reason    as in the summary
- *   lxcpath, config_file                 where it is
+ *   lxcpath, config_file                 its location
  *   arch, hostname                       hostname is lxc.uts.name
  *   rootfs_path, rootfs_backing          the path, and dir, btrfs, overlay, loop, lvm, zfs, ...
  *   privileged                           true: root inside is root outside
@@ -12,7 +12,7 @@
  *   autostart, autostart_delay, autostart_order, groups
  *   uptime, started, init_pid, monitor_pid
  *   memory_max, swap_max, memory_used, memory_rss       bytes
- *   vcpus, cpu_quota (processors), cpu_shares (v1) or cpu_weight (v2), cpuset
+ *   vcpus, cpu_quota (CPUs), cpu_shares (v1) or cpu_weight (v2), cpuset
  *   processes_max, processes_count
  *   cgroup                               "v1", "v2": where the limits above come from
  *   mounts                               [{source, target, type, options}]
@@ -20,12 +20,12 @@
  *                                          configured_addresses, host_interface, bytes_in,
  *                                          bytes_out}]
  *   processes                            the busiest, at most LXC_DESCRIBE_PROCESSES:
- *                                        [{pid, inner_pid, name, command, state, cpu_seconds,
- * rss}] snapshots                            [{name, created, description}] definition_format
- * "lxc"
+ *                                        [{pid, inner_pid, name, command, state,
+ *                                          cpu_seconds, rss}]
+ *   snapshots                            [{name, created, description}]
+ *   definition_format                    "lxc"
  *
- * It waits for the container's monitor when it runs: call it where that is allowed.
- */
+ * Blocks on the monitor of a running container, so call it only where blocking is allowed. */
 #pragma once
 
 #include "backend/guest/driver.h"

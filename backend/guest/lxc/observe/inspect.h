@@ -1,15 +1,14 @@
-/* observe/inspect - one look at a container through liblxc.
+/* observe/inspect - reads a container's current state through liblxc.
  *
- * lxc_inspect() waits for the container's monitor and for its files, for ever if
- * they don't answer; it is for worker threads and child processes.
- */
+ * lxc_inspect() blocks on the container's monitor and files, indefinitely if they hang. Call it
+ * from worker threads and child processes only. */
 #pragma once
 
 #include "backend/guest/lxc/container.h"
 #include "backend/guest/lxc/observe/cgroup.h"
 #include "backend/guest/lxc/observe/net.h"
 
-#define LXC_INTERFACES_MAX 16 /* that are looked for in a configuration */
+#define LXC_INTERFACES_MAX 16 /* maximum searched for in a configuration */
 
 typedef struct {
     GuestSummary *summary;
@@ -27,14 +26,14 @@ LxcInspection *lxc_inspect(const char *path, const char *name, GError **error);
 void lxc_inspection_free(LxcInspection *inspection);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(LxcInspection, lxc_inspection_free)
 
-/* The limit that applies on this system: of memory in bytes (0: none), and the
- * processors it may use, from its cpuset or its quota, or all there are. */
+/* Return the limits in effect on this system: memory in bytes (0: none), and the number of
+ * usable CPUs, from the cpuset or the quota, or else all CPUs. */
 guint64 lxc_inspect_memory(LxcHandle *handle);
 int lxc_inspect_processors(LxcHandle *handle);
-/* How many CPUs' time it may use; 0: no limit. */
+/* Returns the CPU time quota as a number of CPUs; 0: no limit. */
 double lxc_inspect_quota(LxcHandle *handle);
-/* The key of a limit as this system mounts its controller: v1 or v2. Caller frees
- * the value, NULL when it is not set. */
+/* Returns the value of the key v1 or v2, depending on how this system mounts the controller, or
+ * NULL if it is not set. The caller frees it. */
 char *lxc_inspect_limit(LxcHandle *handle, const char *controller, const char *v1,
                         const char *v2);
 

@@ -1,15 +1,14 @@
-/* observe/net - a container's network, seen from inside without going inside.
+/* observe/net - reads a container's network state from the host.
  *
- * A netlink socket made in the container's network namespace stays in it: through
- * it the addresses and the counters of the container's own interfaces are read,
- * whatever they are (veth, macvlan, phys), by a thread that never leaves the
- * host's namespace. Nothing in the container can delay it: the kernel answers.
+ * A netlink socket created in the container's network namespace stays bound to it. A thread in
+ * the host's namespace uses it to read the addresses and counters of the container's
+ * interfaces, of any type (veth, macvlan, phys). The kernel replies directly, so nothing in the
+ * container can delay it.
  *
- * Only the interfaces that the configuration gives the container count; what it
- * makes for itself (bridges for containers inside it) does not.
+ * Only interfaces from the container's configuration count, not those that it creates itself
+ * (bridges for nested containers).
  *
- * Format: rtnetlink(7).
- */
+ * Format: rtnetlink(7). */
 #pragma once
 
 #include <glib.h>
@@ -17,9 +16,8 @@
 
 typedef struct LxcNet LxcNet;
 
-/* names: of the interfaces inside, copied. NULL when the container shares the
- * host's network or its namespace can't be entered. Makes a thread of its own for
- * a moment. */
+/* names: the interface names inside the container, copied. Returns NULL if the container shares
+ * the host's network or its namespace cannot be entered. Briefly starts a thread. */
 LxcNet *lxc_net_open(pid_t init, const char *const *names);
 void lxc_net_free(LxcNet *net);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(LxcNet, lxc_net_free)
@@ -32,11 +30,11 @@ gboolean lxc_net_read(LxcNet *net, guint64 *in, guint64 *out);
 #define LXC_NET_ADDRESSES 32
 GStrv lxc_net_addresses(LxcNet *net);
 
-/* The node's index of the other end of a veth: of the one with that MAC address (may be NULL),
- * or else with the first of the names. 0: there is none. */
+/* Returns the host ifindex of a veth's peer: for the veth with this MAC address (may be NULL),
+ * or else the one with the first name. Returns 0 if there is none. */
 guint lxc_net_peer(LxcNet *net, const char *mac);
 
-/* One interface in detail, for describing: the names given. */
+/* Details of one of the named interfaces, for lxc_describe(). */
 typedef struct {
     char name[16];
     guint8 mac[6];

@@ -1,31 +1,30 @@
-/* observe/observe - every container under the configured paths, as it is now.
+/* observe/observe - tracks the state of every container under the configured paths.
  *
- * One thread that never waits for anything but the kernel, and short-lived threads
- * for liblxc and the file system (lxc_work). Where each piece of news comes from:
+ * One thread, which only ever waits for the kernel, plus short-lived threads for liblxc and the
+ * file system (lxc_work). How each change is detected:
  *
- *   a container made, deleted,     inotify on the paths, and on each container's
- *   configured anew                directory
- *   started                        inotify on the control group's root, where liblxc
- *                                  makes a group for it; and once a second a look
- *                                  whether its command socket listens, which also
- *                                  finds those with groups elsewhere
+ *   container created, deleted     inotify on the paths, and on each container's
+ *   or reconfigured                directory
+ *   started                        inotify on the cgroup root, where liblxc creates
+ *                                  its group; and a check once a second whether its
+ *                                  command socket listens, which also finds
+ *                                  containers whose groups are elsewhere
  *   stopped, rebooted              a pidfd of its init
- *   frozen, thawed                 the freezer's file, read with the figures
+ *   frozen, thawed                 the freezer's file, read with the metrics
  *   addresses, traffic             a netlink socket in its network namespace
- *   a monitor that is gone or      /proc/PID/stat of the monitor, read with the
- *   stopped                        figures; then liblxc is asked, with a deadline
+ *   monitor dead or stopped        /proc/PID/stat of the monitor, read with the
+ *                                  metrics; then liblxc is queried, with a deadline
  *
- * So liblxc is asked only after such news, never in turn. lxc-monitord is not
- * used: it is optional, deprecated, and its FIFO has room for one reader. A
- * container whose monitor does not answer within LXC_WORK_DEADLINE is in state
- * unknown, with the reason, until it answers; the others go on.
+ * So liblxc is queried only after such an event, never polled. lxc-monitord is not used: it is
+ * optional, deprecated, and its FIFO supports only one reader. A container whose monitor does
+ * not answer within LXC_WORK_DEADLINE is in state unknown, with the reason, until it answers;
+ * other containers are unaffected.
  *
- * A container path that does not answer leaves the driver's health alone while
- * another one does; the reason names it.
+ * An unresponsive container path does not change the driver's health as long as another path
+ * responds; the reason names it.
  *
- * A container is paused when the kernel says that it is frozen, by whatever
- * means; liblxc only knows of freezing through itself.
- */
+ * A container is paused whenever the kernel reports it as frozen, by any means; liblxc only
+ * knows about freezes that it performed. */
 #pragma once
 
 #include "backend/guest/driver.h"

@@ -1,13 +1,12 @@
-/* observe/private - what the parts of observe.h share.
+/* observe/private - internals shared by the implementation of observe.h.
  *
- *   observe.c        the thread: what it does once a second, and the face
- *   paths.c  the container paths: which containers there are, by scans that may
- *                        hang, and by inotify's news of their directories; and the driver's
- *                        health, which is that of the paths
- *   watched.h        one container
+ *   observe.c  the thread, its once-a-second tick, and the public interface
+ *   paths.c    the container paths: finds containers by scans, which may hang, and by
+ *              inotify events; derives the driver's health from that of the paths
+ *   watched.h  one container
  *
- * All but the face runs in the observer's thread, and there the struct needs no lock.
- */
+ * Everything but the public interface runs in the observer's thread, so the struct needs no
+ * lock. */
 #pragma once
 
 #include "backend/guest/lxc/observe/observe.h"
@@ -17,12 +16,12 @@
 typedef struct {
     GuestObserver *observer;
     char *path;
-    gboolean busy;     /* it is being scanned: */
-    gboolean again;    /* and is to be once more */
-    gboolean late;     /* it does not answer */
-    gboolean known;    /* it has answered once: */
-    gboolean exists;   /* and is there */
-    GHashTable *looks; /* natives that were asked for and are not watched: a scan decides */
+    gboolean busy;     /* a scan is running */
+    gboolean again;    /* another scan is due after it */
+    gboolean late;     /* the scan is past its deadline */
+    gboolean known;    /* a scan has completed at least once */
+    gboolean exists;   /* the directory exists; valid if `known` */
+    GHashTable *looks; /* requested natives not yet watched; the next scan resolves them */
 } LxcPath;
 
 struct GuestObserver {
@@ -44,21 +43,22 @@ struct GuestObserver {
 
 /* ---- observe.c ---- */
 
-/* Ticks on the next full second, however long it was to sleep. */
+/* Schedules a tick at the next full second, cutting any longer sleep short. */
 void lxc_observer_wake(GuestObserver *observer);
-/* Looks whether containers that do not run have been started. */
+/* Checks whether any stopped container has been started. */
 void lxc_observer_probe(GuestObserver *observer);
-/* It has gone. An LxcWatchedOwner's vanished. */
+/* Drops a container that no longer exists. Implements LxcWatchedOwner.vanished. */
 void lxc_observer_forget(LxcWatched *watched, gpointer observer);
 
 /* ---- paths.c ---- */
 
 void lxc_path_free(gpointer path);
-/* Finds out which containers there are; again when a scan is under way. */
+/* Scans the path for containers. If a scan is running, another one follows it. */
 void lxc_path_scan(LxcPath *path);
-/* observe_look(). A container that was made a moment ago is found first. */
+/* Implements observe_look(). A newly created container is discovered first. */
 void lxc_paths_look(GuestObserver *observer, const char *native);
-/* Tells the first health, if that waited for a container. An LxcWatchedOwner's listed. */
+/* Reports the initial health if it was waiting for a container. Implements
+ * LxcWatchedOwner.listed. */
 void lxc_paths_review(gpointer observer);
 /* A GUnixFDSourceFunc for the observer's inotify descriptor. */
 gboolean lxc_paths_take_news(int descriptor, GIOCondition condition, gpointer observer);

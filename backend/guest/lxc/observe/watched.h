@@ -1,9 +1,8 @@
-/* observe/watched - one container as the observer knows it.
+/* observe/watched - the observer's state for one container.
  *
- * It asks liblxc when told to, at most one question at a time (a second one while
- * the first is out is asked after it), watches the container's init, measures, and
- * reports what changed. All functions belong to the observer's thread.
- */
+ * Queries liblxc on request, one query at a time (a second request waits for the first),
+ * watches the container's init, samples metrics, and reports changes. All functions run in the
+ * observer's thread. */
 #pragma once
 
 #include "backend/guest/lxc/observe/work.h"
@@ -16,7 +15,7 @@ typedef struct {
     GMainContext *context;
     GuestReport *report;
     LxcWork *work;
-    /* It does not exist any more: to be forgotten. */
+    /* The container no longer exists and should be forgotten. */
     void (*vanished)(LxcWatched *watched, gpointer user);
     /* It is starting or stopping: lxc_watched_look_again() should be called soon. */
     void (*passing)(gpointer user);
@@ -25,11 +24,11 @@ typedef struct {
     gpointer user;
 } LxcWatchedOwner;
 
-/* Begins by asking liblxc; is reported once there is an answer, or none in time. */
+/* Starts with a liblxc query. The container is reported when that returns or times out. */
 LxcWatched *lxc_watched_new(const LxcWatchedOwner *owner, const char *path, const char *name);
-/* Reports it gone and frees it, at once or when liblxc answered. */
+/* Reports the container as gone and frees it, immediately or when a pending query returns. */
 void lxc_watched_forget(LxcWatched *watched);
-/* Frees it and tells nobody; no question may be out. */
+/* Frees the container without reporting. No query may be pending. */
 void lxc_watched_free(gpointer watched);
 
 const char *lxc_watched_native(const LxcWatched *watched);
@@ -39,13 +38,13 @@ gboolean lxc_watched_is_listed(const LxcWatched *watched);
 
 /* Asks liblxc. */
 void lxc_watched_ask(LxcWatched *watched);
-/* The same, and reports that it was looked at. */
+/* Like lxc_watched_ask(), and then reports GuestEvents.looked. */
 void lxc_watched_look(LxcWatched *watched);
 /* Asks liblxc if it was not running and now has a monitor. */
 void lxc_watched_probe(LxcWatched *watched);
 /* Asks liblxc if it is starting or stopping; FALSE when it is neither, or has been
  * for so long that once a second is enough. */
 gboolean lxc_watched_look_again(LxcWatched *watched);
-/* Once a second: reports what is to be seen without liblxc, and fills in the
- * figures; FALSE when there are none. slowly: read what seldom changes too. */
+/* Call once a second. Reports changes that are visible without liblxc and fills in the metrics;
+ * returns FALSE if there are none. slowly: also read values that rarely change. */
 gboolean lxc_watched_measure(LxcWatched *watched, gboolean slowly, GuestFigures *figures);

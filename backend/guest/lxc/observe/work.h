@@ -1,14 +1,13 @@
-/* observe/work - calls that may never return, beside a loop that must go on.
+/* observe/work - runs calls that may hang forever without blocking the main loop.
  *
- * Each piece of work runs in a thread of its own, at most LXC_WORK_THREADS at
- * once; one that is past its deadline no longer counts among them, so that hung
- * ones never hold up the others. Whoever submits sees to it that the same thing
- * is not asked twice at once: then no more threads hang than things do.
+ * Each work item runs in its own thread, at most LXC_WORK_THREADS at once. An item past its
+ * deadline no longer counts towards that limit, so hung items never block others. The submitter
+ * must not have two items pending for the same object; that bounds the hung threads by the
+ * number of hung objects.
  *
- * done() and late() run in the context's thread. lxc_work_free() waits a moment
- * for what is running and leaves the rest: it ends by itself when it can, frees
- * its input and result, and tells nobody.
- */
+ * done() and late() run in the context's thread. lxc_work_free() waits briefly for running
+ * items and abandons the rest, which free their input and result when they finish, without
+ * callbacks. */
 #pragma once
 
 #include <glib.h>
@@ -17,7 +16,7 @@
 #define LXC_WORK_DEADLINE 2 /* seconds */
 
 typedef struct {
-    gpointer (*run)(gconstpointer input); /* in a thread; nothing but its input is there */
+    gpointer (*run)(gconstpointer input); /* in a thread; may use only its input */
     void (*done)(gpointer input, gpointer result, gpointer user);
     void (*late)(gpointer input, gpointer user); /* once, done() may still come */
     GDestroyNotify free_input, free_result;
@@ -28,7 +27,7 @@ typedef struct LxcWork LxcWork;
 LxcWork *lxc_work_new(GMainContext *context);
 void lxc_work_free(LxcWork *work);
 
-/* Takes input over; kind and user must outlive the work. */
+/* Takes ownership of input; kind and user must outlive the work. */
 void lxc_work_submit(LxcWork *work, const LxcWorkKind *kind, gpointer input, gpointer user);
-/* Tells of what is past its deadline; to be called about once a second. */
+/* Calls late() for items past their deadline. Call about once a second. */
 void lxc_work_check(LxcWork *work);

@@ -1,8 +1,8 @@
-/* snapshot/move - a container's snapshots follow a volume to another storage.
+/* snapshot/move - moves a container's snapshots with a volume to another storage.
  *
- * Their records are several files, and the container's configuration is another. So a move is
- * noted before that is written, and finished afterwards, also after a crash. All block.
- */
+ * The snapshot records and the container's configuration are separate files. So a move is
+ * journaled before the configuration is written and completed afterwards, even after a crash.
+ * All functions block. */
 #pragma once
 
 #include "backend/guest/driver.h"
@@ -12,7 +12,7 @@ gboolean lxc_snapshots_have(const GuestSettings *settings, const char *native, c
                             gboolean *have, GError **error);
 gboolean lxc_snapshots_note_move(const char *native, const char *from, const char *to,
                                  GError **error);
-/* If the container has the new volume of the noted move, the snapshots that came along with it
- * take the place of the old ones, which are removed. Without a note nothing happens. */
+/* Completes a journaled move: if the container uses the new volume, the snapshots copied with
+ * it replace the old ones, which are removed. Does nothing without a journal. */
 gboolean lxc_snapshots_finish_move(const GuestSettings *settings, const char *native,
                                    const Job *job, GError **error);

@@ -19,12 +19,11 @@ char *lxc_config_read(int directory, GError **error);
 /* The same for the container of that name in path. */
 char *lxc_config_load(const char *path, const char *name, GError **error);
 
-/* Puts text in the place of DIRECTORY/config: after a crash there is the old file
- * or the new one. Owner and mode are kept. WIRE_ERROR_CONFLICT when the file no
- * longer holds before. */
+/* Replaces DIRECTORY/config atomically, even across a crash, keeping its owner and mode. Fails
+ * with WIRE_ERROR_CONFLICT if the file's content is no longer `before`. */
 gboolean lxc_config_write(int directory, const char *before, const char *text, GError **error);
 
-/* The first half of the same: leaves the text as DIRECTORY/name, durable. */
+/* The first half of lxc_config_write(): writes text durably to DIRECTORY/name. */
 gboolean lxc_config_prepare(int directory, const char *name, const char *text, GError **error);
 
 /* The rest is pure; results are to be freed. */
@@ -36,15 +35,14 @@ char *lxc_config_set(const char *text, const char *key, const char *value);
 /* The value of the last line that sets key, or NULL. */
 char *lxc_config_find(const char *text, const char *key);
 
-/* For keys that may stand there more than once: all their values, in order; the text with one
- * more; the text without the lines that have this value. */
+/* For multi-valued keys. Return all values in order, the text with a value added, and the text
+ * without the lines that have this value. */
 GStrv lxc_config_all(const char *text, const char *key);
 char *lxc_config_add(const char *text, const char *key, const char *value);
 char *lxc_config_drop(const char *text, const char *key, const char *value);
 
-/* liblxc knows a container by its name alone, which the next one may have, too. So one that
- * Gantry makes has a UUID, in a comment: the text with this one, and the one of a text, or
- * NULL. */
+/* liblxc identifies a container only by its name, which may be reused, so Gantry stores a UUID
+ * in a comment. These return the text with the UUID set, and a text's UUID or NULL. */
 char *lxc_config_set_uuid(const char *text, const char *uuid);
 char *lxc_config_uuid(const char *text);
 
@@ -53,9 +51,9 @@ char *lxc_config_uuid(const char *text);
 char *lxc_comment_find(const char *text, const char *name);
 void lxc_comment_set(GString *text, const char *name, const char *value);
 
-/* The text for a container whose directory moved: in values (not in comments) the
- * path is replaced where it stands as a whole path or the beginning of one, and
- * lxc.uts.name where it was the old name. */
+/* Returns the text updated for a moved container directory. The old path is replaced in values
+ * (not comments) where it is a whole path or a path prefix, and lxc.uts.name is changed if it
+ * was the old name. */
 char *lxc_config_move(const char *text, const char *old_directory, const char *new_directory);
-/* The same for any text, all of it: a table of mounts. */
+/* Replaces the path in the same way throughout any text, such as a mount table. */
 char *lxc_text_move(const char *text, const char *old_directory, const char *new_directory);

@@ -1,4 +1,4 @@
-/* spec/hotplug - what a running container takes of a change. Both can be done again. */
+/* spec/hotplug - applies changes to a running container. Both functions are idempotent. */
 #pragma once
 
 #include "backend/base/job.h"
@@ -9,6 +9,6 @@
  * first failure; WIRE_ERROR_BUSY when the container uses one. */
 gboolean lxc_hotplug_mounts(LxcHandle *handle, const GuestSpec *old, const GuestSpec *spec,
                             GError **error);
-/* Tells the control groups of the lines that only the configuration `after` has. */
+/* Applies to the control groups the configuration lines that are only in `after`. */
 void lxc_hotplug_limits(LxcHandle *handle, const char *before, const char *after,
                         const Job *job);

@@ -1,10 +1,8 @@
-/* spec/mounts - the directories of the node that a container's configuration gives to it:
- * its root file system, and what lxc.mount.entry binds. Pure, but for
- * lxc_mounts_check_targets().
+/* spec/mounts - the host directories that a container's configuration mounts: its root file
+ * system and the bind mounts of lxc.mount.entry. Pure, except for lxc_mounts_check_targets().
  *
- * A volume of a storage is the container's own: snapshots, clones and backups have a copy of
- * it. Any other directory is the node's, and the container only uses it.
- */
+ * A storage volume is owned by the container and included in snapshots, clones and backups. Any
+ * other directory belongs to the node, and the container only uses it. */
 #pragma once
 
 #include <glib.h>
@@ -18,12 +16,12 @@ typedef struct {
     gboolean own;
 } LxcMount;
 
-/* By the names that storages give to their volumes. */
+/* Returns whether source is a storage volume, judging by its name. */
 gboolean lxc_mounts_is_volume(const char *source);
 /* The root file system; NULL: it is no plain directory. The caller frees all results. */
 char *lxc_mounts_root(const char *config);
-/* An array of LxcMount, the root file system first. What the configuration includes is left
- * out: all containers have that. */
+/* Returns an array of LxcMount, the root file system first. Mounts from included files are
+ * omitted, since all containers share them. */
 GPtrArray *lxc_mounts_read(const char *config);
 /* Borrowed, or NULL. */
 const LxcMount *lxc_mounts_find(const GPtrArray *mounts, const char *inside);
@@ -34,9 +32,9 @@ const LxcMount *lxc_mounts_find_source(const GPtrArray *mounts, const char *sour
  * WIRE_ERROR_STATE. Blocks. */
 gboolean lxc_mounts_check_targets(const char *config, GError **error);
 
-/* A path as an entry has it. */
+/* Escapes a path for use in lxc.mount.entry. */
 char *lxc_mounts_escape(const char *path);
-/* The configuration with one more, */
+/* Returns the configuration with one mount added. */
 char *lxc_mounts_add(const char *config, const char *inside, const char *source);
-/* and with another directory in the place of one. The order of mounts stays. */
+/* Changes a mount's source directory, preserving the order of mounts. */
 void lxc_mounts_move(GString *config, const LxcMount *mount, const char *source);

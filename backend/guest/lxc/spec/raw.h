@@ -17,12 +17,14 @@
 #include "backend/base/job.h"
 #include "backend/guest/spec/spec.h"
 
-/* The configuration as it is without those lines. *raw gets them, or NULL. Free both. */
+/* Returns the configuration without the raw lines, and sets *raw to them or to NULL. The caller
+ * frees both. */
 char *lxc_raw_split(const char *config, char **raw);
-/* The way back. raw may be NULL. */
+/* The inverse of lxc_raw_split(). raw may be NULL. */
 void lxc_raw_append(GString *config, const char *raw);
 
-/* Before a configuration with spec's lines is used. Refuses to mount a storage's volume, and
- * warns of a map under which the container's files are not its own. old may be NULL. */
+/* Validates a configuration with spec's raw lines before use. Rejects mounts of storage
+ * volumes, and warns of an ID map under which the container does not own its files. old may be
+ * NULL. */
 gboolean lxc_raw_check(const char *config, const GuestSpec *old, const GuestSpec *spec,
                        const Job *job, GError **error);

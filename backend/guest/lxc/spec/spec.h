@@ -1,15 +1,12 @@
-/* spec/spec - the reader and the writer of a container's configuration
- * (backend/guest/spec/spec.h). Pure, but for asking which control groups and CPUs this node
- * has.
+/* spec/spec - reads and writes a container's configuration (backend/guest/spec/spec.h). Pure,
+ * except that it checks the node's control groups and CPUs.
  *
- * A field is one line of a table in spec.c. Limits are read and written in the keys of this
- * node's version of control groups, since no others take effect. Addresses and DNS settings are
- * JSON in a comment; network.h tells them to the system inside. The password and the SSH keys
- * are only in that system's files, so they are never read. A configuration does not have its
- * container's name.
+ * Each field is one table row in spec.c. Limits use the keys of this node's cgroup version,
+ * since no others take effect. Addresses and DNS settings are JSON in a comment; network.h
+ * applies them inside the container. The password and SSH keys exist only in the container's
+ * files, so they are never read. A configuration does not contain its container's name.
  *
- * Format: lxc.container.conf(5)
- */
+ * Format: lxc.container.conf(5) */
 #pragma once
 
 #include "backend/guest/spec/spec.h"
@@ -21,18 +18,18 @@
 
 /* Never NULL. */
 GuestSpec *lxc_spec_read(const char *config);
-/* The same, with the keys of NICs as find() has them, unless that is NULL; its texts are freed.
- */
+/* Like lxc_spec_read(), but looks up NIC keys with find() unless that is NULL, and frees the
+ * strings that find() returns. */
 typedef char *(*LxcSpecFind)(const char *key, gconstpointer user);
 GuestSpec *lxc_spec_read_with(const char *config, LxcSpecFind find, gconstpointer user);
 /* Sets `mount_types` by the values of LXC_APPARMOR_RULE, ended by NULL. */
 void lxc_spec_read_mount_types(char *const *rules, GuestSpec *spec);
 
-/* Writes what differs between old, which the text says, and spec. Disks are matched by their
- * mount points, NICs by their indexes. */
+/* Writes the differences between old, which matches the text, and spec. Disks are matched by
+ * mount point, NICs by index. */
 void lxc_spec_write(GString *config, const GuestSpec *old, const GuestSpec *spec);
-/* The configuration of a new container. Its IDs are count of the node's from first on; with 0
- * it is privileged. */
+/* Returns the configuration of a new container, mapped to `count` host IDs starting at `first`;
+ * with 0 it is privileged. */
 GString *lxc_spec_write_new(const GuestSpec *spec, guint first, guint count);
 
 /* Sets lxc.net.INDEX.KEY; the value NULL takes it away. */
