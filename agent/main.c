@@ -48,9 +48,9 @@ static gboolean show_version;
 static const GOptionEntry entries[] = {
     {"config", 'c', 0, G_OPTION_ARG_FILENAME, &config_path,
      "read FILE instead of " CONF_AGENT_PATH, "FILE"},
-    {"check", 0, 0, G_OPTION_ARG_FILENAME, &check_path, "check a configuration file and leave",
+    {"check", 0, 0, G_OPTION_ARG_FILENAME, &check_path, "check a configuration file and exit",
      "FILE"},
-    {"version", 0, 0, G_OPTION_ARG_NONE, &show_version, "print the version and leave", NULL},
+    {"version", 0, 0, G_OPTION_ARG_NONE, &show_version, "print the version and exit", NULL},
     {NULL}};
 
 static const GOptionEntry bridge_entries[] = {
@@ -60,16 +60,13 @@ static const GOptionEntry bridge_entries[] = {
     {NULL}};
 
 static const char summary[] =
-    "The agent of Gantry: manages the virtual machines and containers of this node.\n"
-    "\n"
-    "  gantryd                       run the agent\n"
-    "  gantryd --check FILE          check a configuration file\n"
-    "  gantryd bridge [--stream ID]  join an SSH session to the agent\n"
-    "  gantryd leave                 say that this machine shuts down or restarts\n"
-    "  gantryd stop-guests [SECONDS] shut all guests down, in reverse start order\n"
-    "  gantryd let-start GUEST       let one under high availability start here, unasked\n"
-    "\n"
-    "See gantryd(8).";
+    "The agent of Gantry: manages the virtual machines and containers of this node.\n\n  "
+    "gantryd                       run the agent\n  gantryd --check FILE          check a "
+    "configuration file\n  gantryd bridge [--stream ID]  connect an SSH session to the agent\n "
+    " gantryd leave                 announce that this machine shuts down or restarts\n  "
+    "gantryd stop-guests [SECONDS] shut all guests down, in reverse start order\n  gantryd "
+    "let-start GUEST       let an HA guest start here without the usual checks\n\nSee "
+    "gantryd(8).";
 
 static int usage(const GError *error)
 {
@@ -144,7 +141,7 @@ static int run_command(int argc, char **argv)
         return usage(error);
     if (argc > 1) {
         g_set_error(&error, G_OPTION_ERROR, G_OPTION_ERROR_BAD_VALUE,
-                    "'%s' is not understood here", argv[1]);
+                    "unexpected argument '%s'", argv[1]);
         return usage(error);
     }
     if (show_version) {

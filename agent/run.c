@@ -262,8 +262,8 @@ static gboolean make_state_directory(const char *path, GError **error)
 {
     if (g_mkdir_with_parents(path, 0700) == 0)
         return TRUE;
-    return wire_fail(error, WIRE_ERROR_STORAGE, "making the state directory %s: %s", path,
-                     g_strerror(errno));
+    return wire_fail(error, WIRE_ERROR_STORAGE, "cannot create the state directory %s: %s",
+                     path, g_strerror(errno));
 }
 
 /* Each second libvirt's answer of all figures comes and goes. glibc would give the
@@ -285,7 +285,7 @@ static void raise_descriptor_limit(void)
         return;
     limit.rlim_cur = MIN(limit.rlim_max, DESCRIPTORS);
     if (setrlimit(RLIMIT_NOFILE, &limit) < 0)
-        g_info("the limit of descriptors stays as it is: %s", g_strerror(errno));
+        g_info("cannot raise the file descriptor limit: %s", g_strerror(errno));
 }
 
 /* Figures are put into the inventory only while somebody watches, so the first

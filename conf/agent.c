@@ -28,7 +28,7 @@ static const ConfEntry roles_entries[] = {
     {"operator", CONF_MAPPING, .members = role_entries,
      .help = "may also start and stop guests and use their consoles"},
     {"admin", CONF_MAPPING, .members = role_entries,
-     .help = "may do everything; root always may"},
+     .help = "may do everything; root always has this role"},
     {NULL},
 };
 static const ConfEntry libvirt_entries[] = {
@@ -77,10 +77,9 @@ static const ConfEntry storage_item = {"storage", CONF_MAPPING, .members = stora
                                        .help = "a storage"};
 static const ConfEntry ha_entries[] = {
     {"lease", CONF_INTEGER, .min = 5, .max = 60, .fallback = "10",
-     .help =
-         "seconds that a node may be cut off from the majority before its high-availability "
-         "guests are powered off and started elsewhere; the cluster's setting ha_lease "
-         "replaces it, and where nodes differ the shortest holds"},
+     .help = "seconds that a node may be cut off from the majority before its "
+             "high-availability guests are powered off and started elsewhere; the cluster "
+             "setting ha_lease overrides it, and if nodes differ the shortest applies"},
     {"watchdog", CONF_STRING, .max = 1024, .check = conf_check_path,
      .expected = "an absolute path", .fallback = "/dev/watchdog",
      .help = "the device that resets this machine if its guests can't be stopped in time; a "
@@ -93,7 +92,7 @@ static const ConfEntry task_entries[] = {
      .help = "how many short tasks, such as guest starts, run at once; the rest are queued"},
     {"bulk", CONF_INTEGER, .min = 1, .max = 64, .fallback = "4",
      .help = "how many migrations, copies and backups run at once; they never delay short "
-             "tasks; unless it is given, it is at most parallel"},
+             "tasks; if unset, it is capped at parallel"},
     {"patient", CONF_INTEGER, .min = 1, .max = 1000, .fallback = "64",
      .help = "how many tasks that wait for a guest, such as shutdowns, run at once"},
     {"keep_days", CONF_INTEGER, .min = 1, .max = 3650, .fallback = "30",

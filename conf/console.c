@@ -21,7 +21,8 @@ static const ConfEntry word_item = {"word",
                                     CONF_STRING,
                                     .max = 4096,
                                     .check = check_command_word,
-                                    .expected = "a word, in it at most {id}, {name}, {node}",
+                                    .expected =
+                                        "a word with no placeholders but {id}, {name}, {node}",
                                     .help = "a program or an argument"};
 static const ConfEntry command_entries[] = {
     {"name", CONF_STRING, .required = true, .max = 64, .help = "the command's name in menus"},
@@ -192,7 +193,7 @@ static gboolean check_styles(const ConfNode *table, const ConsoleNames *names,
             if (!unknown(table, &i, "styles", "a role", warnings, error))
                 return FALSE;
         } else if (names->style && !names->style(node->text)) {
-            return refuse(node, "styles", "a style, as bold white on #303030", error);
+            return refuse(node, "styles", "a style, such as bold white on #303030", error);
         }
     }
     return TRUE;
@@ -210,7 +211,8 @@ static gboolean check_keys(const ConfNode *table, const ConsoleNames *names,
         }
         for (guint j = 0; names->key && j < conf_length(node); j++)
             if (!names->key(conf_item(node, j)->text))
-                return refuse(conf_item(node, j), "keys", "a key, as Ctrl-P, F5 or g", error);
+                return refuse(conf_item(node, j), "keys", "a key, such as Ctrl-P, F5 or g",
+                              error);
     }
     return TRUE;
 }
@@ -253,7 +255,7 @@ static gboolean check_command_keys(const ConfNode *root, const ConsoleNames *nam
     for (guint i = 0; names->key && i < conf_length(commands); i++) {
         const ConfNode *key = conf_member(conf_item(commands, i), "key");
         if (key->text && !names->key(key->text))
-            return refuse(key, "commands", "a key, as Ctrl-P, F5 or g", error);
+            return refuse(key, "commands", "a key, such as Ctrl-P, F5 or g", error);
     }
     return TRUE;
 }
@@ -410,9 +412,10 @@ static gboolean check_via(const ConfNode *cluster, guint index, GError **error)
             return FALSE;
         }
         if (through < 0 || through >= node) {
-            conf_node_error(one, error,
-                            "clusters[%u].via: \"%s\" is not one of its nodes before \"%s\"",
-                            index, one->text, one->key);
+            conf_node_error(
+                one, error,
+                "clusters[%u].via: \"%s\" is not one of its nodes listed before \"%s\"", index,
+                one->text, one->key);
             return FALSE;
         }
     }
@@ -425,8 +428,9 @@ static gboolean check_clusters(const ConfNode *list, GError **error)
     for (guint i = 0; i < conf_length(list); i++) {
         const ConfNode *name = conf_member(conf_item(list, i), "name");
         if (!g_hash_table_add(seen, name->text)) {
-            conf_node_error(name, error, "clusters[%u].name: \"%s\" names another one already",
-                            i, name->text);
+            conf_node_error(name, error,
+                            "clusters[%u].name: \"%s\" is already used by another cluster", i,
+                            name->text);
             return FALSE;
         }
         if (!check_via(conf_item(list, i), i, error))

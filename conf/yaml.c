@@ -126,7 +126,7 @@ static gboolean check_plain_yaml(Reader *reader, const yaml_event_t *event)
     switch (event->type) {
     case YAML_ALIAS_EVENT:
         fail_at(reader, &event->start_mark,
-                "aliases (*%s) are not taken here: write the value out",
+                "aliases (*%s) are not supported: write the value out",
                 event->data.alias.anchor);
         return FALSE;
     case YAML_SCALAR_EVENT:
@@ -145,9 +145,9 @@ static gboolean check_plain_yaml(Reader *reader, const yaml_event_t *event)
         break;
     }
     if (anchor)
-        fail_at(reader, &event->start_mark, "anchors (&%s) are not taken here", anchor);
+        fail_at(reader, &event->start_mark, "anchors (&%s) are not supported", anchor);
     else if (tag)
-        fail_at(reader, &event->start_mark, "tags (%s) are not taken here", tag);
+        fail_at(reader, &event->start_mark, "tags (%s) are not supported", tag);
     return !anchor && !tag;
 }
 
@@ -197,8 +197,8 @@ static gboolean read_member(Reader *reader, ConfNode *node, const yaml_event_t *
         return FALSE;
     const ConfNode *before = g_hash_table_lookup(seen, key);
     if (before) {
-        fail_at(reader, &key_event->start_mark, "the key \"%s\" stands already in line %u", key,
-                before->key_line);
+        fail_at(reader, &key_event->start_mark, "the key \"%s\" is already defined in line %u",
+                key, before->key_line);
         return FALSE;
     }
     g_auto(yaml_event_t) event = {0};
@@ -285,7 +285,7 @@ static ConfNode *read_stream(Reader *reader)
             if (event.data.document_start.version_directive ||
                 event.data.document_start.tag_directives.start !=
                     event.data.document_start.tag_directives.end) {
-                fail_at(reader, &event.start_mark, "directives (%%...) are not taken here");
+                fail_at(reader, &event.start_mark, "directives (%%...) are not supported");
                 return NULL;
             }
             if (root) {

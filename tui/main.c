@@ -49,7 +49,7 @@ static gboolean on_view(const char *option, const char *value, gpointer user, GE
         return TRUE;
     }
     g_set_error(error, G_OPTION_ERROR, G_OPTION_ERROR_BAD_VALUE,
-                "there is no view %s: guests, tasks and setup are some", value);
+                "there is no view %s: try guests, tasks or setup", value);
     return FALSE;
 }
 

@@ -130,7 +130,7 @@ static void fail(const All *all, Save *save, const char *why)
 {
     save->state = FAILED;
     save->error = g_strdup(why);
-    job_log(all->job, "%s %s is not saved: %s", save->id, save->name, why);
+    job_log(all->job, "%s %s was not backed up: %s", save->id, save->name, why);
 }
 
 /* An empty value is a job's way to say none. */
@@ -185,7 +185,7 @@ static void begin(const All *all, Save *save)
         save->busy_since = now;
     if (wire_error_code(refusal) != WIRE_ERROR_BUSY ||
         now - save->busy_since > (gint64)BUSY_S * G_USEC_PER_SEC)
-        fail(all, save, refusal ? refusal->message : "the agent began no task");
+        fail(all, save, refusal ? refusal->message : "the agent did not start a task");
 }
 
 /* Its old backups go only now that there is a new one. */
@@ -210,7 +210,8 @@ static void prune(All *all, const Save *save)
         job_log(all->job, "%s is deleted", wire_get_string(row, "id", "?"));
     }
     if (failure)
-        job_warn(all->job, "the old backups of %s stay: %s", save->id, failure->message);
+        job_warn(all->job, "cannot prune the old backups of %s: %s", save->id,
+                 failure->message);
 }
 
 static void look(All *all, Save *save)
@@ -290,9 +291,9 @@ static void give_back(const All *all)
     if (store && store->ops->collect(store, (CollectOptions){.wait = FALSE}, all->job, &stats,
                                      &failure)) {
         g_autofree char *freed = g_format_size_full(stats.freed, G_FORMAT_SIZE_IEC_UNITS);
-        job_log(all->job, "%s are free again", freed);
+        job_log(all->job, "freed %s", freed);
     } else {
-        job_log(all->job, "the space of what was deleted comes back with the next clean-up: %s",
+        job_log(all->job, "the next clean-up reclaims the space of the deleted backups: %s",
                 failure->message);
     }
 }
@@ -309,7 +310,7 @@ static gboolean tell(const All *all, json_t **result, GError **error)
         g_string_append_printf(text, "; %s %s: %s", save->id, save->name, save->error);
     }
     if (failed)
-        return wire_fail(error, WIRE_ERROR_FAILED, "%u of %u guests are not saved%s%s%s%s",
+        return wire_fail(error, WIRE_ERROR_FAILED, "%u of %u guests were not backed up%s%s%s%s",
                          failed, all->saves->len, text->str, failed > named ? "; and more" : "",
                          all->stale ? "; and " : "", all->stale ? all->stale : "");
     if (all->stale)
@@ -348,7 +349,7 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
     if (!choose(&all, error))
         return FALSE;
     if (!all.saves->len)
-        job_log(job, "this node has none of the guests");
+        job_log(job, "none of the selected guests is on this node");
     else if (!save_with_hook(&all, error))
         return FALSE;
     return tell(&all, result, error);

@@ -114,7 +114,7 @@ static gboolean start(const FilesWork *work, const char *directory, const char *
     (void)unlink(path);
     const int listener = open_socket(path, TRUE);
     if (listener < 0)
-        return wire_fail(error, WIRE_ERROR_FAILED, "%s can't be made: %s", path,
+        return wire_fail(error, WIRE_ERROR_FAILED, "cannot create %s: %s", path,
                          g_strerror(errno));
     g_autoptr(json_t) json = files_work_json(work);
     g_autofree char *text = json_dumps(json, WIRE_DUMP);
@@ -138,13 +138,14 @@ static int connect_or_start(const FilesWork *work, const char *store, GError **e
     (void)g_mkdir_with_parents(directory, 0700);
     const int lock = lock_directory(directory, LOCK_EX);
     if (lock < 0)
-        return wire_fail_negative(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", directory,
+        return wire_fail_negative(error, WIRE_ERROR_STORAGE, "cannot create %s: %s", directory,
                                   g_strerror(errno));
 
     int keeper = open_socket(path, FALSE);
     if (keeper < 0 && start(work, directory, path, error) &&
         (keeper = open_socket(path, FALSE)) < 0)
-        wire_error_set(error, WIRE_ERROR_FAILED, "the process for libguestfs has died at once");
+        wire_error_set(error, WIRE_ERROR_FAILED,
+                       "the libguestfs process exited right after it started");
     (void)close(lock);
     return keeper;
 }
@@ -186,6 +187,6 @@ gboolean appliance_ask(const FilesWork *work, const char *store, int to, GError 
             return TRUE;
     }
     return wire_fail(error, WIRE_ERROR_FAILED,
-                     "the process for libguestfs dies: run libguestfs-test-tool on %s",
+                     "the libguestfs process keeps exiting: run libguestfs-test-tool on %s",
                      work->node);
 }

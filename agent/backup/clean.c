@@ -19,15 +19,15 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
         return FALSE;
     g_autofree char *freed = g_format_size_full(stats.freed, G_FORMAT_SIZE_IEC_UNITS);
     g_autofree char *kept = g_format_size_full(stats.bytes, G_FORMAT_SIZE_IEC_UNITS);
-    job_log(job, "%s are free again; %s are in use", freed, kept);
+    job_log(job, "freed %s; %s still in use", freed, kept);
     if (stats.unfinished > 0)
-        job_log(job, "%u backups that were never finished are removed", stats.unfinished);
+        job_log(job, "removed %u unfinished backups", stats.unfinished);
     *result = json_pack("{s:I,s:I,s:I,s:i}", "freed", (json_int_t)stats.freed, "used",
                         (json_int_t)stats.bytes, "chunks", (json_int_t)stats.chunks,
                         "unfinished", (int)stats.unfinished);
     json_object_set_new(
         *result, "remarks",
-        json_pack("[o]", json_sprintf("%s are free again; %s are in use", freed, kept)));
+        json_pack("[o]", json_sprintf("freed %s; %s still in use", freed, kept)));
     return TRUE;
 }
 

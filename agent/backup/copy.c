@@ -70,8 +70,8 @@ static GPtrArray *find_lacking(const Run *run, const GPtrArray *ours, const GPtr
         const Backup *copy = find_at(theirs, backup->time);
         if (copy && !is_good(copy) && is_good(backup))
             job_warn(run->copy.job,
-                     "the copy of %s is damaged, and is not replaced while it is there: delete "
-                     "it from %s",
+                     "the copy of %s is damaged, and an existing copy is never replaced: "
+                     "delete it from %s",
                      backup->name, run->params.to);
         if (copy || (!backup->manifest && !backup->problem))
             continue;
@@ -121,7 +121,7 @@ static void copy_one(Run *run, const Backup *backup, gboolean newest)
             job_warn(copy->job, "the copy of %s is not protected: %s", backup->name,
                      error->message);
     } else if (wire_error_code(error) == WIRE_ERROR_CONFLICT && !newest) {
-        job_log(copy->job, "%s is left out: %s", backup->name, error->message);
+        job_log(copy->job, "skipped %s: %s", backup->name, error->message);
     } else {
         fail(run, backup->name, error);
     }
@@ -144,7 +144,7 @@ static void prune(Run *run, const char *group)
                 run->params.to);
     }
     if (error)
-        job_warn(run->copy.job, "the old copies of %s stay: %s", group, error->message);
+        job_warn(run->copy.job, "cannot prune the old copies of %s: %s", group, error->message);
 }
 
 static void copy_group(Run *run, const GPtrArray *ours, double start, double end)
@@ -248,16 +248,16 @@ static gboolean open_stores(Run *run, const json_t *storages, GError **error)
     copy->limit = storage_place_limit(&place);
     return !g_str_equal(copy->from->label, copy->to->label) ||
            wire_fail_field(error, WIRE_ERROR_PARAMS, "to",
-                           "the backups of both storages are in %s: copy to another place",
+                           "both storages keep their backups in %s: choose another target",
                            copy->to->label);
 }
 
 static gboolean report(const Run *run, json_t **result, GError **error)
 {
     if (run->failed)
-        return wire_fail(error, WIRE_ERROR_FAILED, "not all backups are copied (%u are)%s%s",
-                         run->copied, run->failures->str,
-                         run->failed > NAMED_MAX ? "; and more" : "");
+        return wire_fail(error, WIRE_ERROR_FAILED,
+                         "not all backups were copied (%u succeeded)%s%s", run->copied,
+                         run->failures->str, run->failed > NAMED_MAX ? "; and more" : "");
     if (!run->matched)
         return wire_fail(error, WIRE_ERROR_NOT_FOUND, "storage %s has no %sbackups to copy",
                          run->params.from, run->params.guests.count ? "such " : "");
@@ -286,7 +286,7 @@ static gboolean run_copy(const TaskRequest *request, const Job *job, json_t **re
         return FALSE;
     if (run.deleted && !run.copy.to->ops->collect(run.copy.to, (CollectOptions){.wait = FALSE},
                                                   job, &freed, NULL))
-        job_log(job, "the space of what was deleted comes back with the next clean-up");
+        job_log(job, "the next clean-up reclaims the space of the deleted backups");
     return report(&run, result, error);
 }
 

@@ -46,7 +46,7 @@ static json_t *read_params(const Request *request, GError **error)
     g_autoptr(json_t) catalog = storage_catalog_documents(agent);
     if (params.to && g_strcmp0(params.from, params.to) == 0)
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "to",
-                                    "%s has its own backups already: copy to another storage",
+                                    "%s is both source and target: copy to another storage",
                                     params.to);
     if (here && ((params.from && !find_storage(agent, catalog, params.from, &place, error)) ||
                  (params.to && !find_storage(agent, catalog, params.to, &place, error))))

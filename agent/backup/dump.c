@@ -55,7 +55,7 @@ BackupStore *backup_dump_stage(const TaskRequest *request, BackupStore *dumps,
         g_usleep(G_USEC_PER_SEC);
     g_autofree char *path = find_stage(request, dumps, error);
     if (path && mkdir(path, 0700) != 0)
-        return wire_fail_null(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", path,
+        return wire_fail_null(error, WIRE_ERROR_STORAGE, "cannot create %s: %s", path,
                               g_strerror(errno));
     return path ? datastore_open(path, TRUE, error) : NULL;
 }
@@ -73,8 +73,8 @@ gboolean backup_dump_write(BackupStore *stage, BackupStore *dumps, const Job *jo
     (void)json_object_update_new(
         result,
         json_pack("{s:s,s:I,s:[o,o]}", "backup", name, "stored", (json_int_t)size, "remarks",
-                  json_sprintf("%s is saved as %s", source->spec->name, name),
-                  json_sprintf("it takes %s in %s", stored, dumps->label)));
+                  json_sprintf("%s is backed up as %s", source->spec->name, name),
+                  json_sprintf("the archive uses %s in %s", stored, dumps->label)));
     return TRUE;
 }
 

@@ -68,8 +68,8 @@ static gboolean recover(const TaskRequest *request, const json_t *note, const Jo
         return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be removed: %s", part,
                          g_strerror(errno));
     *outcome = g_strdup(journal.archive && access(journal.archive, F_OK) == 0
-                            ? "the archive is whole"
-                            : "nothing of the archive is left");
+                            ? "the archive is complete"
+                            : "the incomplete archive was removed");
     return TRUE;
 }
 

@@ -52,7 +52,8 @@ static gboolean flush(const Answer *answer, GError **error)
     GByteArray *bytes = answer->waiting;
     gboolean good = !bytes->len || write_frame(answer->to, bytes->data, bytes->len);
     g_byte_array_set_size(bytes, 0);
-    return good || wire_fail(error, WIRE_ERROR_CANCELLED, "nobody reads the file any more");
+    return good ||
+           wire_fail(error, WIRE_ERROR_CANCELLED, "the reader of the file has disconnected");
 }
 
 static gboolean write_data(gpointer user, const void *data, size_t length, GError **error)
@@ -215,7 +216,7 @@ static gpointer run_list(gpointer work, GError **error)
 {
     int ends[2], process = -1;
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
-        return wire_fail_null(error, WIRE_ERROR_FAILED, "no socket can be made: %s",
+        return wire_fail_null(error, WIRE_ERROR_FAILED, "cannot create a socket: %s",
                               g_strerror(errno));
     gboolean started = start_listing(work, ends[1], &process, error);
     (void)close(ends[1]);

@@ -143,6 +143,6 @@ void backup_halt_recover(const TaskRequest *request, const json_t *note, const J
         return;
     await_halting(request);
     if (!wake(request, job, &failure))
-        job_warn(job, "%s was halted for its backup, and does not go on: %s", request->name,
+        job_warn(job, "%s was halted for its backup and cannot be resumed: %s", request->name,
                  failure->message);
 }

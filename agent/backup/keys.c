@@ -34,7 +34,8 @@ static json_t *find_key(const json_t *keys, const char *text, const char *field,
             continue;
         if (found)
             return wire_fail_field_null(error, WIRE_ERROR_AMBIGUOUS, field,
-                                        "%s fits several keys: give a whole fingerprint", text);
+                                        "%s matches several keys: give the full fingerprint",
+                                        text);
         found = json_array_get(keys, i);
     }
     return found ? found
@@ -214,8 +215,8 @@ static StoreTransaction *build_add(const Store *store, gpointer user, GError **e
         if (g_str_equal(other.name, new.name) &&
             !g_str_equal(other.fingerprint, new.fingerprint))
             return wire_fail_field_null(error, WIRE_ERROR_CONFLICT, "name",
-                                        "there is another key %s: choose another name, or "
-                                        "print its file with 'gantry backup key-export %s'",
+                                        "a different key named %s exists: choose another name, "
+                                        "or print its file with 'gantry backup key-export %s'",
                                         new.name, new.name);
     }
     document_keep_unknown(store, path, document, "");

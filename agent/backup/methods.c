@@ -292,9 +292,9 @@ static gpointer run_prune(gpointer data, GError **error)
     const PruneKeep keep = {(guint)params.last,   (guint)params.hourly,  (guint)params.daily,
                             (guint)params.weekly, (guint)params.monthly, (guint)params.yearly};
     if (prune_keeps_all(&keep))
-        return wire_fail_field_null(
-            error, WIRE_ERROR_PARAMS, "last",
-            "say what to keep: --last, --hourly, --daily, --weekly, --monthly or --yearly");
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "last",
+                                    "specify which backups to keep: --last, --hourly, --daily, "
+                                    "--weekly, --monthly or --yearly");
     g_autoptr(BackupStore) store = NULL;
     if (!backup_place_open_whole(work->storages, params.storage,
                                  backup_dump_is_asked(params.format), &store, error))

@@ -188,7 +188,7 @@ static const char *choose(const json_t *storages, GError **error)
         return found[made];
     return wire_fail_field_null(
         error, WIRE_ERROR_AMBIGUOUS, "storage",
-        "say on which storage the backups are: %u of this node could hold them", counts[made]);
+        "specify the backup storage: %u storages on this node can hold backups", counts[made]);
 }
 
 const char *backup_place_choose(const json_t *storages, const char *storage, GError **error)

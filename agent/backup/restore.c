@@ -42,7 +42,7 @@ static gboolean read_kind(const BackupRestoreParams *params, GuestKind *kind, GE
         return FALSE;
     return guest_driver_of(*kind)->volume_format != STORAGE_TREE || !params->given.disks ||
            wire_fail_field(error, WIRE_ERROR_PARAMS, "disks",
-                           "a %s comes back with all its volumes",
+                           "a %s is always restored with all its volumes",
                            guest_driver_of(*kind)->noun);
 }
 
@@ -176,7 +176,7 @@ void backup_restore_begin(Request *request, const SavedGuest *saved)
     store_each(agent->store, GUEST_DOCUMENTS_FOLDER, search_definition, &search);
     if (asked.hostname && guest_driver_of(spec->kind)->volume_format != STORAGE_TREE) {
         request_refuse(request, WIRE_ERROR_PARAMS, "hostname",
-                       "only a container is restored with another host name");
+                       "only a container can be restored with a different host name");
         return;
     }
     g_autofree char *name =
@@ -218,11 +218,11 @@ static gboolean check(TaskStart *start, GError **error)
     if (params.name || params.given.number)
         wire_error_set_field(
             error, WIRE_ERROR_PARAMS, "name",
-            "a guest that takes the place of another has its name and its number");
+            "a restore over an existing guest keeps that guest's name and number");
     else if (kind != guest->summary->kind)
         wire_error_set_field(
             error, WIRE_ERROR_PARAMS, "over",
-            "the backup can't take the place of %s %s, which is of another kind", guest->id,
+            "the backup cannot replace %s %s, which is a different kind of guest", guest->id,
             guest->summary->name);
     else
         return guest_protection_permits(start->agent, guest->id, "can't be restored over",
@@ -233,8 +233,7 @@ static gboolean check(TaskStart *start, GError **error)
 static void on_document_set(const json_t *result, const GError *error, gpointer user)
 {
     if (error)
-        g_warning("a restored guest does not get its tags, notes or template flag: %s",
-                  error->message);
+        g_warning("cannot restore a guest's tags, notes or template flag: %s", error->message);
 }
 
 /* By the method that people call, whose checks a backup needs as much as they do. */
@@ -378,7 +377,7 @@ static gboolean recover(const TaskRequest *request, const json_t *note, const Jo
     if ((restorer->recover && !restorer->recover(&creation.settings, note, job, error)) ||
         !guest_volumes_release(request, note, job, error))
         return FALSE;
-    *outcome = g_strdup("what it had begun is finished or removed");
+    *outcome = g_strdup("the interrupted restore was completed or cleaned up");
     return TRUE;
 }
 

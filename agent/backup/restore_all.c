@@ -41,7 +41,7 @@ static GPtrArray *choose(const BackupRestoreAllParams *params, const json_t *row
             g_str_equal(state, "unfinished") || !backup_choice_takes(&choice, guest))
             continue;
         if (!g_str_equal(state, "good") || wire_get_string(row, "problem", NULL)) {
-            job_warn(job, "%s is passed over: %s", wire_get_string(row, "id", ""),
+            job_warn(job, "skipped %s: %s", wire_get_string(row, "id", ""),
                      wire_get_string(row, "problem", "it is damaged"));
             continue;
         }
@@ -71,10 +71,10 @@ static gboolean is_there(const json_t *row, const json_t *guests, const Job *job
         gboolean number = g_strcmp0(strchr(its_id, '/'), strchr(id, '/')) == 0;
         gboolean named = g_str_equal(its_name, name);
         if (number && named)
-            job_log(job, "%s is there already", label);
+            job_log(job, "%s already exists", label);
         else if (number || named)
             job_warn(job,
-                     "%s is not restored, since there is %s %s: restore %s by itself if you "
+                     "%s is not restored, because %s %s exists: restore %s separately if you "
                      "need it",
                      label, its_id, its_name, wire_get_string(row, "id", ""));
         if (number || named)
@@ -119,10 +119,9 @@ gboolean backup_restore_all_run(const TaskRequest *request, const Job *job, json
     g_autoptr(GString) failures = g_string_new(NULL);
     g_autoptr(json_t) remarks = json_array();
     if (chosen->len == 0)
-        return wire_fail(
-            error, WIRE_ERROR_NOT_FOUND,
-            "no good backup of such a guest was found: check --storage and --namespace "
-            "against 'gantry backup ls'");
+        return wire_fail(error, WIRE_ERROR_NOT_FOUND,
+                         "no usable backup of a matching guest was found: check --storage and "
+                         "--namespace against 'gantry backup ls'");
     for (guint i = 0; i < chosen->len && job_continue(job, NULL); i++) {
         const json_t *row = chosen->pdata[i];
         const char *label = wire_get_string(row, "label", "");
@@ -143,14 +142,13 @@ gboolean backup_restore_all_run(const TaskRequest *request, const Job *job, json
     if (!job_continue(job, error))
         return FALSE;
     if (failures->len)
-        return wire_fail(error, WIRE_ERROR_FAILED, "not all guests are restored (%zu are)%s",
+        return wire_fail(error, WIRE_ERROR_FAILED,
+                         "not all guests were restored (%zu succeeded)%s",
                          json_array_size(remarks), failures->str);
     const int restored = (int)json_array_size(remarks);
     if (restored == 0)
-        json_array_append_new(
-            remarks,
-            json_string(
-                "nothing is restored: the cluster has the number or name of each guest"));
+        json_array_append_new(remarks, json_string("nothing was restored: every guest's number "
+                                                   "or name is already in use in the cluster"));
     *result = json_pack("{s:i,s:O}", "restored", restored, "remarks", remarks);
     return TRUE;
 }

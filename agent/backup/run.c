@@ -71,7 +71,7 @@ static void decide_full(const BackupRunParams *params, gint64 last, GuestBackup 
     gboolean due = last <= now - days * DAY_S + 3600;
     backup->full = due || params->full;
     if (due && backup->before)
-        job_log(backup->job, "everything is read, as it is every %d days", (int)days);
+        job_log(backup->job, "reading all data: a full read is due every %d days", (int)days);
     backup->info.full = backup->full ? now : last;
 }
 
@@ -144,7 +144,7 @@ static json_t *report(const GuestBackup *backup)
     return json_pack(
         "{s:s,s:I,s:I,s:I,s:[o,o]}", "backup", session->name, "size", (json_int_t)info->size,
         "read", (json_int_t)info->read, "stored", (json_int_t)info->stored, "remarks",
-        json_sprintf("%s is saved as %s", info->name, session->name),
+        json_sprintf("%s is backed up as %s", info->name, session->name),
         json_sprintf("%s of %s are new in %s", stored, size, session->store->label));
 }
 
@@ -279,9 +279,9 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
     BackupRunParams params = backup_run_params(request->params);
     g_autofree char *group = backup_group_in(params.namespace, request->object);
     if (!backup_group_is_good(group))
-        return wire_fail_field(
-            error, WIRE_ERROR_PARAMS, "namespace",
-            "a namespace is as berlin or berlin/test: letters, digits, '_', '.' and '-'");
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "namespace",
+                               "invalid namespace: use letters, digits, '_', '.' and '-', as "
+                               "in berlin or berlin/test");
     set_background(TRUE);
     JobLimit limit;
     const Job limited = job_limited(job, (guint64)params.bandwidth << 20, &limit);
@@ -312,7 +312,7 @@ static gboolean recover(const TaskRequest *request, const json_t *note, const Jo
     g_autoptr(GPtrArray) paths = guest_task_settings_read(request->settings, &settings);
     const char *name = run_journal(note).backup;
     if (run_journal(note).ended) {
-        *outcome = g_strdup("the backup is there, and the test's copy is deleted");
+        *outcome = g_strdup("the backup is complete, and the boot test's copy was deleted");
         return backup_test_recover(request, note, error);
     }
     gboolean is_released =
@@ -333,10 +333,11 @@ static gboolean recover(const TaskRequest *request, const json_t *note, const Jo
     const BackupHook hook = {request, job, store ? store->label : NULL, name};
     backup_hook_tell(&hook, "backup-abort");
     backup_hook_tell(&hook, "log-end");
-    *outcome = g_strdup(finished ? "the backup is good, and the guest goes on"
-                        : dump   ? "the guest goes on as before; nothing of the archive is left"
-                                 : "the guest goes on as before; nothing of the backup is left "
-                                   "but chunks, which the next clean-up removes");
+    *outcome =
+        g_strdup(finished ? "the backup is complete, and the guest continues"
+                 : dump   ? "the guest continues as before; the incomplete archive was removed"
+                        : "the guest continues as before; only chunks remain of the incomplete "
+                          "backup, and the next clean-up removes them");
     return TRUE;
 }
 

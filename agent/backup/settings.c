@@ -225,7 +225,7 @@ static void on_added(guint64 revision, const GError *error, gpointer user)
     add_lines(report, preview ? "would add" : "added", json_object_get(answer, "added"));
     add_lines(report, "not added, as access was revoked after this backup:",
               json_object_get(answer, "withheld"));
-    add_lines(report, "kept the present", json_object_get(answer, "kept"));
+    add_lines(report, "kept the existing", json_object_get(answer, "kept"));
     add_lines(report, preview ? "would copy a node's file to" : "not applied, but copied to",
               json_object_get(answer, "files"));
     json_object_set_new(answer, "report", report);

@@ -25,9 +25,9 @@ char *backup_task_scratch(const TaskRequest *request, const char *storage, GErro
     const StorageDriver *driver =
         storage_place_find(backup_task_storages(request), storage, &place, error);
     if (driver && !(driver->contents & STORAGE_ISO))
-        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "scratch",
-                                    "storage %s can't hold scratch files: it is no directory",
-                                    storage);
+        return wire_fail_field_null(
+            error, WIRE_ERROR_PARAMS, "scratch",
+            "storage %s cannot hold scratch files: it is not a directory", storage);
     return driver && driver->activate(&place, error) ? storage_files_path(&place) : NULL;
 }
 

@@ -35,15 +35,15 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
     if (stats.unread > 0)
         return wire_fail(
             error, WIRE_ERROR_FAILED,
-            "%u chunks can't be read, %u are damaged, and %u backups hurt: 'gantry "
-            "task log %s' names them; check the disk of %s, then verify again",
+            "%u chunks cannot be read, %u are damaged, and %u backups affected: 'gantry task "
+            "log %s' names them; check the disk of %s, then verify again",
             stats.unread, stats.bad, stats.hurt, request->id, store->label);
     g_autofree char *chunks =
         stats.bad ? g_strdup_printf("%u chunks are damaged, and ", stats.bad) : NULL;
     if (chunks || stats.hurt > 0)
         return wire_fail(error, WIRE_ERROR_FAILED,
-                         "%s%u backups hurt in %s: 'gantry task log %s' names them; take new "
-                         "backups of those guests",
+                         "%s%u backups affected in %s: 'gantry task log %s' names them; take "
+                         "new backups of those guests",
                          chunks ? chunks : "", stats.hurt, store->label, request->id);
     if (stats.skipped > 0)
         job_warn(

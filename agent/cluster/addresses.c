@@ -47,7 +47,7 @@ static const char *scope_problem(const char *address)
 {
     static const char loopback[] = "is a loopback address",
                       link_local[] = "is a link-local address",
-                      special[] = "is not the address of one machine";
+                      special[] = "is not a unicast address";
     struct in6_addr bytes;
     if (!parse(address, &bytes)) {
         g_autofree char *name = g_ascii_strdown(address, -1);

@@ -235,7 +235,8 @@ static CorosyncText *read_conf(int directory, GError **error)
 {
     g_autoptr(CorosyncText) conf = corosync_file_load(directory, COROSYNC_CONF, error);
     if (conf && corosync_conf_is_untouched(conf))
-        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "it is as the package ships it");
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND,
+                              "corosync.conf is the package's unmodified default");
     return conf && corosync_conf_check(conf, error) ? g_steal_pointer(&conf) : NULL;
 }
 
@@ -446,7 +447,8 @@ void cluster_part_free(ClusterPart *part)
     membership_free(part->membership);
     quorum_device_free(part->device);
     for (guint i = 0; i < part->waiting->len; i++) {
-        request_refuse(part->waiting->pdata[i], WIRE_ERROR_CANCELLED, NULL, "the agent stops");
+        request_refuse(part->waiting->pdata[i], WIRE_ERROR_CANCELLED, NULL,
+                       "the agent is stopping");
     }
     g_ptr_array_unref(part->waiting);
     g_hash_table_unref(part->alarms);

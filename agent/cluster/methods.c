@@ -38,12 +38,13 @@ gboolean cluster_needs_none(const Request *request, GError **error)
         wire_error_set(error, WIRE_ERROR_STATE, "%s is in the cluster %s already",
                        request->agent->node, corosync_conf_cluster(cluster_conf_of(request)));
     else if (trouble)
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "%s has a corosync.conf that is not understood, so it is left alone: %s",
-                       request->agent->node, trouble);
+        wire_error_set(
+            error, WIRE_ERROR_STATE,
+            "%s has a corosync.conf that Gantry cannot parse and will not modify: %s",
+            request->agent->node, trouble);
     else if (view && view->nodes->len > 1)
         wire_error_set(error, WIRE_ERROR_STATE,
-                       "corosync on %s is in a cluster of which there is no corosync.conf",
+                       "corosync on %s is a member of a cluster, but corosync.conf is missing",
                        request->agent->node);
     else
         return TRUE;
@@ -59,7 +60,7 @@ static gboolean needs_cluster(const Request *request, GError **error)
         return wire_fail(error, WIRE_ERROR_STATE, "%s's corosync.conf can't be used: %s",
                          request->agent->node, trouble);
     return wire_fail(error, WIRE_ERROR_STATE,
-                     "%s is in no cluster: make one with gantry cluster create NAME",
+                     "%s is not in a cluster: create one with gantry cluster create NAME",
                      request->agent->node);
 }
 
@@ -94,7 +95,7 @@ static gboolean needs_confirm(const char *confirm, const char *name, GError **er
     if (g_strcmp0(confirm, name) == 0)
         return TRUE;
     return wire_fail_field(error, WIRE_ERROR_PARAMS, "confirm",
-                           "to be sure, repeat the node's name: --confirm %s", name);
+                           "to confirm, repeat the node's name: --confirm %s", name);
 }
 
 /* ---- tasks ---- */
@@ -134,8 +135,8 @@ static gboolean check_links(const Request *request, const ClusterCreateParams *p
             !cluster_address_check(links, request->agent->node, address, keys[i], error))
             return FALSE;
         if (address && !cluster_addresses_have(links, address))
-            return wire_fail_field(error, WIRE_ERROR_PARAMS, keys[i], "%s is no address of %s",
-                                   address, request->agent->node);
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, keys[i],
+                                   "%s is not an address of %s", address, request->agent->node);
     }
     return TRUE;
 }
@@ -153,7 +154,7 @@ static gboolean choose_links(const Request *request, json_t *params, GError **er
     if (asked.link1 || !own[0])
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "link0", "%s: give the address with --link0",
-            own[0] ? "link1 alone is no link" : "this node has no address on a network");
+            own[0] ? "link1 requires link0" : "this node has no address on a network");
     json_object_update_new(params, cluster_create_params_json(&(ClusterCreateParams){
                                        .link0 = own[0], .link1 = own[1]}));
     return TRUE;
@@ -169,12 +170,11 @@ static void serve_create(Request *request)
                              "a cluster's name is 1 to 32 letters, digits, dots, dashes and "
                              "underscores and begins with a letter or digit");
     else if (!store_cluster(request->agent->store))
-        wire_error_set(&error, WIRE_ERROR_STORAGE,
-                       "the store of %s can't be used, so no cluster can begin with it: %s",
-                       request->agent->node,
-                       store_reason(request->agent->store)
-                           ? store_reason(request->agent->store)->message
-                           : "it is being read");
+        wire_error_set(
+            &error, WIRE_ERROR_STORAGE,
+            "cannot create a cluster: the store of %s is unusable: %s", request->agent->node,
+            store_reason(request->agent->store) ? store_reason(request->agent->store)->message
+                                                : "it is still loading");
     else if (cluster_needs_none(request, &error))
         (void)choose_links(request, params, &error);
     g_autofree char *store =
@@ -197,8 +197,8 @@ static void serve_remove(Request *request)
                                  "the cluster has no node %s", name);
         else if (node->member)
             wire_error_set_field(&error, WIRE_ERROR_STATE, "node",
-                                 "%s is alive in the cluster: let it leave with gantry -H %s "
-                                 "cluster leave",
+                                 "%s is still online in the cluster: make it leave with gantry "
+                                 "-H %s cluster leave",
                                  name, name);
     }
     cluster_submit(request, request->params, name, error);
@@ -224,11 +224,10 @@ static gboolean rest_is_quorate(const Request *request, GError **error)
     }
     if (all == 0 || alive >= all / 2 + 1)
         return TRUE;
-    return wire_fail(
-        error, WIRE_ERROR_STATE,
-        "without %s the cluster would have %u of %u votes and not be quorate: start the "
-        "nodes that are not seen, or remove them first",
-        request->agent->node, alive, all);
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "without %s the cluster would have %u of %u votes and not be quorate: "
+                     "start the offline nodes, or remove them first",
+                     request->agent->node, alive, all);
 }
 
 static void submit_leave(Request *request, GError *error)
@@ -285,12 +284,12 @@ static gboolean names_the_lost(const Request *request, WireStrings confirm, GErr
     }
     if (count == 0)
         wire_error_set(error, WIRE_ERROR_STATE,
-                       "all nodes are seen: nothing is to be expected less");
+                       "all nodes are online: there is no need to lower the expected votes");
     else if (named != count || confirm.count != count)
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "confirm",
-                             "to be sure that they are off, name all nodes that are not seen: "
-                             "--confirm %s",
-                             lost->str);
+        wire_error_set_field(
+            error, WIRE_ERROR_PARAMS, "confirm",
+            "to confirm that they are powered off, name all offline nodes: --confirm %s",
+            lost->str);
     return count > 0 && named == count && confirm.count == count;
 }
 
@@ -301,11 +300,10 @@ static gboolean needs_standing(const Request *request, GError **error)
     if (!word || (!word->removed && !word->locked &&
                   word->version <= corosync_conf_version(cluster_conf_of(request))))
         return TRUE;
-    return wire_fail(
-        error, WIRE_ERROR_STATE,
-        "the cluster went on without %s, as %s says: see gantry -H %s cluster status for "
-        "what to do",
-        request->agent->node, word->teller, request->agent->node);
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "the cluster has changed without %s, according to %s: see gantry -H %s "
+                     "cluster status for what to do",
+                     request->agent->node, word->teller, request->agent->node);
 }
 
 static void serve_expected(Request *request)
@@ -318,7 +316,8 @@ static void serve_expected(Request *request)
         const MembershipView *view = cluster_view_of(request);
         if (votes / 2 + 1 > view->total || votes < view->total)
             wire_error_set_field(&error, WIRE_ERROR_PARAMS, "votes",
-                                 "%u votes are seen: expect at least %u and fewer than %u",
+                                 "%u votes are present: the expected votes must be at least %u "
+                                 "and fewer than %u",
                                  view->total, view->total, view->total * 2);
     }
     cluster_submit(request, request->params, "votes", error);

@@ -96,7 +96,7 @@ static void on_written(guint64 revision, const GError *error, gpointer user)
     if (writing->nodes)
         writing->nodes->writing = NULL;
     if (error)
-        g_info("what the store holds of the nodes was not changed: %s", error->message);
+        g_info("cannot update the node records in the store: %s", error->message);
     g_free(writing);
 }
 

@@ -49,15 +49,14 @@ static void judge_engine(const ClusterFacts *facts, GPtrArray *list)
         return;
     if (facts->state == MEMBERSHIP_ABSENT)
         add(list, EVENT_ERROR, g_strdup("cluster/corosync"), facts->node,
-            "corosync does not run on %s, so it takes no part in the cluster; its guests go on "
-            "running. Start it with: systemctl start corosync; why it ended is in journalctl "
-            "-u "
-            "corosync",
+            "corosync does not run on %s, so the node is outside the cluster; its guests keep "
+            "running. Start it with: systemctl start corosync; journalctl -u corosync shows "
+            "why it stopped",
             facts->node);
     if (facts->state == MEMBERSHIP_SILENT)
         add(list, EVENT_ERROR, g_strdup("cluster/corosync"), facts->node,
-            "corosync on %s does not answer: it is stopped or gets no processor; what is shown "
-            "of the cluster is old. If it stays so: systemctl restart corosync",
+            "corosync on %s does not answer: it is stopped or gets no CPU time, and the "
+            "cluster state shown is stale. If this persists: systemctl restart corosync",
             facts->node);
 }
 
@@ -81,14 +80,14 @@ static void judge_quorum(const ClusterFacts *facts, GPtrArray *list)
     g_autofree char *confirm = join_lost(view, ",");
     g_autofree char *instead =
         *lost && view->total
-            ? g_strdup_printf("; start what is not seen (%s), or, only when you "
-                              "know that it is off and stays off: gantry "
-                              "cluster expected %u --confirm %s",
-                              lost, view->total, confirm)
+            ? g_strdup_printf(
+                  "; start the offline nodes (%s), or, only if you know that they are off and "
+                  "will stay off: gantry cluster expected %u --confirm %s",
+                  lost, view->total, confirm)
             : g_strdup("; wait until the other nodes have started corosync");
     add(list, EVENT_ERROR, g_strdup("cluster/quorum"), facts->node,
-        "cluster %s is not quorate on %s: %u of %u votes, %u are needed. All can be read and "
-        "guests go on running, changes of the cluster are refused%s",
+        "cluster %s is not quorate on %s: %u of %u votes, %u are needed. Guests keep running, "
+        "but the cluster is read-only%s",
         view->cluster ? view->cluster : "?", facts->node, view->total, view->expected,
         view->quorum, instead);
 }
@@ -116,8 +115,8 @@ static void judge_links(const MembershipNode *node, GPtrArray *list)
             continue;
         add(list, EVENT_WARNING, g_strdup_printf("cluster/link/%s/%u", node->name, link->link),
             node->name,
-            "link %u to %s (%s) is down, the cluster goes over what is left: check cable, "
-            "switch and address there",
+            "link %u to %s (%s) is down, and the cluster uses the remaining links: check that "
+            "node's cable, switch and address",
             link->link, node->name, link->address);
     }
 }
@@ -130,7 +129,7 @@ static void judge_clock(const ClusterFacts *facts, const MembershipNode *node, G
         ABS(vital->offset) - vital->uncertainty < CLUSTER_CLOCKS_APART)
         return;
     add(list, EVENT_WARNING, g_strdup_printf("cluster/clock/%s", node->name), node->name,
-        "the clock of %s is %.1f s %s that of %s (to %.1f s): let both be set by NTP, see "
+        "the clock of %s is %.1f s %s that of %s (+/- %.1f s): synchronize both with NTP, see "
         "timedatectl",
         node->name, (double)ABS(vital->offset) / G_USEC_PER_SEC,
         vital->offset > 0 ? "ahead of" : "behind", facts->node,
@@ -143,10 +142,9 @@ static void judge_text(const ClusterFacts *facts, const MembershipNode *node, GP
     if (!facts->follow || !cluster_follow_is_stray(facts->follow, node->id))
         return;
     add(list, EVENT_WARNING, g_strdup_printf("cluster/text/%s", node->name), node->name,
-        "corosync.conf on %s is not the same as on %s, though both say one version: somebody "
-        "changed one by hand. Raise config_version in the one that is right, and the other "
-        "nodes "
-        "take it over; nobody can join before",
+        "corosync.conf on %s is not the same as on %s, although the versions are equal: one "
+        "was edited by hand. Raise config_version in the correct file, and the other nodes "
+        "adopt it; until then no node can join",
         node->name, facts->node);
 }
 
@@ -158,11 +156,9 @@ static void judge_host(const ClusterFacts *facts, const MembershipNode *node, GP
     if (!twin || strcmp(twin, node->name) > 0)
         return;
     add(list, EVENT_WARNING, g_strdup_printf("cluster/host/%s", node->name), node->name,
-        "libvirt takes %s and %s for one host, as they have the same UUID, and moves no "
-        "running VM "
-        "between them. On one of them set host_uuid in /etc/libvirt/libvirtd.conf to what "
-        "uuidgen "
-        "says, and restart libvirtd and gantryd",
+        "%s and %s have the same host UUID, so libvirt refuses live migration between them. On "
+        "one of them set host_uuid in /etc/libvirt/libvirtd.conf to the output of uuidgen, and "
+        "restart libvirtd and gantryd",
         twin, node->name);
 }
 
@@ -231,11 +227,9 @@ static void judge_orphans(const ClusterFacts *facts, GPtrArray *list)
         if (orphans.count == 0)
             continue;
         add(list, EVENT_WARNING, g_strdup_printf("cluster/guests/%s", node), node,
-            "%s was removed, and its guests are left (%s%s). Each can be taken by a node that "
-            "reaches "
-            "its disks: gantry -H NODE guest take GUEST --confirm %s; or forgotten: gantry "
-            "guest "
-            "delete GUEST --confirm NAME",
+            "%s was removed, and its guests are orphaned (%s%s). Take over each on a node that "
+            "can access its disks: gantry -H NODE guest take GUEST --confirm %s; or drop its "
+            "record: gantry guest delete GUEST --confirm NAME",
             node, names->str, orphans.count > ORPHANS_NAMED ? " and more" : "", node);
     }
 }
@@ -249,12 +243,12 @@ static void judge_conf(const ClusterFacts *facts, GPtrArray *list)
     guint64 version = corosync_conf_version(facts->conf);
     if (!corosync_conf_is_encrypted(facts->conf))
         add(list, EVENT_WARNING, g_strdup("cluster/encryption"), facts->node,
-            "what corosync sends is not encrypted: set crypto_cipher and crypto_hash in "
+            "corosync traffic is not encrypted: set crypto_cipher and crypto_hash in "
             "corosync.conf");
     if (corosync_conf_is_two_node(facts->conf))
         add(list, EVENT_WARNING, g_strdup("cluster/two-node"), facts->node,
-            "corosync.conf has two_node: when the nodes lose each other both go on as quorate. "
-            "Use a third node or a quorum device instead");
+            "corosync.conf has two_node: if the nodes lose contact, both stay quorate (split "
+            "brain). Use a third node or a quorum device instead");
     if (facts->view && facts->view->config_version != version)
         add(list, EVENT_WARNING, g_strdup("cluster/loaded"), facts->node,
             "corosync.conf on %s has version %" G_GUINT64_FORMAT
@@ -290,14 +284,15 @@ static void judge_device(const ClusterFacts *facts, GPtrArray *list)
             "the quorum device %s is connected, but gives %s no vote%s", device->host,
             facts->node,
             membership_view_members(view) < view->nodes->len
-                ? ": it goes to the nodes that are not seen from here. Mend the network to them"
-                : ": it has not made up its mind. If it stays so: corosync-qdevice-tool -sv");
+                ? ": its vote goes to the nodes that are unreachable from here. Repair the "
+                  "network to them"
+                : ": it has not decided yet. If this persists: corosync-qdevice-tool -sv");
     else
         add(list, EVENT_WARNING, g_strdup("cluster/device"), facts->node,
             "the quorum device %s gives no vote on %s%s%s: is that machine on, does "
             "corosync-qnetd run there, and is its TCP port 5403 open? Until it is back the "
             "loss of a node can cost the cluster its quorum",
-            device->host, facts->node, state ? ", it says: " : "", state ? state : "");
+            device->host, facts->node, state ? ", state: " : "", state ? state : "");
 }
 
 /* ---- the store ---- */
@@ -309,10 +304,10 @@ static void judge_minority(const ClusterFacts *facts, GPtrArray *list)
     g_autofree char *names = g_strjoinv(", ", missing);
     g_autofree char *confirm = g_strjoinv(",", missing);
     add(list, EVENT_ERROR, g_strdup("cluster/store"), facts->node,
-        "%s sees too few of the nodes that keep the store: all can be read, nothing can be "
-        "changed. Start the machine and gantryd there (%s). Only when that can't be, or its "
-        "file was lost: gantry -H %s cluster recover --confirm %s goes on with what is known "
-        "here, and gives up what was changed only there",
+        "%s reaches too few of the store's members, so the store is read-only. Start the "
+        "missing nodes and their gantryd (%s). Only if that is impossible, or their store file "
+        "was lost: gantry -H %s cluster recover --confirm %s continues from this node's data, "
+        "and discards changes that only those nodes have",
         facts->node, *names ? names : "the other nodes", facts->node,
         *confirm ? confirm : "NODE,...");
 }
@@ -343,9 +338,9 @@ static void judge_store(const ClusterFacts *facts, GPtrArray *list)
         return;
     if (corosync_conf_store(facts->conf) == 0) {
         add(list, EVENT_WARNING, g_strdup("cluster/store"), facts->node,
-            "corosync.conf was not made by gantry, so each node keeps its own tags, numbers "
-            "and roles: a section gantry with a line store: NUMBER, any number, the same on "
-            "all nodes makes them the cluster's");
+            "corosync.conf was not created by gantry, so each node keeps its own tags, guest "
+            "numbers and roles: to share them, add a section gantry with a line store: NUMBER "
+            "(any number, the same on all nodes)");
         return;
     }
     judge_protocols(facts, list);
@@ -353,19 +348,18 @@ static void judge_store(const ClusterFacts *facts, GPtrArray *list)
         return;
     if (store->state == STORE_DIVERGED)
         add(list, EVENT_ERROR, g_strdup("cluster/store"), facts->node,
-            "the store of %s differs from the other nodes' and takes no changes: its file or "
-            "its memory was damaged. Take theirs with: gantry -H %s cluster resync --confirm "
-            "%s",
+            "the store of %s differs from the other nodes' and accepts no changes: its file or "
+            "its memory was damaged. Replace it with their copy: gantry -H %s cluster resync "
+            "--confirm %s",
             facts->node, facts->node, facts->node);
     else if (store->state == STORE_FOREIGN)
         add(list, EVENT_ERROR, g_strdup("cluster/store"), facts->node,
             "the store of %s belongs to another cluster: gantry -H %s cluster resync --confirm "
-            "%s "
-            "takes this cluster's in its place",
+            "%s replaces it with this cluster's store",
             facts->node, facts->node, facts->node);
     else if (store->state == STORE_FAILING)
         add(list, EVENT_ERROR, g_strdup("cluster/store"), facts->node,
-            "%s keeps nothing of what is changed in the cluster now, and the others go on "
+            "%s cannot save changes to the cluster's store, and the other nodes can continue "
             "only if they are a majority%s%s",
             facts->node, facts->store_trouble ? ": " : "",
             facts->store_trouble ? facts->store_trouble : "");
@@ -373,8 +367,8 @@ static void judge_store(const ClusterFacts *facts, GPtrArray *list)
         judge_minority(facts, list);
     else if (store->state == STORE_JOINING && quorate)
         add(list, EVENT_WARNING, g_strdup("cluster/store"), facts->node,
-            "%s has not been taken into the cluster's store yet: gantryd has to run on a "
-            "majority of the nodes",
+            "%s has not joined the cluster's store yet: gantryd must run on a majority of the "
+            "nodes",
             facts->node);
 }
 
@@ -397,11 +391,11 @@ static gboolean judge_standing(const ClusterFacts *facts, GPtrArray *list)
     if (word->removed || word->locked) {
         g_autofree char *what =
             word->removed
-                ? g_strdup_printf("%s was removed from the cluster %s while it was off, "
-                                  "as %s says",
-                                  node, cluster, word->teller)
-                : g_strdup_printf("%s does not let %s in: the cluster %s has another key "
-                                  "by now, or has removed it",
+                ? g_strdup_printf(
+                      "%s was removed from the cluster %s while it was off, according to %s",
+                      node, cluster, word->teller)
+                : g_strdup_printf("%s rejects %s: the cluster %s has changed its key, or has "
+                                  "removed this node",
                                   word->teller, node, cluster);
         add(list, EVENT_ERROR, g_strdup("cluster/standing"), node,
             "%s. Its guests go on running. To join again: gantry -H %s cluster join %s. To "

@@ -123,11 +123,10 @@ static gboolean rest_is_quorate(const Request *request, GError **error)
     }
     if (alive >= all / 2 + 1)
         return TRUE;
-    return wire_fail(
-        error, WIRE_ERROR_STATE,
-        "without the quorum device the cluster would have %u of %u votes and not be "
-        "quorate: start the nodes that are not seen, or remove them first",
-        alive, all);
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "without the quorum device the cluster would have %u of %u votes and not "
+                     "be quorate: start the offline nodes, or remove them first",
+                     alive, all);
 }
 
 static void serve_remove(Request *request)
@@ -141,7 +140,7 @@ static void serve_remove(Request *request)
             wire_error_set(&error, WIRE_ERROR_STATE, "the cluster has no quorum device");
         else if (g_strcmp0(confirm, device->host) != 0)
             wire_error_set_field(&error, WIRE_ERROR_PARAMS, "confirm",
-                                 "to be sure, repeat the device's host: --confirm %s",
+                                 "to confirm, repeat the device's host: --confirm %s",
                                  device->host);
         else
             (void)rest_is_quorate(request, &error);

@@ -49,11 +49,10 @@ static gboolean names_all(const Request *request, GStrv missing, GError **error)
     if (named == g_strv_length(missing) && confirm.count == named)
         return TRUE;
     g_autofree char *list = g_strjoinv(",", missing);
-    return wire_fail_field(
-        error, WIRE_ERROR_PARAMS, "confirm",
-        "to be sure that what only they have may be given up, name all nodes "
-        "whose part of the store is missing: --confirm %s",
-        list);
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "confirm",
+                           "to confirm that changes which only they have may be discarded, "
+                           "name all missing members of the store: --confirm %s",
+                           list);
 }
 
 static gboolean may_recover(const Request *request, GError **error)
@@ -66,18 +65,17 @@ static gboolean may_recover(const Request *request, GError **error)
         return FALSE;
     if (status.state == STORE_DIVERGED || status.state == STORE_FOREIGN ||
         status.state == STORE_FAILING)
-        wire_error_set(error, WIRE_ERROR_STATE,
-                       "the store of %s itself is not well: see gantry cluster status for what "
-                       "to do",
-                       request->agent->node);
+        wire_error_set(
+            error, WIRE_ERROR_STATE,
+            "the store of %s is itself faulty: see gantry cluster status for what to do",
+            request->agent->node);
     else if (2 * here > total)
         wire_error_set(error, WIRE_ERROR_STATE,
-                       "a majority of those who keep the store is here: nothing is to be given "
-                       "up");
+                       "a majority of the store's members is online: no recovery is needed");
     else if (here == 0)
         wire_error_set(error, WIRE_ERROR_STATE,
-                       "no node that is here has what the cluster knew: start one that has, or "
-                       "take %s out with gantry -H %s cluster leave --alone",
+                       "no online node has the cluster's data: start one that does, or remove "
+                       "%s from the cluster with gantry -H %s cluster leave --alone",
                        request->agent->node, request->agent->node);
     else
         return TRUE;
@@ -112,7 +110,7 @@ void cluster_serve_recover(Request *request)
     ClusterStore *part = cluster_part_store(request->agent->cluster);
     g_auto(GStrv) missing = cluster_recover_missing(part);
     if (may_recover(request, &error) && names_all(request, missing, &error) && part->recovering)
-        wire_error_set(&error, WIRE_ERROR_STATE, "somebody else has just asked for it");
+        wire_error_set(&error, WIRE_ERROR_STATE, "a recovery is already in progress");
     if (error) {
         request_fail(request, error);
         return;
@@ -131,6 +129,6 @@ void cluster_recover_end(ClusterStore *part)
 void cluster_recover_cancel(ClusterStore *part)
 {
     GError *error = NULL;
-    wire_error_set(&error, WIRE_ERROR_CANCELLED, "the agent stops");
+    wire_error_set(&error, WIRE_ERROR_CANCELLED, "the agent is stopping");
     answer(part, error);
 }

@@ -45,11 +45,10 @@ static gboolean has_systemd(const char *key, GError **error)
 {
     if (access("/run/systemd/system", F_OK) == 0)
         return TRUE;
-    return wire_fail(
-        error, WIRE_ERROR_UNAVAILABLE,
-        "systemd does not run on this machine: name the command in gantryd.yaml, key "
-        "cluster.%s",
-        key);
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                     "systemd does not run on this machine: set the command to use in "
+                     "gantryd.yaml, key cluster.%s",
+                     key);
 }
 
 gboolean cluster_service_start(const json_t *settings, const Job *job, GError **error)

@@ -52,7 +52,7 @@ static gboolean wait_quorate(ClusterWork *work, guint least, guint seconds, GErr
 static void put_back(const ClusterWork *work)
 {
     g_autoptr(GError) error = NULL;
-    job_log(work->job, "putting back what was there before");
+    job_log(work->job, "restoring the previous configuration");
     if (!cluster_service_stop(work->request->settings, work->job, &error))
         job_log(work->job, "%s", error->message);
     if (corosync_file_exists(work->directory, COROSYNC_KEY_OLD))
@@ -175,7 +175,7 @@ static gboolean run_leave(ClusterWork *work, GError **error)
 {
     if (!tell_others(work, error) || !leave_note(work, error))
         return FALSE;
-    job_progress(work->job, 70, "ending corosync");
+    job_progress(work->job, 70, "stopping corosync");
     if (!cluster_service_stop(work->request->settings, work->job, error))
         return FALSE;
     job_log(work->job, "corosync.conf is kept as /etc/corosync/" COROSYNC_CONF_LEFT);
@@ -204,7 +204,7 @@ static gboolean run_restart(ClusterWork *work, GError **error)
     gboolean good = cluster_wait(&work->wait, see_present, GONE_WITHIN,
                                  "corosync does not answer here", error);
     cluster_wait_end(&work->wait);
-    job_progress(work->job, 30, "starting corosync anew");
+    job_progress(work->job, 30, "restarting corosync");
     return good && cluster_service_start(work->request->settings, work->job, error) &&
            wait_quorate(work, work->least, QUORATE_WITHIN, error);
 }
@@ -287,8 +287,8 @@ static gboolean recover_cluster(const TaskRequest *request, const json_t *note, 
     }
     (void)close(work.directory);
     if (good && !*outcome)
-        *outcome = g_strdup(leaving ? "this node has left the cluster"
-                                    : "this node is as it was before");
+        *outcome =
+            g_strdup(leaving ? "this node has left the cluster" : "this node is unchanged");
     return good;
 }
 

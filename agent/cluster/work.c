@@ -184,18 +184,17 @@ static gboolean restore_link(const ClusterWork *work, const json_t *journal, GEr
         return FALSE;
     if (corosync_conf_has_link(base, link))
         return TRUE;
-    job_log(work->job, "bringing back link %u as it was", link);
+    job_log(work->job, "restoring link %u with its previous addresses", link);
     g_autoptr(GPtrArray) addresses = addresses_of(base, link, (const char *const *)given);
     ClusterChange change = {.base = base, .target = target, .restores = TRUE};
     if (set_link(target, link, addresses, error) &&
         cluster_change_lead(&change, work->job, error))
         return TRUE;
     g_autofree char *all = g_strjoinv(" ", given);
-    return wire_fail_prefix(
-        error,
-        "the cluster is without link %u now: add it with gantry cluster link add %s. "
-        "It could not be put back: ",
-        link, all);
+    return wire_fail_prefix(error,
+                            "the cluster is without link %u now: add it with gantry cluster "
+                            "link add %s. Restoring it failed: ",
+                            link, all);
 }
 
 /* {"addresses": ["NODE=ADDRESS", ...]} */
@@ -217,12 +216,13 @@ static gboolean replace_link(const ClusterWork *work, const CorosyncText *base,
     g_autoptr(CorosyncText) without = corosync_text_copy(target);
     corosync_conf_remove_link(without, link);
     corosync_conf_set_version(target, corosync_conf_version(without) + 1);
-    job_log(work->job, "first link %u goes, at all nodes: the others carry the cluster", link);
+    job_log(work->job,
+            "removing link %u on all nodes; the cluster uses the other links meanwhile", link);
     ClusterChange removal = {.base = base, .target = without};
     if (!corosync_conf_check(without, error) ||
         !cluster_change_lead(&removal, work->job, error))
         return FALSE;
-    job_log(work->job, "then it comes back with the new addresses");
+    job_log(work->job, "adding the link again with the new addresses");
     return lead_link(work, without, target, link, error);
 }
 
@@ -250,7 +250,7 @@ gboolean cluster_work_address(ClusterWork *work, GError **error)
     if (restore_link(work, journal, &failure))
         (void)job_note(work->job, NULL, NULL);
     else
-        g_prefix_error(error, "%s. Before that: ", failure->message);
+        g_prefix_error(error, "%s. Original error: ", failure->message);
     return FALSE;
 }
 
@@ -290,7 +290,8 @@ gboolean cluster_work_link_add(ClusterWork *work, GError **error)
     g_auto(GStrv) given =
         wire_strings_dup(cluster_link_add_params(work->request->params).addresses);
     if (link >= COROSYNC_LINKS_MAX)
-        return wire_fail(error, WIRE_ERROR_LIMIT, "there are %d links already, corosync's most",
+        return wire_fail(error, WIRE_ERROR_LIMIT,
+                         "the cluster already has %d links, corosync's maximum",
                          COROSYNC_LINKS_MAX);
     g_autoptr(GPtrArray) addresses = addresses_of(base, link, (const char *const *)given);
     return set_link(target, link, addresses, error) &&

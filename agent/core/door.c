@@ -29,7 +29,8 @@ static gboolean on_pause_over(gpointer user)
 static void pause_door(Door *door, int reason)
 {
     if (!door->is_short)
-        g_warning("nobody can come in on %s for now: %s", door->name, g_strerror(reason));
+        g_warning("temporarily not accepting connections on %s: %s", door->name,
+                  g_strerror(reason));
     door->is_short = TRUE;
     door->source = g_timeout_add_seconds(DOOR_PAUSE, on_pause_over, door);
 }

@@ -198,9 +198,9 @@ gboolean launch_start(const Launch *launch, int *pidfd, GError **error)
         *pidfd = started;
         return TRUE;
     }
-    return wire_fail(error, WIRE_ERROR_FAILED, "its process can't be started: %s%s",
-                     g_strerror(errno),
-                     launcher ? "; does it run? systemctl status gantry-launcher" : "");
+    return wire_fail(
+        error, WIRE_ERROR_FAILED, "cannot start the helper process: %s%s", g_strerror(errno),
+        launcher ? "; check that the launcher runs: systemctl status gantry-launcher" : "");
 }
 
 /* ---- the launcher ---- */

@@ -187,7 +187,7 @@ static void on_surveyed(gpointer result, const GError *error, gpointer user)
         alarms_raise(agent->alarms, EVENT_WARNING, SILENT_KEY, agent->node, "%s",
                      failure->message);
     else if (failure)
-        g_info("the disks were not surveyed: %s", failure->message);
+        g_info("cannot scan the disks: %s", failure->message);
     g_clear_error(&failure);
 }
 
@@ -230,7 +230,7 @@ static void begin_survey(DiskMonitor *monitor, Request *request, const DiskQuery
     *round = (Round){agent, ++monitor->begun, request, query->answer};
     g_ptr_array_add(monitor->rounds, round);
     worker_submit(agent->workers,
-                  &(WorkerJob){.key = request ? "the node's disks" : "the health of the disks",
+                  &(WorkerJob){.key = request ? "the node's disks" : "the disk health check",
                                .deadline = DEADLINE,
                                .run = run_survey,
                                .data = work,

@@ -70,7 +70,7 @@ static gboolean look_again(const TaskRequest *request, Held *held, GError **erro
             wire_array_find(json_object_get(survey, "disks"), "disk", text_of(before, "disk"));
         if (!g_str_equal(text_of(now, "id"), text_of(before, "id")))
             return wire_fail(error, WIRE_ERROR_CONFLICT,
-                             "%s has just become another disk: see 'gantry disk ls'",
+                             "%s now refers to a different disk: see 'gantry disk ls'",
                              text_of(before, "disk"));
         (void)json_array_set(held->rows, i, now);
     }
@@ -339,7 +339,7 @@ static gboolean hold_noted(const TaskRequest *request, const json_t *note, const
         if (row)
             json_array_append(rows, row);
         else
-            job_warn(job, "the disk that was %s is not found, and stays as it is",
+            job_warn(job, "the disk formerly named %s was not found, and is left unchanged",
                      text_of(noted, "disk"));
     }
     return hold(request, g_steal_pointer(&rows), held, error);
@@ -388,7 +388,7 @@ static gboolean recover_create(const TaskRequest *request, const json_t *note, c
         user = find_other_storage(&held, params.storage);
     }
     if (user) {
-        *outcome = g_strdup_printf("storage %s is there, and its disks stay", user);
+        *outcome = g_strdup_printf("storage %s exists, so its disks are kept", user);
         return TRUE;
     }
     const DiskLayout layout = layout_of(request->params, text_of(note, "uuid"), held.rows);
@@ -403,12 +403,12 @@ static gboolean recover_create(const TaskRequest *request, const json_t *note, c
              wipe_held(&held, i, job, &failure)))
             blank++;
         else
-            job_warn(job, "%s stays as it is: %s", text_of(row, "disk"),
-                     failure ? failure->message : "it holds something else by now");
+            job_warn(job, "%s is left unchanged: %s", text_of(row, "disk"),
+                     failure ? failure->message : "it now holds other data");
     }
     *outcome =
-        g_strdup(blank == params.disks.count ? "nothing was made, and the disks are unused"
-                                             : "no storage was made");
+        g_strdup(blank == params.disks.count ? "nothing was created, and the disks are unused"
+                                             : "no storage was created");
     return TRUE;
 }
 
@@ -419,7 +419,8 @@ static gboolean check_gpt(TaskStart *start, GError **error)
     const DiskInitGptParams params = disk_init_gpt_params(start->params);
     task_start_set_object(start, "", last_of(params.disk), "");
     return !params.uuid || g_uuid_string_is_valid(params.uuid) ||
-           wire_fail_field(error, WIRE_ERROR_PARAMS, "uuid", "'%s' is no UUID", params.uuid);
+           wire_fail_field(error, WIRE_ERROR_PARAMS, "uuid", "'%s' is not a valid UUID",
+                           params.uuid);
 }
 
 static gboolean run_gpt(const TaskRequest *request, const Job *job, json_t **result,
@@ -433,7 +434,7 @@ static gboolean run_gpt(const TaskRequest *request, const Job *job, json_t **res
         return FALSE;
     if (json_object_get(json_array_get(held.rows, 0), "parent"))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "disk",
-                               "%s is a partition: only a whole disk gets a table",
+                               "%s is a partition: a partition table needs a whole disk",
                                params.disk);
     return check_blank(&held, error) && disk_write_gpt(held.pins->pdata[0], params.uuid, error);
 }
@@ -468,9 +469,10 @@ static gboolean check_can_leave(const TaskStart *start, const char *name, GError
         return wire_fail(error, WIRE_ERROR_BUSY, "the storage %s", busy);
     for (guint i = 0; i < start->agent->config->storage_count; i++)
         if (g_str_equal(start->agent->config->storages[i].name, name))
-            return wire_fail(error, WIRE_ERROR_STATE,
-                             "the storage %s lies on it: remove that from gantryd.yaml first",
-                             name);
+            return wire_fail(
+                error, WIRE_ERROR_STATE,
+                "the storage %s is located on it: remove that storage from gantryd.yaml first",
+                name);
     return !cluster_conf_of(start->request) || cluster_needs_quorum(start->request, error);
 }
 
@@ -499,11 +501,10 @@ static gboolean check_no_guest(const TaskRequest *request, const DiskLayout *lay
         if (!guest_drivers[i]->needs(&settings, needs, error))
             return FALSE;
     g_autofree char *whom = guest_needs_find(needs, place);
-    return !whom ||
-           wire_fail(
-               error, WIRE_ERROR_BUSY,
-               "%s stays, since %s needs something in %s: remove that from the guest first",
-               layout->name, whom, place);
+    return !whom || wire_fail(error, WIRE_ERROR_BUSY,
+                              "cannot remove %s: %s uses a volume or file in %s; remove it "
+                              "from the guest first",
+                              layout->name, whom, place);
 }
 
 /* The names of this node's storages that go with it: a new array. */
@@ -562,7 +563,7 @@ static gboolean leave_storage(const TaskRequest *request, const char *name, cons
     g_autoptr(json_t) others = find_other_nodes(request, settings, error);
     if (!others)
         return FALSE;
-    job_log(job, "taking the storage %s from %s", name, node_of(request));
+    job_log(job, "removing the storage %s from %s", name, node_of(request));
     wire_set_text(settings, "storage", name);
     json_object_set(settings, "nodes", others);
     /* It is gone, whatever a stored definition of a guest may still name. */
@@ -646,8 +647,8 @@ static gboolean recover_remove(const TaskRequest *request, const json_t *note, c
     layout.uuid = text_of(note, "uuid");
     if (!disk_layout_undo(&layout, error) || !leave_storages(request, note, job, error))
         return FALSE;
-    *outcome = g_strdup_printf("%s is gone; 'gantry disk ls' shows what is left on its disks",
-                               layout.name);
+    *outcome = g_strdup_printf(
+        "%s was removed; 'gantry disk ls' shows what is left on its disks", layout.name);
     return TRUE;
 }
 

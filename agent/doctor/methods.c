@@ -102,9 +102,9 @@ static StoreTransaction *build_revoke(const Store *store, gpointer user, GError 
             return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "finding",
                                         "'%s' is not accepted as a whole. Did you mean %s?",
                                         finding, id);
-    return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "finding",
-                                "'%s' is not accepted: 'gantry doctor accepted' lists what is",
-                                finding);
+    return wire_fail_field_null(
+        error, WIRE_ERROR_NOT_FOUND, "finding",
+        "'%s' is not accepted: 'gantry doctor accepted' lists the accepted findings", finding);
 }
 
 static void serve_accept(Request *request)

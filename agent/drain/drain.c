@@ -198,7 +198,7 @@ static gboolean tell_failures(const Drain *drain, GError **error)
     if (!failed)
         return TRUE;
     return wire_fail(error, WIRE_ERROR_FAILED, "%u of %u guests %s%s%s", failed,
-                     drain->guests->len, drain->lost ? "were not brought back" : "did not move",
+                     drain->guests->len, drain->lost ? "were not recovered" : "did not move",
                      named->str, failed > NAMED_MAX ? "; and more" : "");
 }
 
@@ -216,9 +216,9 @@ static gboolean tell_blocked(const Drain *drain, GError **error)
         append_named(named, guest);
         shown++;
     }
-    return wire_fail(error, WIRE_ERROR_STATE, "nothing was moved: %u of %u guests can't go%s%s",
-                     blocked, drain->guests->len, drain->aim ? "" : " (skip leaves them here)",
-                     named->str);
+    return wire_fail(
+        error, WIRE_ERROR_STATE, "nothing was moved: %u of %u guests cannot migrate%s%s",
+        blocked, drain->guests->len, drain->aim ? "" : " (skip leaves them here)", named->str);
 }
 
 /* ---- the tasks ---- */
@@ -235,8 +235,8 @@ static void set_maintenance(Drain *drain)
                                                   .on = !drain->back, .given.on = true}),
                                               NULL, &failure);
     if (!done)
-        job_log(drain->job, "the cluster could not be told of the maintenance: %s",
-                failure ? failure->message : "nobody answered");
+        job_log(drain->job, "cannot record the maintenance state in the cluster: %s",
+                failure ? failure->message : "no answer");
 }
 
 gboolean drain_run(const TaskRequest *request, const Job *job, json_t **result, GError **error)
@@ -272,7 +272,7 @@ gboolean drain_recover(const TaskRequest *request, const json_t *note, const Job
         guest->task = g_strdup(task);
         guest->state = DRAIN_MOVES;
         while (!drain_follow(&drain, guest)) {
-            job_progress(job, -1, "waiting for the moves that were begun");
+            job_progress(job, -1, "waiting for the migrations in progress");
             if (!wait_pause(job, LOOK_US, error))
                 return FALSE;
         }
@@ -280,7 +280,7 @@ gboolean drain_recover(const TaskRequest *request, const json_t *note, const Job
             return FALSE;
     }
     *outcome =
-        g_strdup_printf("of the guests that were on their way %u moved and %u did not",
+        g_strdup_printf("of the migrations in progress, %u succeeded and %u failed",
                         drain_count(&drain, DRAIN_MOVED), drain_count(&drain, DRAIN_FAILED));
     return TRUE;
 }

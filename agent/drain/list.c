@@ -19,7 +19,7 @@ json_t *drain_list_read(const char *state, GError **error)
         return json_incref(guests);
     return wire_fail_null(
         error, WIRE_ERROR_STORAGE,
-        "the list of drained guests, %s, can't be read: %s; mend or remove it", path,
+        "cannot read the list of drained guests, %s: %s; repair or remove the file", path,
         root ? "it has no guests" : failure.text);
 }
 
@@ -37,7 +37,7 @@ static gboolean save(const char *state, const json_t *guests, GError **error)
     if (!good)
         wire_error_set(error, WIRE_ERROR_STORAGE,
                        "the list of drained guests can't be written: %s",
-                       failure ? failure->message : "it is no JSON");
+                       failure ? failure->message : "it cannot be encoded as JSON");
     return good;
 }
 

@@ -182,7 +182,7 @@ static void begin(Drain *drain, DrainGuest *guest)
     if (guest->taken && failure && wire_error_code(failure) == WIRE_ERROR_BUSY)
         refused = is_given_up(guest, CLAIM_SECONDS);
     if (refused || is_given_up(guest, SILENCE_SECONDS)) {
-        fail(drain, guest, failure ? failure->message : "it was not begun");
+        fail(drain, guest, failure ? failure->message : "the task was not started");
     }
 }
 

@@ -95,7 +95,7 @@ static json_t *try_plan(Drain *drain, const DrainGuest *guest, char **why)
         json_is_array(json_object_get(watch.result, "obstacles")))
         return json_deep_copy(watch.result);
     g_free(*why);
-    *why = g_strdup(failure ? failure->message : "it has no plan");
+    *why = g_strdup(failure ? failure->message : "no migration plan is available");
     return NULL;
 }
 
@@ -244,7 +244,7 @@ static gboolean plan_away(Drain *drain, GError **error)
         DrainGuest *guest = drain->guests->pdata[i];
         settle(guest);
         if (guest->error)
-            job_log(drain->job, "%s can't go: %s", guest->id, guest->error);
+            job_log(drain->job, "%s cannot migrate: %s", guest->id, guest->error);
     }
     keep_groups(drain, answers);
     return answers != NULL;
@@ -289,7 +289,7 @@ static gboolean plan_return(Drain *drain, const json_t *entry, json_t *lists, gb
         return TRUE;
     }
     if (!silent) {
-        job_log(drain->job, "%s is on no node any more", name);
+        job_log(drain->job, "%s no longer exists on any node", name);
         return drain_list_remove(drain->state, entry, error);
     }
     DrainGuest *guest = drain_add(drain, entry, "?");
@@ -326,15 +326,15 @@ static gboolean is_silent(Drain *drain, GError **error)
 {
     g_autoptr(PeerBook) book = peer_book_read(error);
     guint port = (guint)wire_get_integer(drain->request->settings, "cluster_port", PEER_PORT);
-    job_progress(drain->job, -1, "looking whether the node is off");
+    job_progress(drain->job, -1, "checking whether the node is off");
     if (!book)
         return FALSE;
     if (!peer_book_sees(book, drain->lost, port))
         return TRUE;
     return wire_fail(
         error, WIRE_ERROR_STATE,
-        "nothing was recovered: %s is on, as it answers %s, though the cluster does "
-        "not see it. Its guests may run: look there with ssh, or turn it off",
+        "nothing was recovered: %s is on (it answers %s), although it is offline in the "
+        "cluster. Its guests may be running: check with ssh, or turn it off",
         drain->lost, drain->own);
 }
 

@@ -200,7 +200,7 @@ static gboolean check_client(Change *change, const json_t *trial, const char *cl
         return firewall_ways_stay_for_program(agent, change->ways, trial, client, error) ||
                wire_fail_prefix(error, "nothing is changed: ");
     change->to_ask = json_incref(json_object_get(trial, "nodes"));
-    return wire_fail(error, WIRE_ERROR_BUSY, "the nodes have not been asked yet");
+    return wire_fail(error, WIRE_ERROR_BUSY, "the nodes have not been queried yet");
 }
 
 /* Stores the texts of the trial, which ends. */
@@ -281,11 +281,10 @@ static StoreTransaction *build(const Store *store, gpointer user, GError **error
         store, firewall_open_trial(change->request->agent->firewall), target->path);
     g_autofree char *digest = firewall_digest(before);
     if (wanted && !g_str_equal(wanted, digest))
-        return wire_fail_field_null(
-            error, WIRE_ERROR_CONFLICT, "digest",
-            "somebody has changed the firewall of %s since you looked at "
-            "it: look again, nothing of yours was done",
-            target->id);
+        return wire_fail_field_null(error, WIRE_ERROR_CONFLICT, "digest",
+                                    "the firewall of %s has changed since you read it: your "
+                                    "change was not applied; reload and try again",
+                                    target->id);
     json_array_clear(change->warnings);
     g_autofree char *text = edit_text(change, before, error);
     g_autoptr(StoreTransaction) transaction = store_transaction_new();
@@ -359,9 +358,9 @@ void firewall_change_serve(Request *request, const FirewallChange *kind)
             agent, WIRE_OR(change_params(request->params), target, FIREWALL_CLUSTER_TARGET),
             &change->target, &error) &&
         target->is_group && !kind->of_groups)
-        wire_error_set_field(
-            &error, WIRE_ERROR_PARAMS, "target",
-            "a security group has only rules: this is for the cluster, a node or a guest");
+        wire_error_set_field(&error, WIRE_ERROR_PARAMS, "target",
+                             "a security group has only rules: this operation applies to the "
+                             "cluster, a node or a guest");
     if (error) {
         request_fail(request, error);
         change_free(change);
@@ -409,11 +408,10 @@ static const json_t *find_confirmed(const Request *request, GError **error)
                               "the change is to the rules of %s: confirm it there",
                               wire_strings_at(firewall_trial(trial).nodes, 0));
     if (!since || !request->client || request->client->began < since)
-        return wire_fail_null(
-            error, WIRE_ERROR_STATE,
-            "this connection is older than the new rules of %s, and so proves "
-            "nothing: confirm over a new one",
-            agent->node);
+        return wire_fail_null(error, WIRE_ERROR_STATE,
+                              "this connection predates the new rules of %s, so it does not "
+                              "test them: confirm over a new connection",
+                              agent->node);
     return trial;
 }
 

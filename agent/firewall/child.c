@@ -37,7 +37,8 @@ static gboolean run_child(const Question *question, int input, int output, GErro
     struct pollfd end = {.events = POLLIN};
     siginfo_t info;
     if (input < 0 || output < 0)
-        return wire_fail(error, WIRE_ERROR_FAILED, "no file in memory: %s", g_strerror(errno));
+        return wire_fail(error, WIRE_ERROR_FAILED, "cannot create an in-memory file: %s",
+                         g_strerror(errno));
     if (!launch_start(&(Launch){arguments, NULL, {input, output, STDERR_FILENO}, 3}, &end.fd,
                       error))
         return wire_fail_prefix(error, "the firewall: ");

@@ -75,7 +75,7 @@ static gboolean set(FirewallEdit *edit, GError **error)
     FirewallLine rule = *old;
     if (!params.rule && !params.given.enabled && !params.given.to)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "rule",
-                               "say what is to change: a new rule, enabled or to");
+                               "specify what to change: 'rule', 'enabled' or 'to'");
     if (params.rule && !parse(edit, rules->kind, "rule", params.rule, &rule, error))
         return FALSE;
     rule.above = old->above;
@@ -270,7 +270,7 @@ static gboolean import(FirewallEdit *edit, GError **error)
     }
     return !problems->len || params.partial ||
            wire_fail_field(error, WIRE_ERROR_PARAMS, "text",
-                           "nothing is changed, as %u %s cannot be taken (import --partial "
+                           "nothing is changed, as %u %s cannot be imported (import --partial "
                            "leaves %s out):%s",
                            problems->len, problems->len == 1 ? "line" : "lines",
                            problems->len == 1 ? "it" : "them", told->str);

@@ -303,7 +303,7 @@ static void tell_problems(Firewall *firewall, const GError *error)
     firewall->failed = error != NULL;
     if (json_array_size(firewall->problems))
         alarms_raise(agent->alarms, error ? EVENT_ERROR : EVENT_WARNING, ALARM, agent->node,
-                     "the firewall of %s is not as its rules say: %s%s", agent->node,
+                     "the firewall of %s does not match its rules: %s%s", agent->node,
                      json_string_value(json_array_get(firewall->problems, 0)),
                      json_array_size(firewall->problems) > 1 ? "; see 'gantry firewall status'"
                                                              : "");
@@ -494,7 +494,7 @@ static void on_ports(gpointer result, const GError *error, gpointer user)
         }
     }
     if (error)
-        g_warning("the firewall does not learn the ports of running guests: %s",
+        g_warning("firewall: cannot determine the bridge ports of running guests: %s",
                   error->message);
     if (ports_of(ports).more) {
         (void)g_array_append_vals(firewall->waiting, firewall->served->data,
@@ -531,7 +531,7 @@ static void go_on(Firewall *firewall)
     Asking *asking = g_new(Asking, 1);
     *asking = (Asking){g_steal_pointer(&asks), g_strdup(agent->config->libvirt_uri),
                        g_strdupv(agent->config->lxc_paths)};
-    worker_submit(agent->workers, &(WorkerJob){.key = "the ports of guests",
+    worker_submit(agent->workers, &(WorkerJob){.key = "the guest port query",
                                                .deadline = ASK_DEADLINE,
                                                .run = ask_ports,
                                                .data = asking,
@@ -606,7 +606,7 @@ void firewall_free(Firewall *firewall)
     g_autoptr(GError) error = NULL;
     if (!firewall)
         return;
-    wire_error_set(&error, WIRE_ERROR_CANCELLED, "the agent stops");
+    wire_error_set(&error, WIRE_ERROR_CANCELLED, "the agent is stopping");
     answer(&firewall->served, error);
     answer(&firewall->waiting, error);
     for (size_t i = 0; i < G_N_ELEMENTS(firewall->watches); i++)

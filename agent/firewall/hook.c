@@ -77,6 +77,7 @@ int firewall_hook_main(const char *what, const char *kind)
     const GuestDriver *driver = guest_driver_of(which);
     if (driver->native_is_unique ? for_vm(driver, what, &error) : for_container(driver, &error))
         return 0;
-    (void)fprintf(stderr, "gantry: its firewall cannot be put in force: %s\n", error->message);
+    (void)fprintf(stderr, "gantry: cannot apply the guest's firewall rules: %s\n",
+                  error->message);
     return 1;
 }

@@ -64,7 +64,7 @@ static void write_list(const GuestBoot *boot, const char *text)
     if (!*text)
         (void)unlink(boot->path);
     else if (!g_file_set_contents(boot->path, text, -1, &error))
-        g_warning("the guests to start at boot can't be listed: %s", error->message);
+        g_warning("cannot write the list of guests to start at boot: %s", error->message);
 }
 
 /* With no boot on record the agent is new on a running node, where a guest with the autostart

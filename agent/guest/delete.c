@@ -11,7 +11,7 @@
 #include "backend/wire/message.h"
 
 #define OWNED "owned_volumes" /* in the note, beside what the guest's driver keeps there */
-#define GONE  "the guest is deleted all the same"
+#define GONE  "the guest is deleted anyway"
 
 static char *read_definition(const TaskRequest *request, const GuestDriver **driver,
                              GError **error)
@@ -76,7 +76,7 @@ static void release_all(const TaskRequest *request, const json_t *owned, const J
 static void report_kept(json_t *kept, const Job *job, json_t **result)
 {
     JSON_EACH (one, kept)
-        job_log(job, "%s stays: %s", wire_get_string(one, "path", "?"),
+        job_log(job, "%s is kept: %s", wire_get_string(one, "path", "?"),
                 wire_get_string(one, "why", "?"));
     if (!*result)
         *result = json_object();
@@ -127,7 +127,8 @@ gboolean guest_delete_run(const TaskRequest *request, const Job *job, json_t **r
 {
     const char *left = guest_left_params(request->params).left;
     if (left) {
-        job_log(job, "%s was a guest of %s, which has left: its disks stay where they are",
+        job_log(job,
+                "%s was a guest of %s, which has left the cluster: its disks are not deleted",
                 request->object, left);
         return TRUE;
     }

@@ -19,7 +19,7 @@ static gboolean may_start(const GuestSpec *spec, const char *native, GError **er
            !guest_boot_is_under_way() ||
            wire_fail(error, WIRE_ERROR_STATE,
                      "the guest has a hookscript, so the agent starts it when the node boots: "
-                     "wait for gantryd, or start that");
+                     "wait for gantryd, or start gantryd");
 }
 
 static gboolean serve(const char *what, const GuestSpec *spec, const char *native,

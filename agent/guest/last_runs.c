@@ -70,9 +70,9 @@ static void finish_all(GArray *runs, const char *program)
             if (is_over && !error)
                 (void)printf("%s %s is replicated\n", run->id, run->name);
             else
-                (void)fprintf(stderr, "%s: a replica of %s %s stays as of its last run: %s\n",
-                              program, run->id, run->name,
-                              error ? error->message : "a new one takes too long");
+                (void)fprintf(stderr, "%s: a replica of %s %s was not updated: %s\n", program,
+                              run->id, run->name,
+                              error ? error->message : "the final replication timed out");
             g_array_remove_index(runs, i);
         }
     }
@@ -87,7 +87,8 @@ void guest_make_last_runs(const char *socket, const char *program)
         replicas ? agent_ask(socket, "guest.list", json_object(), &error) : NULL;
     g_array_set_clear_func(runs, run_clear);
     if (!here)
-        (void)fprintf(stderr, "%s: no replica gets a last run: %s\n", program, error->message);
+        (void)fprintf(stderr, "%s: cannot run the final replications: %s\n", program,
+                      error->message);
     JSON_EACH (guest, json_object_get(here, "guests")) {
         const Run run = {
             wire_get_string(guest, "id", ""), wire_get_string(guest, "name", ""),

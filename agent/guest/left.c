@@ -38,22 +38,21 @@ gboolean guest_left_explain(const GuestTable *table, const char *text, GError **
     if (!other)
         return FALSE;
     if (cluster_part_has_left(table->agent->cluster, node))
-        wire_error_set_field(
-            error, WIRE_ERROR_NOT_FOUND, "guest",
-            "%s %s was a guest of %s, which has left the cluster. Where its disks "
-            "are reached from %s: gantry -H %s guest take %s --confirm %s. If "
-            "nobody needs it: gantry guest delete %s --confirm %s",
-            id, name, node, own, own, id, node, id, name);
+        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "guest",
+                             "%s %s was a guest of %s, which has left the cluster. If %s can "
+                             "access its disks: gantry -H %s guest take %s --confirm %s. If it "
+                             "is no longer needed: gantry guest delete %s --confirm %s",
+                             id, name, node, own, own, id, node, id, name);
     else if (is_lost(table, node))
         wire_error_set_field(
             error, WIRE_ERROR_NOT_FOUND, "guest",
-            "%s %s is a guest of %s, which is not seen. Only when that machine is "
-            "off and stays off, and its disks are reached from %s: gantry -H %s "
-            "guest take %s --confirm %s",
+            "%s %s is a guest of %s, which is offline. Only if that machine is off and will "
+            "stay off, and %s can access its disks: gantry -H %s guest take %s --confirm %s",
             id, name, node, own, own, id, node);
     else
         wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "guest",
-                             "%s is a guest of %s, not of %s: ask there", text, node, own);
+                             "%s is a guest of %s, not of %s: send the request to its node",
+                             text, node, own);
     return TRUE;
 }
 
@@ -112,7 +111,7 @@ static gboolean may_take(const TaskStart *start, const json_t *other, GError **e
     const Guest *here = guest_table_find_native(table, wire_get_string(other, "native", ""));
     if (is_up(table, node) && !has_replica(id))
         wire_error_set(error, WIRE_ERROR_STATE,
-                       "%s is on %s, which is there: move it with gantry guest migrate %s %s",
+                       "%s is on %s, which is online: move it with gantry guest migrate %s %s",
                        id, node, id, table->agent->node);
     else if (is_managed(table, id))
         wire_error_set(
@@ -124,11 +123,10 @@ static gboolean may_take(const TaskStart *start, const json_t *other, GError **e
         wire_error_set(error, WIRE_ERROR_STATE, "%s is on %s already, as %s", id,
                        table->agent->node, here->id);
     else if (g_strcmp0(confirm, node) != 0)
-        wire_error_set_field(
-            error, WIRE_ERROR_PARAMS, "confirm",
-            "two that run would destroy its disks: to be sure that %s is off or "
-            "does not run it, name it: --confirm %s",
-            node, node);
+        wire_error_set_field(error, WIRE_ERROR_PARAMS, "confirm",
+                             "running the guest twice would corrupt its disks: confirm that %s "
+                             "is off or does not run it with --confirm %s",
+                             node, node);
     else
         return TRUE;
     return FALSE;
@@ -154,11 +152,10 @@ gboolean guest_take_check(TaskStart *start, GError **error)
     g_autofree char *node = NULL;
     g_autofree char *definition = guest_table_definition(table, text, &node);
     if (!definition)
-        return wire_fail(
-            error, WIRE_ERROR_NOT_FOUND,
-            "the cluster has no definition of %s, so it can't be made here: restore a "
-            "backup of it",
-            text);
+        return wire_fail(error, WIRE_ERROR_NOT_FOUND,
+                         "the cluster has no definition of %s, so it cannot be recreated here: "
+                         "restore a backup of it",
+                         text);
     const GuestLeftParams added = {.definition = definition,
                                    .owner = is_up(table, node) ? node : NULL};
     json_object_update_new(start->params, guest_left_params_json(&added));
@@ -184,8 +181,8 @@ static gboolean has_disks(const TaskRequest *request, const GuestSettings *setti
     g_autofree char *missing = guest_left_join(disks);
     return wire_fail(
         error, WIRE_ERROR_STATE,
-        "%s was not taken, as its disks are not reached from here: %s. A file there may be "
-        "another guest's. Bring its own to this node, or restore a backup",
+        "%s was not taken over, as this node cannot access its disks: %s. A file at that path "
+        "may belong to another guest. Bring its own disks to this node, or restore a backup",
         request->object, missing);
 }
 
@@ -242,17 +239,17 @@ static gboolean may_recover(const TaskStart *start, const char *node, GError **e
                              "the cluster knows no node %s: see gantry cluster nodes", node);
     else if (status.state != STORE_WORKING)
         wire_error_set(error, WIRE_ERROR_STATE,
-                       "%s sees no majority of the cluster, so %s may be well and run its "
-                       "guests: ask a node that does",
+                       "%s cannot reach a majority of the cluster, so %s may still be running "
+                       "its guests: use a node that can",
                        agent->node, node);
     else if (is_up(agent->guests, node))
         wire_error_set(error, WIRE_ERROR_STATE,
-                       "%s is there: move its guests away with gantry node drain %s", node,
+                       "%s is online: move its guests away with gantry node drain %s", node,
                        node);
     else if (g_strcmp0(guest_recover_params(start->params).confirm, node) != 0)
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "confirm",
-                             "guests that run twice destroy their disks: when you have made "
-                             "sure that the machine %s is off, name it: --confirm %s",
+                             "running a guest twice corrupts its disks: make sure that the "
+                             "machine %s is off, then add --confirm %s",
                              node, node);
     else
         return TRUE;
@@ -284,7 +281,7 @@ gboolean guest_left_check_delete(TaskStart *start, GError **error)
     }
     if (g_strcmp0(guest_delete_params(start->params).confirm, name) != 0)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "confirm",
-                               "to be sure, repeat the guest's name: --confirm %s", name);
+                               "to confirm, repeat the guest's name: --confirm %s", name);
     json_object_update_new(start->params,
                            guest_left_params_json(&(GuestLeftParams){.left = node}));
     set_object(start, other);

@@ -615,7 +615,7 @@ static void serve_attach(Request *request)
     const Guest *guest = asked_guest(request, &error);
     if (guest && !request_is_root(request))
         request_refuse(request, WIRE_ERROR_NOT_ALLOWED, NULL,
-                       "only root enters a container itself: use 'gantry guest exec'");
+                       "only root may attach to a container directly: use 'gantry guest exec'");
     else if (guest && guest_permits(guest, GUEST_ACT_EXEC, &error))
         request_answer(request,
                        json_pack("{s:o}", "native", wire_string(guest->summary->native)));

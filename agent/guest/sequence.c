@@ -43,7 +43,8 @@ static gboolean check_step(const Request *request, const json_t *step, GError **
     json_t *params = json_object_get(step, "params");
     if (!method || !may_be_step(method) || !json_is_object(params))
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "steps",
-                             "'%s' is no step: a step changes a guest or waits, and has params",
+                             "'%s' is not a valid step: a step must change a guest or wait, "
+                             "and must have params",
                              name);
     else if (!wire_role_permits(request->role, method->role))
         wire_error_set(error, WIRE_ERROR_NOT_ALLOWED, "%s needs the role %s, %s is %s", name,

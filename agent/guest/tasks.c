@@ -53,7 +53,8 @@ const GuestDriver *guest_task_define(const TaskRequest *request, const GuestSett
     int number;
     const char *definition = WIRE_OR(added(request->params), definition, "");
     if (!guest_id_parse(request->object, &kind, &number))
-        return wire_fail_null(error, WIRE_ERROR_INTERNAL, "%s is no guest", request->object);
+        return wire_fail_null(error, WIRE_ERROR_INTERNAL, "%s is not a guest ID",
+                              request->object);
     const GuestDriver *driver = guest_driver_of(kind);
     return driver->mover->define(settings, request->native, definition, FALSE, error) ? driver
                                                                                       : NULL;
@@ -82,8 +83,9 @@ static gboolean prepare(const GuestDriver *const *drivers, const TaskRequest *re
     const char *act = strchr(request->method, '.');
     if (!guest_id_parse(request->object, &kind, &number) ||
         !guest_act_from_name(act ? act + 1 : "", &task->act))
-        return wire_fail(error, WIRE_ERROR_INTERNAL, "%s is no act on a guest, or %s no guest",
-                         request->method, request->object);
+        return wire_fail(error, WIRE_ERROR_INTERNAL,
+                         "%s is not a guest action, or %s is not a guest ID", request->method,
+                         request->object);
     for (const GuestDriver *const *driver = drivers; *driver; driver++)
         if ((*driver)->kind == kind)
             task->driver = *driver;
@@ -161,7 +163,7 @@ gboolean guest_task_run(const GuestDriver *const *drivers, const TaskRequest *re
     /* The driver knows it by its native identifier only, which tells people little. */
     if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND) &&
         g_strcmp0(wire_error_field(failure), "snapshot") != 0)
-        g_prefix_error(&failure, "%s %s has gone: ", request->object, request->name);
+        g_prefix_error(&failure, "%s %s no longer exists: ", request->object, request->name);
     return wire_pass(error, &failure);
 }
 
@@ -196,7 +198,8 @@ static gboolean check_act(TaskStart *start, GError **error)
     const char *confirm = guest_delete_params(start->params).confirm;
     GuestAct act;
     if (!guest_act_from_name(strchr(start->kind->method, '.') + 1, &act))
-        return wire_fail(error, WIRE_ERROR_INTERNAL, "%s is not an act", start->kind->method);
+        return wire_fail(error, WIRE_ERROR_INTERNAL, "%s is not a guest action",
+                         start->kind->method);
     /* High availability first: it would start again what is stopped to be deleted. */
     if ((act == GUEST_ACT_DELETE &&
          !start->agent->supervisor->lets_go(start->agent, guest, error)) ||

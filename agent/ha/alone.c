@@ -127,8 +127,8 @@ const char *ha_alone_obstacle(const HaManager *manager)
         return "the quorum device gives no vote, so it is stopped when either node fails";
     if ((guint64)stored.version != manager->version ||
         find_sole(manager, stored.sole) != HA_SOLE_NOBODY)
-        return "the keepers of the two nodes are not in touch: gantry-keeper.service of this "
-               "version must run on both";
+        return "the keepers of the two nodes are not communicating: gantry-keeper.service of "
+               "this version must run on both";
     return NULL;
 }
 
@@ -138,11 +138,12 @@ static void tell_sole(HaManager *manager, gboolean is_sole)
     if (is_sole == manager->alone->was_sole)
         return;
     manager->alone->was_sole = is_sole;
-    event_log_add(agent->events, is_sole ? EVENT_WARNING : EVENT_INFO, agent->node, "ha",
-                  "%s %s", agent->node,
-                  is_sole ? "goes on alone with high availability, as the other node's keeper "
-                            "does not answer"
-                          : "no longer goes on alone with high availability");
+    event_log_add(
+        agent->events, is_sole ? EVENT_WARNING : EVENT_INFO, agent->node, "ha", "%s %s",
+        agent->node,
+        is_sole
+            ? "continues high availability alone, as the other node's keeper does not answer"
+            : "no longer runs high availability alone");
 }
 
 /* ---- this node's acts ---- */

@@ -339,7 +339,7 @@ static void on_restored(gpointer result, const GError *error, gpointer user)
     const HaEntry *entry = ha_manager_entry(restoring->manager, restoring->number);
     if (result && entry)
         event_log_add(agent->events, EVENT_WARNING, entry->document->id, "ha",
-                      "%s comes to %s without its UEFI variables or TPM state: the cluster has "
+                      "%s moves to %s without its UEFI variables or TPM state: the cluster has "
                       "no copy, as the guest never ran or its node had an older version",
                       entry->document->name, agent->node);
     restoring->done(error, restoring->user);

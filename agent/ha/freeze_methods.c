@@ -42,7 +42,7 @@ static gboolean may_freeze(const Agent *agent, GError **error)
     const char *node;
     if (!cluster_part_conf(agent->cluster))
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "%s is in no cluster, so it has no high availability to freeze",
+                         "%s is not in a cluster, so it has no high availability to freeze",
                          agent->node);
     if (!ha_placement_is_ready(agent, error))
         return FALSE;
@@ -121,15 +121,15 @@ static void answer_freeze(HaManager *manager)
     const char *laggard = find_laggard(manager);
     if (!freeze) {
         request_refuse(take_request(manager), WIRE_ERROR_STATE, NULL,
-                       "somebody has ended the freeze as it began");
+                       "another request ended the freeze while it was starting");
     } else if (!laggard) {
         request_answer(take_request(manager), g_steal_pointer(&freeze));
     } else if (ha_clock_now() > manager->freezing.deadline) {
         store_commit(store, document_replace(store, HA_FREEZE_PATH, manager->freezing.before),
                      NULL, NULL);
         request_refuse(take_request(manager), WIRE_ERROR_UNAVAILABLE, NULL,
-                       "this freeze is taken back, as %s did not confirm it within %d s. Leave "
-                       "the network alone, restart gantry-keeper.service there, and try again",
+                       "the freeze was cancelled, as %s did not confirm it within %d s. Do not "
+                       "change the network; restart gantry-keeper.service there, and try again",
                        laggard, PATIENCE);
     }
 }

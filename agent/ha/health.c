@@ -87,7 +87,7 @@ HaHealth ha_health_judge(const HaEntry *entry, const HaView *view)
     const char *node = document->node;
     if (!ha_manager_is_current(manager) ||
         (!manager->members && !store_is_alone(manager->agent->store)))
-        return verdict(UNKNOWN, FALSE, "%s is not in touch with a majority of the nodes",
+        return verdict(UNKNOWN, FALSE, "%s cannot reach a majority of the nodes",
                        manager->agent->node);
     if (guest.node == LEASE_NODES_MAX || store_is_alone(manager->agent->store))
         return verdict(
@@ -96,8 +96,8 @@ HaHealth ha_health_judge(const HaEntry *entry, const HaView *view)
             "or elsewhere after 'gantry guest take'",
             node, document->id);
     if (view->frozen && is_lost(manager, node))
-        return verdict(UNKNOWN, FALSE, "%s is not seen, and keeps it until the freeze ends",
-                       node);
+        return verdict(UNKNOWN, FALSE,
+                       "%s is not seen, and keeps the guest until the freeze ends", node);
     if (is_lost(manager, node))
         return judge_stranded(entry, view, &guest, "is not seen");
     if (document->failed)

@@ -67,7 +67,7 @@ static void on_written(gpointer result, const GError *error, gpointer user)
 {
     HaLeaseTime *time = user;
     if (error) {
-        g_warning("the length of leases can't be written: %s", error->message);
+        g_warning("cannot write the lease duration: %s", error->message);
         time->retry = g_get_monotonic_time() + DEADLINE * G_TIME_SPAN_MILLISECOND;
     } else {
         time->stored = time->writing;
@@ -106,8 +106,8 @@ static void warn(HaLeaseTime *time, const json_t *answer)
     time->differs = time->differs ? time->differs : now;
     if (now < time->differs + PATIENCE * G_TIME_SPAN_SECOND)
         return;
-    const char *why = "another node allows no longer one. Upgrade all nodes, and set the lease "
-                      "with 'gantry cluster settings ha_lease=SECONDS'";
+    const char *why = "another node does not allow a longer lease. Upgrade all nodes, and set "
+                      "the lease with 'gantry cluster settings ha_lease=SECONDS'";
     if (!json_object_get(answer, "lease"))
         why = "its keeper is of an older version. Restart gantry-keeper.service";
     else if (wire_get_boolean(answer, "pinned", FALSE))

@@ -47,9 +47,9 @@ static void on_done(gpointer result, const GError *error, gpointer user)
 {
     Removal *removal = user;
     if (error)
-        g_message(
-            "the definition of a guest that another node has by now, %s, is still here: %s",
-            removal->native, error->message);
+        g_message("cannot remove the stale definition of %s, a guest that now belongs to "
+                  "another node: %s",
+                  removal->native, error->message);
     else if (result)
         guest_table_leave(removal->agent->guests, removal->native, removal->number);
     removal->done(removal->number, result != NULL, removal->user);

@@ -26,7 +26,7 @@ static void on_written(gpointer result, const GError *error, gpointer user)
     HaRoll *roll = user;
     char *text = g_steal_pointer(&roll->writing);
     if (error) {
-        g_warning("which guests are under high availability can't be written: %s",
+        g_warning("cannot write the list of guests under high availability: %s",
                   error->message);
         g_free(text);
         return;

@@ -51,7 +51,7 @@ static FileWork *file_work_new(const HistoryKeeper *keeper, GBytes *bytes)
 static void submit(HistoryKeeper *keeper, FileWork *work, WorkerFunction run,
                    GDestroyNotify free_result, WorkerDone done)
 {
-    worker_submit(keeper->agent->workers, &(WorkerJob){.key = "the history's file",
+    worker_submit(keeper->agent->workers, &(WorkerJob){.key = "the metrics history file",
                                                        .deadline = FILE_DEADLINE,
                                                        .run = run,
                                                        .data = work,
@@ -76,7 +76,7 @@ static void on_saved(gpointer result, const GError *error, gpointer user)
     keeper->saving = FALSE;
     if (error)
         event_log_add(keeper->agent->events, EVENT_WARNING, keeper->agent->node, NULL,
-                      "the history of figures was not saved: %s", error->message);
+                      "cannot save the metrics history: %s", error->message);
 }
 
 static gboolean on_save(gpointer user)
@@ -120,7 +120,7 @@ static void on_loaded(gpointer result, const GError *error, gpointer user)
     keeper->history = result ? result : history_new(history_time_now());
     if (error && wire_error_code(error) != WIRE_ERROR_NOT_FOUND)
         event_log_add(keeper->agent->events, EVENT_WARNING, keeper->agent->node, NULL,
-                      "the history of figures begins anew: %s", error->message);
+                      "starting with an empty metrics history: %s", error->message);
 }
 
 HistoryKeeper *history_keeper_new(Agent *agent)
@@ -144,7 +144,7 @@ void history_keeper_free(HistoryKeeper *keeper)
         g_autoptr(GBytes) bytes =
             history_save_bytes(keeper->history, history_time_now(), keeper->boot_id);
         if (!history_file_write(keeper->directory, FILE_NAME, bytes, &error))
-            g_warning("the history of figures was not saved: %s", error->message);
+            g_warning("cannot save the metrics history: %s", error->message);
     }
     history_free(keeper->history);
     close(keeper->directory);

@@ -70,8 +70,8 @@ static char *find_path(const TaskRequest *request, const char *file, GError **er
                                           "STORAGE:NAME.ova");
     if (!g_regex_match_simple("^[^:]+:\\w[\\w.+-]{0,100}\\.ova\\z", file, G_REGEX_RAW, 0))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "file",
-                                    "%s is neither a whole path nor STORAGE:NAME.ova with a "
-                                    "name of letters, digits and . _ + -",
+                                    "%s is neither an absolute path nor STORAGE:NAME.ova with "
+                                    "a name of letters, digits and . _ + -",
                                     file);
     g_autofree char *storage = g_strndup(file, strcspn(file, ":"));
     StoragePlace place;
@@ -79,7 +79,7 @@ static char *find_path(const TaskRequest *request, const char *file, GError **er
         storage_place_find(backup_task_storages(request), storage, &place, error);
     if (driver && !(driver->contents & STORAGE_ISO))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "file",
-                                    "storage %s can't hold an OVA: it is no directory",
+                                    "storage %s cannot hold an OVA: it is not a directory",
                                     storage);
     if (!driver || !driver->activate(&place, error))
         return NULL;
@@ -94,7 +94,7 @@ static gboolean check_new(const char *path, GError **error)
     struct stat status;
     return lstat(path, &status) != 0 ||
            wire_fail_field(error, WIRE_ERROR_STATE, "file",
-                           "%s is there already: choose another name", path);
+                           "%s already exists: choose another name", path);
 }
 
 static gboolean fail_writing(const Export *export, GError **error)
@@ -320,7 +320,7 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
         (export.file = open(export.part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600)) < 0)
         return fail_writing(&export, error);
     if (mkdir(export.stage, 0700) != 0)
-        return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", export.stage,
+        return wire_fail(error, WIRE_ERROR_STORAGE, "cannot create %s: %s", export.stage,
                          g_strerror(errno));
     if (!write_ova(&export, journal, &size, error) || !tree_remove(export.stage, error) ||
         (export.part && !name_file(&export, error)) || !job_note(job, NULL, error))
@@ -343,7 +343,8 @@ static gboolean recover(const TaskRequest *request, const json_t *note, const Jo
         (journal.stage && !tree_remove(journal.stage, error)) ||
         (journal.part && !tree_remove(journal.part, error)))
         return FALSE;
-    *outcome = g_strdup("the VM goes on as before, and no unfinished OVA is left on the node");
+    *outcome =
+        g_strdup("the VM continues as before, and no unfinished OVA is left on the node");
     return TRUE;
 }
 

@@ -16,7 +16,7 @@ static char *find_path(const TaskRequest *request, const char *source, GError **
     return address.kind == STORAGE_AT_FILE
                ? g_strdup(address.path)
                : wire_fail_field_null(error, WIRE_ERROR_PARAMS, "source",
-                                      "%s is no file: attach such a volume to a guest with "
+                                      "%s is not a file: attach such a volume to a guest with "
                                       "'gantry guest disk-attach'",
                                       source);
 }

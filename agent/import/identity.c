@@ -164,7 +164,8 @@ static const char *choose_name(const json_t *taken, GuestSource *source)
         guest_source_change(source, "it is named %s, since %s is named %s", name, who(holder),
                             stem);
     else if (!g_str_equal(name, own))
-        guest_source_change(source, "it is named %s, since '%s' is no host name", name, own);
+        guest_source_change(source, "it is named %s, since '%s' is not a valid host name", name,
+                            own);
     return name;
 }
 
@@ -178,7 +179,8 @@ static gint64 choose_number(const json_t *taken, GuestSource *source)
     while (import_taken_number(taken, number) || find_number(taken, "reserved", number))
         number++;
     if (holder)
-        guest_source_change(source, "it gets the number %d, since its own is that of %s",
+        guest_source_change(source,
+                            "it gets the number %d, since its original number is used by %s",
                             (int)number, who(holder));
     return number;
 }
@@ -188,7 +190,8 @@ static void choose_uuid(json_t *taken, GuestSource *source, ImportGuestParams *p
     GuestSpec *spec = source->spec;
     const char *holder = import_taken_by(taken, "uuid", spec->uuid);
     if (holder)
-        guest_source_change(source, "it gets a new UUID, since %s has its own", who(holder));
+        guest_source_change(source, "it gets a new UUID, since %s has the same UUID",
+                            who(holder));
     if (holder || !spec->uuid || !g_uuid_string_is_valid(spec->uuid))
         return;
     params->uuid = guest_spec_take(spec, g_ascii_strdown(spec->uuid, -1));
@@ -223,7 +226,7 @@ void import_identity_choose(json_t *taken, GuestSource *source, ImportGuestParam
                                         who(holder), params->name));
     if (params->number && (holder = import_taken_number(taken, params->number)))
         g_ptr_array_add(source->refusals,
-                        g_strdup_printf("the number %d is that of %s: choose another",
+                        g_strdup_printf("the number %d is used by %s: choose another",
                                         (int)params->number, who(holder)));
     if (!params->name)
         params->name = choose_name(taken, source);

@@ -241,7 +241,8 @@ static void connect_nic(const Planning *plan, GuestNicSpec *nic, const char *tar
     guint64 vlan = (guint64)nic->vlan;
     nic->bridge = guest_spec_take(plan->spec, g_strndup(target, strcspn(target, ":")));
     if (colon && !g_ascii_string_to_unsigned(colon + 1, 10, 0, 4094, &vlan, NULL))
-        refuse(plan, "'%s' is no bridge with a VLAN from 0 to 4094, as vmbr0:20", target);
+        refuse(plan, "'%s' is not a bridge with a VLAN from 0 to 4094, such as vmbr0:20",
+               target);
     nic->vlan = (gint64)vlan;
     nic->given.vlan = vlan > 0;
 }
@@ -280,11 +281,10 @@ static void warn_of_guess(const Planning *plan, const GuestNicSpec *nic, json_t 
         if (g_str_equal(its, was) || g_strcmp0(other->bridge, nic->bridge) != 0 ||
             other->vlan != nic->vlan)
             continue;
-        guest_source_warn(
-            plan->source,
-            "net%d is in one network with net%d here, since this node has no bridge "
-            "%s: --bridges net%d=BRIDGE keeps them apart",
-            (int)nic->index, (int)other->index, was, (int)nic->index);
+        guest_source_warn(plan->source,
+                          "net%d shares a network with net%d here, since this node has no "
+                          "bridge %s: --bridges net%d=BRIDGE keeps them apart",
+                          (int)nic->index, (int)other->index, was, (int)nic->index);
         return;
     }
     guest_source_change(plan->source, "net%d goes to %s, since this node has no bridge %s",
@@ -359,27 +359,29 @@ static void tell_cautions(const Planning *plan)
     GuestSource *source = plan->source;
     const GuestSpec *spec = plan->spec;
     if (source->running && !plan->params->shutdown)
-        refuse(plan, "it runs: shut it down there, or give --shutdown");
+        refuse(plan, "it is running: shut it down on the source host, or give --shutdown");
     else if (source->running)
-        guest_source_change(source, "it is copied while it runs, then shut down there, and "
-                                    "what has changed is copied after that");
+        guest_source_change(source, "it is copied while it runs, then shut down on the source "
+                                    "host, and the remaining changes are copied");
     if (spec->is_template && plan->params->start)
         refuse(plan, "it is a template, which can't be started: leave out --start");
     if (source->has_tpm)
-        guest_source_change(source, "its TPM keeps its state, but measures another firmware: "
-                                    "have the recovery key of an encrypted disk at hand");
+        guest_source_change(source, "its TPM keeps its state, but measures different firmware: "
+                                    "have the recovery key of any encrypted disk ready");
     if (guest_spec_seed(spec))
         guest_source_change(source, "cloud-init gets a new drive with the same settings, and "
                                     "applies them once more");
     if (spec->onboot)
-        guest_source_change(source, "it starts with this node%s",
-                            plan->params->entry
-                                ? ", unless you give --set onboot=no"
-                                : ": see that the original does not start with its own");
+        guest_source_change(
+            source, "it starts with this node%s",
+            plan->params->entry
+                ? ", unless you give --set onboot=no"
+                : ": make sure that the original does not also start with its host");
     if (spec->nics && !source->proxmox_slots && !guest_spec_seed(spec) &&
         guest_driver_of(spec->kind)->seeded && g_strcmp0(spec->ostype, "l26") == 0)
-        guest_source_change(source, "its cards are in other PCI slots: a Linux that knows them "
-                                    "by name, not by MAC address, needs their new names");
+        guest_source_change(source,
+                            "its NICs move to other PCI slots: a Linux guest that configures "
+                            "them by name, not by MAC address, needs their new names");
 }
 
 /* ---- the whole ---- */
@@ -463,9 +465,8 @@ static void prepare(const Planning *plan)
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         moved |= follow_bus(plan, disk);
     if (moved && !plan->params->convert)
-        guest_source_change(plan->source,
-                            "--set gives its disks another bus: without the driver "
-                            "for that, its system does not start");
+        guest_source_change(plan->source, "--set moves its disks to another bus: the guest "
+                                          "does not boot without a driver for that bus");
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
         finish_nic(plan, nic);
     tell_cautions(plan);

@@ -39,9 +39,8 @@ static gboolean add_change(json_t *changes, const char *word, ImportSettings whi
     if (!row || (!equals && row->type != WIRE_TYPE_BOOLEAN))
         return wire_fail(
             error, WIRE_ERROR_PARAMS,
-            "'%s' is no SETTING=VALUE that an import takes: those are the ones that "
-            "a plan shows, such as memory=4G, bios=ovmf, bus=sata or "
-            "net0.model=e1000e",
+            "'%s' is not a valid SETTING=VALUE for an import: use the settings that a plan "
+            "shows, such as memory=4G, bios=ovmf, bus=sata or net0.model=e1000e",
             word);
     if (row->type == WIRE_TYPE_STRINGS)
         (void)g_strdelimit(value, ";", ',');

@@ -102,9 +102,9 @@ static GPtrArray *choose_entries(const GPtrArray *entries, const ImportPlanParam
                                     "%s has %u guests: name at most %d at a time",
                                     params->source, chosen->len, PLANS_MAX);
     if (chosen->len > 1 && (params->name || params->number))
-        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, params->name ? "name" : "number",
-                                    "a name or a number is for one guest, and these are %u",
-                                    chosen->len);
+        return wire_fail_field_null(
+            error, WIRE_ERROR_PARAMS, params->name ? "name" : "number",
+            "a name or number applies to one guest, but %u are selected", chosen->len);
     return g_steal_pointer(&chosen);
 }
 
@@ -177,11 +177,10 @@ static gboolean check_mappings(const json_t *plans, const char *parameter, WireS
         g_ptr_array_add(names, NULL);
         g_autofree char *all = g_strjoinv(", ", (char **)names->pdata);
         if (!used || !strchr(mapping, '='))
-            return wire_fail_field(error, WIRE_ERROR_PARAMS, parameter,
-                                   "--%s '%s' fits nothing that is imported: write OLD=NEW, "
-                                   "where OLD is %s%s",
-                                   parameter, mapping,
-                                   *all ? "one of " : "a name that --plan shows", all);
+            return wire_fail_field(
+                error, WIRE_ERROR_PARAMS, parameter,
+                "--%s '%s' matches nothing in this import: write OLD=NEW, where OLD is %s%s",
+                parameter, mapping, *all ? "one of " : "a name that --plan shows", all);
     }
     return TRUE;
 }
@@ -204,12 +203,11 @@ static GPtrArray *list_chosen(const Survey *survey, GPtrArray **all, GError **er
         return choose_entries(*all, &params, error);
     GPtrArray *chosen = choose_entries(*all, &params, NULL);
     if (!chosen)
-        return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "guests",
-                                    "%s has only its own guest, and no guest '%s': import one "
-                                    "file at a time, and add a "
-                                    "further disk with 'gantry guest disk-import'",
-                                    params.source,
-                                    wire_strings_at(params.guests, params.guests.count - 1));
+        return wire_fail_field_null(
+            error, WIRE_ERROR_NOT_FOUND, "guests",
+            "%s contains a single guest, and no guest '%s': import one file at a time, and add "
+            "further disks with 'gantry guest disk-import'",
+            params.source, wire_strings_at(params.guests, params.guests.count - 1));
     chosen->pdata[0] = NULL;
     return chosen;
 }

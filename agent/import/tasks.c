@@ -39,7 +39,7 @@ static gboolean check_identity(const json_t *taken, const ImportGuestParams *par
                          task);
     if (params->uuid && (holder || !g_uuid_string_is_valid(params->uuid)))
         return wire_fail_field(error, WIRE_ERROR_STATE, "uuid", "uuid: %s %s", params->uuid,
-                               holder ? "is that of another guest" : "is not a UUID");
+                               holder ? "is used by another guest" : "is not a UUID");
     return guest_check_name(params->name, error);
 }
 
@@ -192,7 +192,7 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
         return FALSE;
     if (place.format->list && !importing.params.entry)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "entry",
-                               "say which guest of %s is meant", importing.params.source);
+                               "specify which guest of %s to import", importing.params.source);
     g_autoptr(GuestSource) source = place.format->open(
         &place.from, place.format->list ? importing.params.entry : NULL, job, error);
     if (!source)

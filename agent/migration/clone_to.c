@@ -99,10 +99,11 @@ static gboolean migrate(const MoveRoute *route, const GuestCloneParams *params,
         return TRUE;
     if (run_step(route->request, "guest.delete", guest_delete_params_json(&undo), NULL, NULL,
                  NULL))
-        g_prefix_error(error, "no %sclone is made on %s: ", params->linked ? "linked " : "",
+        g_prefix_error(error,
+                       "cannot create a %sclone on %s: ", params->linked ? "linked " : "",
                        params->target);
     else
-        g_prefix_error(error, "%s %s is made, but may not have reached %s: ", guest,
+        g_prefix_error(error, "%s %s was created, but may not have reached %s: ", guest,
                        params->name, params->target);
     return FALSE;
 }
@@ -133,7 +134,7 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
     *result = made_from_json(&(Made){.guest = guest, .node = params.target});
     if (!params.start || start_there(&route, guest, error))
         return TRUE;
-    g_prefix_error(error, "%s %s is made on %s, but not started: ", guest, params.name,
+    g_prefix_error(error, "%s %s was created on %s, but not started: ", guest, params.name,
                    params.target);
     return FALSE;
 }

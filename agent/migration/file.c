@@ -43,7 +43,7 @@ gboolean move_record_parse(const guint8 head[MOVE_RECORD_HEAD], guint64 position
     if (good)
         *record = found;
     else
-        wire_error_set(error, WIRE_ERROR_PARSE, "a file came in records that make no sense");
+        wire_error_set(error, WIRE_ERROR_PARSE, "received a malformed file transfer record");
     return good;
 }
 
@@ -97,7 +97,8 @@ static gboolean wait_for(const Transfer *transfer, short events, GError **error)
         if (poll(&one, 1, SLICE_MS) > 0)
             return TRUE;
         if (waited >= SILENCE_MS)
-            return wire_fail(error, WIRE_ERROR_TIMEOUT, "copying %s: nothing moved for %d s",
+            return wire_fail(error, WIRE_ERROR_TIMEOUT,
+                             "copying %s: no data was transferred for %d s",
                              transfer->file->what, SILENCE_MS / 1000);
     }
 }
@@ -131,7 +132,8 @@ static gboolean get_bytes(Transfer *transfer, guint8 *bytes, size_t length, GErr
             done += (size_t)got;
         } else if (got == 0 || (errno != EAGAIN && errno != EINTR)) {
             return wire_fail(error, WIRE_ERROR_UNREACHABLE,
-                             "copying %s: the other node broke it off", transfer->file->what);
+                             "copying %s: the other node aborted the transfer",
+                             transfer->file->what);
         }
     }
     return TRUE;
@@ -174,7 +176,7 @@ static gboolean send_piece(Transfer *transfer, int from, guint64 begin, guint64 
         if (got <= 0)
             return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be read: %s",
                              transfer->file->path,
-                             got ? g_strerror(errno) : "it is shorter now");
+                             got ? g_strerror(errno) : "it shrank during the copy");
         if (!put_record(transfer, (MoveRecord){'D', begin, (guint32)got}, transfer->buffer,
                         error))
             return FALSE;
@@ -214,7 +216,7 @@ gboolean move_file_send(const MoveFile *file, int stream, guint64 *bytes, GError
     int from = open(file->path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
     if (from < 0 || fstat(from, &status) < 0 || !S_ISREG(status.st_mode)) {
         wire_error_set(error, WIRE_ERROR_STORAGE, "%s can't be read: %s", file->path,
-                       from < 0 ? g_strerror(errno) : "it is no file");
+                       from < 0 ? g_strerror(errno) : "it is not a file");
         if (from >= 0)
             (void)close(from);
         return FALSE;

@@ -10,7 +10,8 @@
 #include <unistd.h>
 
 #define UPGRADE                                                                                \
-    "upgrade that node first: its guests run on meanwhile, and can migrate to upgraded nodes"
+    "upgrade that node first: its guests keep running meanwhile, and can migrate to upgraded " \
+    "nodes"
 
 /* It has its sockets elsewhere, and knows neither a container's volumes nor the files that go
  * along with a VM. */
@@ -52,10 +53,10 @@ void legacy_check_target(const GuestDriver *driver, const MigrationOffer *offer,
             migration_verdict_add(
                 verdict, UPGRADE,
                 "%s runs Gantry 0.1.0, which cannot receive disk %s, as it %s", node,
-                disk->target, disk->linked ? "stands on another image" : "is no file");
+                disk->target, disk->linked ? "has a backing image" : "is not a file");
     }
     if (loses_snapshots)
-        migration_verdict_add(verdict, "upgrade that node first, or delete them",
+        migration_verdict_add(verdict, "upgrade that node first, or delete the snapshots",
                               "%s runs Gantry 0.1.0, which cannot receive its snapshots", node);
 }
 

@@ -40,7 +40,7 @@ static void serve_send(Request *request)
     if (g_strcmp0(request->peer, request->agent->node) != 0 &&
         g_strcmp0(request->peer, params.node) != 0) {
         wire_error_set_field(&error, WIRE_ERROR_NOT_ALLOWED, "node",
-                             "%s may have guests of %s brought to itself only", request->peer,
+                             "%s may request migrations from %s only to itself", request->peer,
                              request->agent->node);
         request_fail(request, error);
         return;
@@ -67,7 +67,8 @@ static void serve_cancel(Request *request)
     const TaskKind *kind =
         task ? task_board_hooks(request->agent->tasks)->find(task->method) : NULL;
     if (task && !(kind && kind->peers_cancel))
-        wire_error_set_field(&error, WIRE_ERROR_NOT_ALLOWED, "task", "%s moves no guest", id);
+        wire_error_set_field(&error, WIRE_ERROR_NOT_ALLOWED, "task",
+                             "%s is not a migration task", id);
     else
         (void)task_engine_cancel(engine, id, request->user, &error);
     request_finish(request, error ? NULL : json_object(), error);
@@ -110,14 +111,15 @@ static void question_free(gpointer data)
 static void ask(Request *request, Question *question, WorkerFunction run, guint deadline,
                 WorkerDone done)
 {
-    worker_submit(request->agent->workers, &(WorkerJob){.key = "moves of other nodes",
-                                                        .deadline = deadline,
-                                                        .run = run,
-                                                        .data = question,
-                                                        .free_data = question_free,
-                                                        .free_result = wire_json_free,
-                                                        .done = done,
-                                                        .user = request});
+    worker_submit(request->agent->workers,
+                  &(WorkerJob){.key = "the migration handler for other nodes",
+                               .deadline = deadline,
+                               .run = run,
+                               .data = question,
+                               .free_data = question_free,
+                               .free_result = wire_json_free,
+                               .done = done,
+                               .user = request});
 }
 
 static MigrationOffer *read_offer(const Request *request, GError **error)

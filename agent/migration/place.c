@@ -45,7 +45,7 @@ gboolean move_place_make(const char *id, uid_t uid, gid_t gid, GError **error)
         mkdir(path, 0711) == 0 && chmod(path, 0711) == 0 && mkdir(qemu, 0711) == 0 &&
         chmod(qemu, uid ? 0700 : 0711) == 0 && lchown(qemu, uid, gid) == 0)
         return TRUE;
-    return wire_fail(error, WIRE_ERROR_FAILED, "making the directory %s: %s", path,
+    return wire_fail(error, WIRE_ERROR_FAILED, "cannot create the directory %s: %s", path,
                      g_strerror(errno));
 }
 
@@ -54,7 +54,8 @@ gboolean move_place_share(const char *id, gid_t gid, GError **error)
     g_autofree char *path = move_place_path(id, NULL);
     if (lchown(path, 0, gid) == 0 && chmod(path, S_ISVTX | 0731) == 0)
         return TRUE;
-    return wire_fail(error, WIRE_ERROR_FAILED, "opening the directory %s to QEMU: %s", path,
+    return wire_fail(error, WIRE_ERROR_FAILED,
+                     "cannot give QEMU access to the directory %s: %s", path,
                      g_strerror(errno));
 }
 
@@ -81,7 +82,7 @@ int move_place_connect(const char *id, const char *name, GError **error)
         g_autofree char *path = g_strdup_printf("/proc/self/fd/%d", socket);
         made = peer_socket_connect(path, error);
     } else {
-        wire_error_set(error, WIRE_ERROR_NOT_FOUND, "there is no socket %s in the move %s",
+        wire_error_set(error, WIRE_ERROR_NOT_FOUND, "there is no socket %s in the migration %s",
                        name, id);
     }
     int opened[] = {place, within, socket};

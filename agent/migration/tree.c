@@ -20,7 +20,7 @@
 enum { SLICE_MS = 200, SAID_MAX = 16384 };
 
 #define PROGRAM    9 /* the descriptor of /join in the cell */
-#define CANT_START "bwrap can't be started, in which rsync runs (apt install bubblewrap): %s"
+#define CANT_START "cannot start bwrap, the sandbox for rsync (apt install bubblewrap): %s"
 
 gboolean move_tree_options_valid(const char *options)
 {
@@ -98,7 +98,7 @@ static gboolean follow(Child *child, const MoveTree *tree, const Job *job, GErro
     g_strdelimit(g_strchomp(child->said->str), "\n", ' ');
     return wire_fail(error, WIRE_ERROR_FAILED, "copying its files: rsync failed (%d): %s",
                      WIFEXITED(status) ? WEXITSTATUS(status) : -1,
-                     *child->said->str ? child->said->str : "it says nothing");
+                     *child->said->str ? child->said->str : "no error output");
 }
 
 /* ---- rsync in its cell ---- */
@@ -224,7 +224,7 @@ static gboolean read_options(int stream, char *options, GError **error)
     options[length] = '\0';
     if (move_tree_options_valid(options))
         return TRUE;
-    return wire_fail(error, WIRE_ERROR_PARSE, "the other node's rsync asks for something else");
+    return wire_fail(error, WIRE_ERROR_PARSE, "the other node's rsync sent unexpected options");
 }
 
 gboolean move_tree_receive(const char *path, const json_t *extras, int stream, const Job *job,

@@ -48,7 +48,7 @@ gboolean journal_volume_release(const json_t *catalog, JournalVolume volume, GEr
     if (volume.inode && lstat(volume.path, &status) == 0 &&
         (gint64)status.st_ino != volume.inode)
         return wire_fail(error, WIRE_ERROR_CONFLICT,
-                         "%s is another file than the one that was to be deleted, it was kept",
+                         "%s was kept: it is no longer the file that was to be deleted",
                          volume.path);
     /* Those of a directory are copies beside it, which release() leaves. */
     for (gsize i = 0; (snapshot = wire_strings_at(volume.snapshots, i)); i++)

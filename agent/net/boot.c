@@ -78,8 +78,9 @@ static void on_judged(gpointer again, const GError *error, gpointer user)
 {
     NetBoot *boot = user;
     if (error)
-        g_message("the network of this boot is not kept for gantry network restore: %s",
-                  error->message);
+        g_message(
+            "cannot save this boot's network configuration for gantry network restore: %s",
+            error->message);
     if (again && boot->agent && ++boot->looks < LOOKS)
         boot->timer = g_timeout_add_seconds(LOOK_EVERY, look, boot);
 }

@@ -102,7 +102,7 @@ static gboolean put_in_force(const TaskRequest *request, const NetPlan *plan, js
     json_object_set_new(journal, "applied", json_string(encoded));
     json_object_set_new(journal, "boot", wire_string(boot));
     job_log(job, "%s", plan->difference->str);
-    job_progress(job, -1, "putting the new network in force");
+    job_progress(job, -1, "applying the new network configuration");
     if (!job_note(job, journal, error) || !net_apply(&step, error))
         return FALSE;
     net_carry_over(&step);
@@ -120,7 +120,7 @@ static void wait_for_person(const TaskRequest *request, const Job *job, GError *
          pause = LOOK_EVERY * G_TIME_SPAN_MILLISECOND) {
         if (!net_trial_find(state_of(request), &trial)) {
             wire_error_set(error, WIRE_ERROR_STATE,
-                           "another program has put the earlier files back");
+                           "another program has restored the previous files");
             return;
         }
         gint64 left = trial.deadline - net_trial_now();
@@ -182,7 +182,7 @@ static gboolean undo(const TaskRequest *request, const json_t *journal, const Jo
     g_autoptr(NetConfig) applied = applied_config(journal, *undone);
     *undone |= applied != NULL;
     if (*undone)
-        job_progress(job, -1, "putting the earlier network back");
+        job_progress(job, -1, "restoring the previous network configuration");
     gboolean files = net_trial_undo(state_of(request), NULL, error);
     return (!applied || restore_links(applied, journal, job, files ? error : NULL)) && files;
 }
@@ -191,7 +191,7 @@ static void keep_as_good(const TaskRequest *request, const NetConfig *config, co
 {
     g_autoptr(GError) failure = NULL;
     if (!net_good_keep(state_of(request), config, &failure))
-        job_warn(job, "gantry network restore cannot come back to this network: %s",
+        job_warn(job, "cannot save this configuration for gantry network restore: %s",
                  failure->message);
 }
 
@@ -308,7 +308,7 @@ int net_restore_main(int argc, char **argv)
     g_autoptr(AgentConfig) config = conf_agent_load(NULL, &error);
     if (config && net_trial_undo(config->state, &undone, &error)) {
         if (undone)
-            puts("a change of the networks that nobody had confirmed was undone");
+            puts("an unconfirmed network change was undone");
         return 0;
     }
     fprintf(stderr, "gantryd: %s\n", error->message);

@@ -98,7 +98,7 @@ LinkTable *link_table_new(Agent *agent)
     table->names = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     table->monitor = net_monitor_new(NULL, on_changed, table, &error);
     if (!table->monitor)
-        g_warning("changes of links will not be seen: %s", error->message);
+        g_warning("cannot monitor link changes: %s", error->message);
     on_changed(table);
     table->boot = net_boot_new(agent);
     return table;

@@ -80,7 +80,7 @@ static void save(const char *path, const NodeIdentity *identity)
     if (!g_file_set_contents_full(path, text, -1,
                                   G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
                                   0600, &error))
-        g_warning("the identity of this node is not kept: %s", error->message);
+        g_warning("cannot save this node's identity: %s", error->message);
     free(text);
 }
 
@@ -96,8 +96,8 @@ NodeIdentity *node_identity_open(const char *state, const char *wanted)
     identity->id = id ? g_strdup(id) : g_uuid_string_random();
     identity->name = node_identity_name(conf, wanted, name, (const char *const *)addresses);
     if (!g_str_equal(identity->name, wanted))
-        g_message("this machine is called %s; in the cluster %s it goes on as %s", wanted,
-                  corosync_conf_cluster(conf), identity->name);
+        g_message("this machine's host name is %s; in the cluster %s it keeps the name %s",
+                  wanted, corosync_conf_cluster(conf), identity->name);
     if (!id || g_strcmp0(name, identity->name) != 0)
         save(path, identity);
     return identity;

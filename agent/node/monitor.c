@@ -60,7 +60,7 @@ static void check_memory(const Agent *agent, const NodeFigures *f)
         alarms_clear(alarms, "node/memory");
     if (f->psi_mem >= PRESSURE_RAISE)
         alarms_raise(alarms, EVENT_WARNING, "node/pressure", agent->node,
-                     "%s waits for memory most of the time: stop or move a guest", agent->node);
+                     "%s is under heavy memory pressure: stop or move a guest", agent->node);
     else if (!(f->psi_mem >= PRESSURE_CLEAR))
         alarms_clear(alarms, "node/pressure");
 }
@@ -93,7 +93,7 @@ NodeMonitor *node_monitor_new(Agent *agent)
     monitor->reader = node_reader_new(&error);
     inventory_update(agent->inventory, OBJECT_NODE, agent->node, json_object());
     if (!monitor->reader) {
-        g_warning("this node's figures can't be read: %s", error->message);
+        g_warning("cannot read this node's metrics: %s", error->message);
         return monitor;
     }
     (void)on_tick(monitor);

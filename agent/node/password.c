@@ -38,11 +38,12 @@ static gboolean check(TaskStart *start, GError **error)
     const NodePasswordParams params = node_password_params(start->params);
     if (params.again && !g_str_equal(params.again, params.password))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "again",
-                               "the password was not the same both times: type it again");
+                               "the passwords do not match: try again");
     if (g_utf8_strlen(params.password, -1) < SHORTEST || strlen(params.password) > LONGEST)
-        return wire_fail_field(error, WIRE_ERROR_PARAMS, "password",
-                               "a password has at least %d characters, and at most %d bytes",
-                               SHORTEST, LONGEST);
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "password",
+            "a password must have at least %d characters, and at most %d bytes", SHORTEST,
+            LONGEST);
     task_start_set_object(start, "password", start->agent->node, "");
     return TRUE;
 }

@@ -133,8 +133,8 @@ static void serve_rename(Request *request)
 {
     if (cluster_part_conf(request->agent->cluster))
         request_refuse(request, WIRE_ERROR_STATE, NULL,
-                       "%s is in a cluster, whose nodes know it by its name: it can have "
-                       "another after gantry cluster leave",
+                       "%s is in a cluster, which identifies it by name: run gantry cluster "
+                       "leave before renaming it",
                        request->agent->node);
     else
         in_worker(request, rename_machine, on_renamed);

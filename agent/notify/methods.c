@@ -51,7 +51,8 @@ static char *path_of(const char *name, GError **error)
     if (!strchr(name, '/') && store_path_check(path, error))
         return g_steal_pointer(&path);
     if (error && !*error)
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "name", "a name has no slash");
+        wire_error_set_field(error, WIRE_ERROR_PARAMS, "name",
+                             "a name must not contain a slash");
     return NULL;
 }
 
@@ -74,7 +75,7 @@ static StoreTransaction *build_new(const Store *store, gpointer user, GError **e
         return NULL;
     if (!is_address(params.to))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "to",
-                                    "say a mail address, a user of the node or a web address: "
+                                    "give a mail address, a user of the node or a URL: "
                                     "ops@example.org, root, https://example.org/hook");
     if (params.format && !notify_is_url(params.to))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "format",
@@ -96,7 +97,7 @@ static StoreTransaction *build_removal(const Store *store, gpointer user, GError
     if (store_get(store, path))
         return document_replace(store, path, NULL);
     return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "name",
-                                "nobody called %s is notified", name);
+                                "there is no notification target %s", name);
 }
 
 static void serve_add(Request *request)

@@ -45,8 +45,8 @@ static gboolean check_send(TaskStart *start, GError **error)
     if (!targets(start->params).to.count)
         return wire_fail_field(
             error, WIRE_ERROR_NOT_FOUND, "name",
-            name ? "nobody called %s is notified"
-                 : "nobody is notified: add somebody with gantry notify add%s",
+            name ? "there is no notification target %s"
+                 : "there are no notification targets: add one with gantry notify add%s",
             name ? name : "");
     task_start_set_object(start, "", name ? name : "all", ""); /* none waits for another */
     return TRUE;
@@ -196,7 +196,7 @@ static gboolean run_test(const TaskRequest *request, const Job *job, json_t **re
 {
     return send_all(
         request, "this is a test",
-        "This is a test. What needs attention on this node would be told like this.\n", error);
+        "This is a test. Notifications about this node will arrive like this one.\n", error);
 }
 
 static gboolean run_ping(const TaskRequest *request, const Job *job, json_t **result,

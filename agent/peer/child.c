@@ -68,7 +68,7 @@ static int open_wanted(Connection *caller, const json_t *line, GError **error)
         return caller->purpose.kind == PEER_PURPOSE_RPC
                    ? open_rpc(caller, error)
                    : caller->service->open(&caller->purpose, error);
-    return wire_fail_negative(error, WIRE_ERROR_AUTH, "%s is no member of the cluster any more",
+    return wire_fail_negative(error, WIRE_ERROR_AUTH, "%s is no longer a member of the cluster",
                               caller->client);
 }
 

@@ -173,8 +173,8 @@ gboolean peers_may_forward(const Peers *peers, GError **error)
     if (peers->outgoing < PEERS_MAX)
         return TRUE;
     return wire_fail(error, WIRE_ERROR_LIMIT,
-                     "%d sessions go on from %s to other nodes, which is the limit", PEERS_MAX,
-                     peers->agent->node);
+                     "%d sessions are forwarded from %s to other nodes, which is the limit",
+                     PEERS_MAX, peers->agent->node);
 }
 
 void peers_forward(Peers *peers, const PeersForward *forward, int descriptor)
@@ -252,8 +252,7 @@ static void open_doors(Peers *peers)
                 peers->retry = g_timeout_add_seconds(RETRY, on_retry, peers);
             continue;
         }
-        g_ptr_array_add(peers->doors,
-                        door_new(made, "the port of the cluster", on_opened, peers));
+        g_ptr_array_add(peers->doors, door_new(made, "the cluster port", on_opened, peers));
     }
 }
 
@@ -342,7 +341,7 @@ static void ask(Peers *peers, GPtrArray *nodes)
     *question = (Question){nodes, peers->agent->config->cluster_port};
     Asked *asked = g_new(Asked, 1);
     *asked = (Asked){peers, peers->serial};
-    worker_submit(peers->agent->workers, &(WorkerJob){.key = "addresses of the cluster",
+    worker_submit(peers->agent->workers, &(WorkerJob){.key = "the cluster address lookup",
                                                       .deadline = RESOLVE_DEADLINE,
                                                       .run = look_up_in_worker,
                                                       .data = question,

@@ -53,7 +53,7 @@ static gboolean find_kind(const char *want, PeerPurposeKind *kind, GError **erro
             return TRUE;
         }
     return wire_fail(error, WIRE_ERROR_METHOD,
-                     "this version of gantryd knows no connection for '%s'", want);
+                     "this version of gantryd does not support the connection type '%s'", want);
 }
 
 static gboolean person_is_valid(const char *person)
@@ -70,9 +70,9 @@ gboolean peer_purpose_parse(const json_t *line, PeerPurpose *purpose, GError **e
     if (!find_kind(wire_get_string(line, "want", ""), &said.kind, error))
         return FALSE;
     if (kinds[said.kind].person && !person_is_valid(said.person))
-        missing = "it is not said who asks";
+        missing = "no user is named";
     else if (kinds[said.kind].id && !peer_id_is_valid(said.id))
-        missing = "no reception is named";
+        missing = "no incoming migration is named";
     else if (kinds[said.kind].name && !peer_socket_name_is_valid(said.name))
         missing = "no socket is named";
     if (missing)

@@ -443,7 +443,8 @@ int api_agents_open_stream(ApiAgents *agents, const char *node, const char *stre
         return session.descriptor;
     (void)close(session.descriptor);
     const GError *refusal = message ? message->error : NULL;
-    return wire_fail_negative(
-        error, refusal ? wire_error_code(refusal) : WIRE_ERROR_UNREACHABLE,
-        "%s takes no stream: %s", node, refusal ? refusal->message : "its agent hung up");
+    return wire_fail_negative(error,
+                              refusal ? wire_error_code(refusal) : WIRE_ERROR_UNREACHABLE,
+                              "cannot open a stream on %s: %s", node,
+                              refusal ? refusal->message : "its agent hung up");
 }

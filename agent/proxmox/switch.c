@@ -105,8 +105,8 @@ static void serve_switch(Request *request, char *const *configured, gboolean on)
         submit(request, systemctl, on);
     else
         request_refuse(request, WIRE_ERROR_UNAVAILABLE, NULL,
-                       "systemd does not run on %s: name the commands in gantryd.yaml, keys "
-                       "api.start and api.stop",
+                       "systemd does not run on %s: set the commands to use in gantryd.yaml, "
+                       "keys api.start and api.stop",
                        request->agent->node);
 }
 

@@ -55,7 +55,7 @@ static gboolean is_free(const ReplicaSite *site, const char *path, GError **erro
                          replica_moment(moment).native, error);
     g_autofree char *whom = needs ? guest_needs_find(needs, path) : NULL;
     return needs && (!whom || wire_fail(error, WIRE_ERROR_BUSY,
-                                        "%s is there already, and used by %s", path, whom));
+                                        "%s already exists, and is used by %s", path, whom));
 }
 
 /* A copy that is gone has been put in its place already. */
@@ -138,8 +138,8 @@ static gboolean undefine(const ReplicaSite *site, const json_t *moment, GError *
         return FALSE;
     if (here.active)
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "%s runs on %s, although it is another node's: stop it", guest.name,
-                         site->own);
+                         "%s runs on %s, although it belongs to another node: stop it",
+                         guest.name, site->own);
     if (here.defined && !mover->remove(&site->settings, guest.native, site->job, error))
         return FALSE;
     return !replicator->vacate || replicator->vacate(guest.native, error);

@@ -152,7 +152,7 @@ static int accept_source(GError **error)
                          ? accept4(LISTENING, NULL, NULL, SOCK_CLOEXEC)
                          : -1;
     if (connection < 0)
-        wire_error_set(error, WIRE_ERROR_TIMEOUT, "the source did not come");
+        wire_error_set(error, WIRE_ERROR_TIMEOUT, "the source node did not connect");
     (void)close(LISTENING);
     return connection;
 }
@@ -180,7 +180,8 @@ static gboolean obey(const ChildOrder *order, ReplicaRun *run, GError **error)
     if (g_strcmp0(order->act, "forget") == 0)
         return replica_forget(&site, error);
     if (!order->node || !order->native || !guest_kind_from_name(order->kind, &kind))
-        return wire_fail(error, WIRE_ERROR_PARAMS, "gantryd replica is for the agent");
+        return wire_fail(error, WIRE_ERROR_PARAMS,
+                         "gantryd replica is for the agent's internal use");
     if (releases)
         return replica_release(&site, kind, order->native, order->node,
                                replica_release_params(order->params), error);
@@ -206,7 +207,7 @@ int replica_child_main(int argc, char **argv)
     (void)obey(&order, &run, &error);
     g_autoptr(json_t) outcome = run_report_json(&(RunReport){
         .error = !error         ? NULL
-                 : is_cancelled ? "it gave way to a task"
+                 : is_cancelled ? "it was interrupted by a task"
                                 : error->message,
         .busy = error && (is_cancelled || wire_error_code(error) == WIRE_ERROR_BUSY),
         .bytes = (gint64)run.bytes,

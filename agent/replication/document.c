@@ -158,7 +158,7 @@ const char *replica_gap(const Agent *agent, const json_t *document, const char *
     if (replica_copy_is(copy, REPLICA_READY))
         return shared;
     if (!replica_copy_is(copy, REPLICA_LATE))
-        return "a whole replica";
+        return "a complete replica";
     if (replicated.max_loss &&
         replica_loss(agent, document, wire_now() - copy.moment) > replicated.max_loss)
         return "a replica that is within its --max-loss";

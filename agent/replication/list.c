@@ -104,8 +104,8 @@ static char *explain(const Round *round, const json_t *document, const ReplicaRo
     if (replica_copy_is_last(replica_document_copy(document, row->node)))
         return replica_describe_last_copy(document, row->node);
     if (g_str_equal(row->state, REPLICA_KEPT))
-        return g_strdup_printf("%s keeps what the guest wrote there after its last run, until "
-                               "'gantry replica drop %s %s'",
+        return g_strdup_printf("%s holds data that the guest wrote there after its last "
+                               "replication, until 'gantry replica drop %s %s'",
                                row->node, row->guest, row->node);
     const char *const nodes[] = {row->source, row->node};
     for (size_t i = 0; i < G_N_ELEMENTS(nodes); i++)

@@ -54,10 +54,11 @@ gboolean replica_lock_run(int number, gboolean ousts, GError **error)
     int file = open_lock(number);
     struct flock lock = range(F_WRLCK, GUEST_BYTE);
     if (file < 0)
-        return wire_fail(error, WIRE_ERROR_STORAGE, "no lock can be made in %s: %s",
+        return wire_fail(error, WIRE_ERROR_STORAGE, "cannot create a lock in %s: %s",
                          REPLICA_RUN, g_strerror(errno));
     return (ousts ? take(file, F_WRLCK, 0) : fcntl(file, F_SETLK, &lock) == 0) ||
-           wire_fail(error, WIRE_ERROR_BUSY, "a task or another run is at work on the guest");
+           wire_fail(error, WIRE_ERROR_BUSY,
+                     "the guest is busy with a task or another replication run");
 }
 
 /* Where no lock can be made, no run begins either. */
@@ -70,8 +71,8 @@ gboolean replica_lock_task(int number, guint patience, const Job *job, GError **
     job_progress(job, -1, "waiting for its replication");
     return take(file, F_RDLCK, patience) ||
            wire_fail(error, WIRE_ERROR_BUSY,
-                     "a run of the guest's replication hangs, and can't be ended: see whether "
-                     "its storage answers");
+                     "a replication run of the guest hangs and cannot be stopped: check "
+                     "whether its storage responds");
 }
 
 gboolean replica_lock_work(int number, gboolean take_it)

@@ -128,7 +128,7 @@ gboolean replica_release(ReplicaSite *site, GuestKind kind, const char *native,
         return FALSE;
     if (!problem && !replica_copy_is_last(replica_document_copy(site->document, node)))
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "%s is on %s, which is there and has its disks: move it with gantry "
+                         "%s is on %s, which is online and has its disks: move it with gantry "
                          "guest migrate %s %s",
                          id, site->own, id, node);
     if (here.active)

@@ -196,10 +196,10 @@ static const char *why_late(const Entry *entry, const char *node, const Runs *ru
     if (g_hash_table_contains(cluster_part_lost(agent->cluster), node))
         return "that node is not seen";
     if (guest_table_is_busy(agent->guests, replica_document(entry->document).guest))
-        return "runs wait for a task of the guest";
+        return "replication is waiting for a task of the guest";
     if (!error && entry->target && !g_str_equal(entry->target, node))
-        return "runs wait for one to another node; see 'gantry replica ls'";
-    return error ? error : "its runs take too long";
+        return "replication is waiting for a run to another node; see 'gantry replica ls'";
+    return error ? error : "replication runs take too long";
 }
 
 static void clear_alarm(const Entry *entry, Runs *runs)
@@ -244,13 +244,14 @@ static void judge(Entry *entry, const Guest *guest, const char *node)
     if (last)
         alarms_raise(alarms, EVENT_WARNING, runs->alarm, guest->id, "%s", last);
     else if (replica_copy_is(copy, REPLICA_KEPT))
-        alarms_raise(alarms, EVENT_WARNING, runs->alarm, guest->id,
-                     "%s %s is not replicated to %s, which keeps what the guest wrote there "
-                     "after its last run. When nobody needs that: gantry replica drop %s %s",
-                     guest->id, guest->summary->name, node, guest->id, node);
+        alarms_raise(
+            alarms, EVENT_WARNING, runs->alarm, guest->id,
+            "%s %s is not replicated to %s, which holds data that the guest wrote there after "
+            "its last replication. If that data is not needed: gantry replica drop %s %s",
+            guest->id, guest->summary->name, node, guest->id, node);
     else
         alarms_raise(alarms, EVENT_WARNING, runs->alarm, guest->id,
-                     is_new ? "%s %s has had no whole replica on %s for over %d s: %s"
+                     is_new ? "%s %s has had no complete replica on %s for over %d s: %s"
                             : "the replica of %s %s on %s is older than %d s: %s",
                      guest->id, guest->summary->name, node, (int)limit,
                      why_late(entry, node, runs));
@@ -378,8 +379,8 @@ static void on_tidied(ReplicaChild *child, const RunReport *outcome, gpointer us
                                                                     : AGAIN_MAX);
     if (outcome->error && !outcome->busy)
         alarms_raise(agent->alarms, EVENT_WARNING, key, agent->node,
-                     "%s can't put away what it has of the replicated guest %d: %s",
-                     agent->node, entry->number, outcome->error);
+                     "%s cannot clean up its data of the replicated guest %d: %s", agent->node,
+                     entry->number, outcome->error);
     if (outcome->error)
         return;
     alarms_clear(agent->alarms, key);
@@ -610,7 +611,7 @@ static gboolean may_receive(const Request *request, const Entry *entry, GError *
         return wire_fail(error, WIRE_ERROR_BUSY, "it does not expect that guest from %s",
                          request->peer);
     if (entry->child || guest_table_is_busy(agent->guests, replica_document(document).guest))
-        return wire_fail(error, WIRE_ERROR_BUSY, "it is at work on what it has of the guest");
+        return wire_fail(error, WIRE_ERROR_BUSY, "it is busy with its copy of the guest");
     return TRUE;
 }
 

@@ -29,8 +29,8 @@ static int resolve(Request *request, GError **error)
             !g_str_equal(text, wire_get_string(json_array_get(all, i), "name", "")))
             continue;
         if (id)
-            return wire_fail(error, WIRE_ERROR_AMBIGUOUS, "%s may be %s or %s: say which", text,
-                             id, one);
+            return wire_fail(error, WIRE_ERROR_AMBIGUOUS,
+                             "%s matches both %s and %s: use one of these IDs", text, id, one);
         id = one;
     }
     if (!id || !guest_id_parse(id, &kind, &number))
@@ -110,7 +110,7 @@ static gboolean edit_set(json_t *document, gpointer user, GError **error)
     if (!params.given.every && !params.given.max_loss && !params.given.bandwidth &&
         !params.comment && !params.given.job)
         return wire_fail(error, WIRE_ERROR_PARAMS,
-                         "nothing is to be changed: give --every, --max-loss or --bandwidth");
+                         "nothing to change: give --every, --max-loss or --bandwidth");
     return has_copy(document, request, params.node, error) &&
            apply_settings(document, params, error);
 }
@@ -130,8 +130,8 @@ static gboolean edit_remove(json_t *document, gpointer user, GError **error)
                          request->object, replica_document_fault(document, source));
     if (replica_copy_is(replica_document_copy(document, node), REPLICA_KEPT))
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "%s keeps what %s wrote there after its last run: when nobody needs "
-                         "that, run 'gantry replica drop %s %s' first",
+                         "%s holds data that %s wrote there after its last replication: if "
+                         "that data is not needed, run 'gantry replica drop %s %s' first",
                          node, request->object, request->object, node);
     if (g_hash_table_contains(cluster_part_lost(request->agent->cluster), source))
         return wire_fail(
@@ -150,17 +150,17 @@ static gboolean edit_drop(json_t *document, gpointer user, GError **error)
     if (!has_copy(document, request, node, error))
         return FALSE;
     if (!replica_copy_is(replica_document_copy(document, node), REPLICA_KEPT))
-        return wire_fail(
-            error, WIRE_ERROR_STATE,
-            "%s keeps nothing of %s but its replica: 'gantry replica rm' removes that", node,
-            request->object);
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s holds no data of %s other than its replica: 'gantry replica rm' "
+                         "removes the replica",
+                         node, request->object);
     g_autofree char *path =
         g_strconcat(GUEST_DOCUMENTS_FOLDER, strchr(request->object, '/'), NULL);
     g_autoptr(json_t) owner = document_read(request->agent->store, path, NULL);
     const char *name = wire_get_string(owner, "name", "");
     if (g_strcmp0(replica_drop_params(request->params).confirm, name) != 0)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "confirm",
-                               "to be sure, repeat the guest's name: --confirm %s", name);
+                               "to confirm, repeat the guest's name: --confirm %s", name);
     replica_document_update(document, node,
                             (ReplicaCopy){REPLICA_NEW, .given.last_copy = true});
     return TRUE;
@@ -202,8 +202,8 @@ static gboolean note_add(json_t *document, const Note *note, GError **error)
                                replica_document_json(&(ReplicaDocument){
                                    id, guest->id, guest->summary->native, agent->node}));
     if (g_strcmp0(replica_document(document).source, agent->node) != 0)
-        return wire_fail(error, WIRE_ERROR_BUSY, "%s has only just arrived: try again",
-                         guest->id);
+        return wire_fail(error, WIRE_ERROR_BUSY,
+                         "%s has only just moved to this node: try again", guest->id);
     replica_document_update(document, params->node, (ReplicaCopy){REPLICA_NEW});
     return apply_settings(document, replica_set_params(note->request->params), error);
 }
@@ -225,7 +225,8 @@ static gboolean note_take(json_t *document, const Note *note, GError **error)
                          "%s has only what the guest wrote before it was started on %s", node,
                          replicated.source);
     if (!copy.state || !params->given.age || g_strcmp0(params->id, replicated.id) != 0)
-        return wire_fail(error, WIRE_ERROR_STATE, "%s has no whole replica of it", node);
+        return wire_fail(error, WIRE_ERROR_STATE, "%s has no complete replica of the guest",
+                         node);
     gint64 lost = replica_loss(agent, document, params->age);
     if (replicated.max_loss && lost > replicated.max_loss)
         return wire_fail(error, WIRE_ERROR_STATE,

@@ -123,11 +123,11 @@ static const StorageDriver *find_place(const ReplicaSite *site, ReplicatedDisk d
         g_strcmp0(volume, disk.volume) == 0 && !storage_place_is_shared(driver, place) &&
         (!disk.stream || driver->stream))
         return driver;
-    return wire_fail_null(error, WIRE_ERROR_STATE,
-                          "its storage %s can't have disk %s at the same place, %s: move the "
-                          "disk to a storage that is alike on both nodes with 'gantry guest "
-                          "disk-move'",
-                          disk.storage, disk.name, disk.where);
+    return wire_fail_null(
+        error, WIRE_ERROR_STATE,
+        "its storage %s cannot hold disk %s at the same location, %s: move the disk with "
+        "'gantry guest disk-move' to a storage that is the same on both nodes",
+        disk.storage, disk.name, disk.where);
 }
 
 /* All that the run may make is on record first, and nothing that is somebody else's. */
@@ -150,8 +150,8 @@ static gboolean claim(Receiver *receiver, GError **error)
             continue;
         if (!storage_name_is_free(driver, &place, disk.volume, &failure))
             return wire_fail(error, wire_error_code(failure),
-                             "a replica of disk %s has no place: %s. If nobody needs that "
-                             "volume, delete it with 'gantry volume delete'",
+                             "cannot create the replica of disk %s: %s. If that volume is not "
+                             "needed, delete it with 'gantry volume delete'",
                              disk.name, failure->message);
         json_array_append(volumes, json_array_get(offer.disks, i));
     }
@@ -275,7 +275,7 @@ static gboolean may_receive(ReplicaSite *site, const json_t *moment, gboolean mi
     if (record.source ||
         (record.id && g_strcmp0(record.id, replica_document(site->document).id) != 0))
         return wire_fail(error, WIRE_ERROR_BUSY,
-                         "it has not yet put away what it had of the guest before");
+                         "it has not yet cleaned up its earlier data of the guest");
     if (!migrates && !guest_driver_of(replica_moment_kind(moment))
                           ->mover->look(&site->settings, native, &here, error))
         return FALSE;
@@ -363,8 +363,8 @@ static gboolean journal_has_room(const Receiver *receiver, GError **error)
     return fstatvfs(receiver->spooled.descriptor, &status) < 0 ||
            status.f_bavail >= status.f_blocks / RESERVE_PART ||
            wire_fail(error, WIRE_ERROR_STORAGE,
-                     "there is no room for the changes of this run in %s: free some space, or "
-                     "remove the replica and add it again",
+                     "not enough free space for the changes of this run in %s: free some "
+                     "space, or remove the replica and add it again",
                      receiver->journal_path);
 }
 

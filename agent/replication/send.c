@@ -88,9 +88,10 @@ gboolean replica_repair(const ReplicaSite *site, GError **error)
         return TRUE;
     if (!guest_driver_of(kind)->saver->save_recover(&site->settings, left.native, left.note,
                                                     site->job, error))
-        return error && *error ? FALSE
-                               : wire_fail(error, WIRE_ERROR_UNAVAILABLE,
-                                           "what a run has left on the guest can't be removed");
+        return error && *error
+                   ? FALSE
+                   : wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                               "cannot clean up after an earlier replication run of the guest");
     (void)unlink(path);
     return TRUE;
 }
@@ -295,7 +296,7 @@ static gboolean send_moment(Sender *sender, const GuestTracking *tracking, const
     if (tracking && tracking->before)
         json_array_append_new(marks, json_string(tracking->before));
     const RunCommit commit = {sender->survey.moment, wire_strings(marks)};
-    job_progress(sender->job, 99, "bringing the replica to the disk");
+    job_progress(sender->job, 99, "flushing the replica to disk");
     sender->sent.what = sender->heard.what = "the guest";
     return replica_say(&sender->out, run_commit_json(&commit), error) &&
            hear(sender, NULL, error);
@@ -496,7 +497,8 @@ static int dial(const ReplicaSite *site, const char *node, GAsyncQueue *ended, G
     if (!stream)
         return -1;
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "making a socket: %s", g_strerror(errno));
+        wire_error_set(error, WIRE_ERROR_FAILED, "cannot create a socket: %s",
+                       g_strerror(errno));
         return -1;
     }
     Pump *pump = g_new(Pump, 1);

@@ -113,7 +113,7 @@ static json_t *find_disks(const ReplicaSite *site, ReplicaSurvey *survey, GError
         if (!disk->own && disk->source && !disk->cdrom)
             json_array_append_new(
                 survey->warnings,
-                json_sprintf("%s is the node's, and is not replicated", disk->source));
+                json_sprintf("%s belongs to the node, and is not replicated", disk->source));
     }
     if (!survey->volumes->len)
         return wire_fail_null(error, WIRE_ERROR_STATE, REPLICA_NEEDLESS);

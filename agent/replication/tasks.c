@@ -71,7 +71,8 @@ static gboolean ask_owner(const ReplicaSite *site, const char *owner, gint64 age
     if (record.arriving)
         return TRUE;
     if (!record.whole)
-        return wire_fail(error, WIRE_ERROR_STATE, "%s has no whole replica of it", site->own);
+        return wire_fail(error, WIRE_ERROR_STATE, "%s has no complete replica of the guest",
+                         site->own);
     g_autoptr(json_t) answer = replica_site_call(site, owner, "replica.release",
                                                  replica_release_params_json(&params), error);
     return answer != NULL;
@@ -111,7 +112,8 @@ static gboolean take(const TaskRequest *request, const Job *job, GError **error)
     if (here.defined)
         return replica_arrive(&site, TRUE, error);
     if (!record.whole)
-        return wire_fail(error, WIRE_ERROR_STATE, "%s has no whole replica of it", site.own);
+        return wire_fail(error, WIRE_ERROR_STATE, "%s has no complete replica of the guest",
+                         site.own);
     tell_loss(&site, note_answer(answer));
     return replica_roll_back(&site, error) && replica_arrive(&site, FALSE, error);
 }
@@ -216,7 +218,7 @@ static gboolean begin_work(const ReplicaSite *site, GError **error)
     g_autoptr(json_t) note = json_object();
     return (replica_lock_work(site->number, TRUE) ||
             wire_fail(error, WIRE_ERROR_BUSY,
-                      "another task is at work on the guest: try again")) &&
+                      "the guest is busy with another task: try again")) &&
            job_note(site->job, note, error);
 }
 
@@ -234,13 +236,13 @@ static gboolean check_add(TaskStart *start, GError **error)
     if (!cluster_part_conf(agent->cluster) || json_object_size(known) == 0 ||
         cluster_part_has_left(agent->cluster, node))
         return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "node",
-                               "%s is in no cluster with %s: see 'gantry cluster nodes'", node,
-                               agent->node);
+                               "%s is not in a cluster with %s: see 'gantry cluster nodes'",
+                               node, agent->node);
     g_autofree char *older = cluster_nodes_older(agent->store, "0.2.0", NULL);
     if (older)
-        return wire_fail(error, WIRE_ERROR_STATE,
-                         "%s runs version 0.1.0, which knows no replicas: upgrade it first",
-                         older);
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "%s runs version 0.1.0, which does not support replicas: upgrade it first", older);
     if (replica_document_copy(document, node).state)
         return wire_fail(
             error, WIRE_ERROR_STATE,
@@ -306,8 +308,8 @@ static gboolean check_run(TaskStart *start, GError **error)
                          "%s %s has no replica%s%s: make one with 'gantry replica add'",
                          guest->id, guest->summary->name, node ? " on " : "", node ? node : "");
     if (g_strcmp0(replica_document(document).source, start->agent->node) != 0)
-        return wire_fail(error, WIRE_ERROR_BUSY, "%s has only just arrived: try again",
-                         guest->id);
+        return wire_fail(error, WIRE_ERROR_BUSY,
+                         "%s has only just moved to this node: try again", guest->id);
     json_object_update_new(start->params, run_context_json(&(RunContext){document}));
     return TRUE;
 }
@@ -334,10 +336,11 @@ static gboolean run_run(const TaskRequest *request, const Job *job, json_t **res
         if (last)
             good = wire_fail(good ? error : NULL, WIRE_ERROR_STATE, "%s", last);
         else if (replica_copy_is(replica_copy(copy), REPLICA_KEPT))
-            good = wire_fail(good ? error : NULL, WIRE_ERROR_STATE,
-                             "%s keeps what the guest wrote there after its last run: when "
-                             "nobody needs that, run 'gantry replica drop %s %s'",
-                             node, request->object, node);
+            good = wire_fail(
+                good ? error : NULL, WIRE_ERROR_STATE,
+                "%s holds data that the guest wrote there after its last replication: if that "
+                "data is not needed, run 'gantry replica drop %s %s'",
+                node, request->object, node);
         else
             good = send_to(&site, request, node, runs, good ? error : NULL) && good;
     }

@@ -68,8 +68,8 @@ static gboolean bind_in_place(Listener *listener, int descriptor, gid_t gid, GEr
     if (!bound || chown(temporary, (uid_t)-1, gid) < 0 || chmod(temporary, 0660) < 0 ||
         listen(descriptor, BACKLOG) < 0 || lstat(temporary, &made) < 0 ||
         rename(temporary, listener->path) < 0) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "making the socket %s: %s", listener->path,
-                       g_strerror(errno));
+        wire_error_set(error, WIRE_ERROR_FAILED, "cannot create the socket %s: %s",
+                       listener->path, g_strerror(errno));
         (void)unlink(temporary);
         return FALSE;
     }
@@ -90,7 +90,7 @@ Listener *listener_new(const char *path, const char *group, DoorOpened opened, g
                               path);
     int descriptor = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (descriptor < 0)
-        return wire_fail_null(error, WIRE_ERROR_FAILED, "making a socket: %s",
+        return wire_fail_null(error, WIRE_ERROR_FAILED, "cannot create a socket: %s",
                               g_strerror(errno));
     Listener *listener = g_new0(Listener, 1);
     listener->path = g_strdup(path);

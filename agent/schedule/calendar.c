@@ -116,7 +116,7 @@ static gboolean ask_systemd(const char *words, gint64 after, gint64 *next, GErro
             return TRUE;
     }
     return wire_fail(error, WIRE_ERROR_FAILED,
-                     "systemd-analyze did not say when '%s' comes next: %s", words, said);
+                     "systemd-analyze did not report when '%s' next elapses: %s", words, said);
 }
 
 /* The time zone that ends the event, which is then cut off; or the node's. */
@@ -160,9 +160,10 @@ gboolean calendar_next(const char *event, gint64 after, gint64 *next, GError **e
         return TRUE;
     }
     if (wire_error_code(failure) == WIRE_ERROR_FAILED)
-        return wire_fail_field(error, WIRE_ERROR_PARAMS, "when",
-                               "systemd does not understand the time '%s': say it as daily, "
-                               "02:30, mon..fri 22:00, */15 or */2:00 (see systemd.time(7))",
-                               event);
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "when",
+            "systemd does not understand the time '%s': use a form such as daily, 02:30, "
+            "mon..fri 22:00, */15 or */2:00 (see systemd.time(7))",
+            event);
     return wire_pass(error, &failure);
 }

@@ -21,7 +21,7 @@ static char *path_of(const Request *request, GError **error)
     if (valid)
         return g_strdup_printf(SCHEDULE_FOLDER "/%s", name);
     return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "name",
-                                "the name of a schedule has letters, digits and -_.");
+                                "a schedule name may contain only letters, digits and -_.");
 }
 
 static gboolean is_empty(const json_t *value)
@@ -105,7 +105,8 @@ static gboolean check_call(const Store *store, const json_t *schedule, GError **
     for (const WireParameter *p = method->parameters; p && p->name; p++)
         if (p->secret && json_object_get(params, p->name))
             return wire_fail_field(error, WIRE_ERROR_PARAMS, p->name,
-                                   "%s is secret, and everybody may see a schedule", p->name);
+                                   "%s is secret, and schedules are visible to all users",
+                                   p->name);
     return wire_method_check(method, params, error) &&
            all_can_run(store, schedule, method, error);
 }
@@ -180,7 +181,7 @@ static gpointer run_check(gpointer data, GError **error)
     if (next != CALENDAR_NEVER)
         return GINT_TO_POINTER(TRUE);
     return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "when",
-                                "'%s' is over and never comes again",
+                                "'%s' is in the past and never occurs again",
                                 ((const Check *)data)->when);
 }
 
@@ -198,9 +199,9 @@ void schedule_change(Request *request, DocumentBuild build)
     const ScheduleSetParams params = schedule_set_params(request->params);
     request->object = g_strdup(params.name);
     if (params.ping && *params.ping && !notify_is_url(params.ping)) {
-        request_refuse(request, WIRE_ERROR_PARAMS, "ping",
-                       "a monitor's address begins with https:// or http:// and has no "
-                       "spaces");
+        request_refuse(
+            request, WIRE_ERROR_PARAMS, "ping",
+            "a monitor's URL must begin with https:// or http:// and contain no spaces");
         return;
     }
     if (!params.when) {
@@ -263,7 +264,7 @@ void schedule_answer(Request *request, json_t *answer, json_t *rows)
     }
     Listing *listing = g_new(Listing, 1);
     *listing = (Listing){request, answer, rows};
-    worker_submit(request->agent->workers, &(WorkerJob){.key = "calendar for lists",
+    worker_submit(request->agent->workers, &(WorkerJob){.key = "the calendar lookup",
                                                         .deadline = LIST_DEADLINE,
                                                         .run = run_next,
                                                         .data = g_steal_pointer(&events),

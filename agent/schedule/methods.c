@@ -27,7 +27,7 @@ static json_t *read_params(const char *name, WireStrings words, GError **error)
             p++;
         if (!p || !p->name || !halves[1])
             return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "with",
-                                        "'%s' is no parameter of %s: say NAME=VALUE", word,
+                                        "'%s' is not a parameter of %s: use NAME=VALUE", word,
                                         name);
         json_t *value = wire_parameter_from_text(p, halves[1], error);
         if (!value)

@@ -379,7 +379,7 @@ static void call(Schedule *schedule)
         return;
     }
     g_autoptr(GError) error = NULL;
-    wire_error_set(&error, WIRE_ERROR_METHOD, "this version of gantryd knows no method %s",
+    wire_error_set(&error, WIRE_ERROR_METHOD, "this version of gantryd has no method %s",
                    method);
     on_called(NULL, error, question);
 }

@@ -86,17 +86,19 @@ static char *harm_to_quorum(const Agent *agent)
     if (count_protected(agent, agent->node) || !count_protected(agent, NULL) ||
         others_are_majority(agent))
         return harm_to_lease(agent);
-    return g_strdup("the other nodes are no majority, so their guests under high availability "
-                    "may be stopped. Bring all nodes and the quorum device up first");
+    return g_strdup(
+        "the other nodes are not a majority, so their guests under high availability may be "
+        "stopped. Bring all nodes and the quorum device up first");
 }
 
 static char *harm_to_tasks(const Agent *agent)
 {
     guint count = count_guests(agent, "vm", has_task);
-    return count ? g_strdup_printf("the running tasks on VMs would fail (%u on %s). Wait for "
-                                   "their end",
-                                   count, agent->node)
-                 : NULL;
+    return count
+               ? g_strdup_printf(
+                     "the running tasks on VMs would fail (%u on %s). Wait for them to finish",
+                     count, agent->node)
+               : NULL;
 }
 
 static char *harm_to_vm_logs(const Agent *agent)
@@ -237,7 +239,8 @@ static gboolean check(TaskStart *start, GError **error)
     if (!node_unit_is_name(name, FALSE))
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "service",
-            "'%s' is no name of a service: 'gantry node services' lists them", params.service);
+            "'%s' is not a valid service name: 'gantry node services' lists them",
+            params.service);
     g_autofree char *harm = NULL;
     if (service && service->way_in && g_str_equal(action, "stop"))
         harm = g_strdup("nobody could start it again through Gantry. Restart it instead");
@@ -268,8 +271,7 @@ static gboolean is_allowed(const TaskRequest *request, const json_t *unit, const
     if (!service_find(request->name) && !g_str_equal(active, "failed"))
         return wire_fail_field(
             error, WIRE_ERROR_NOT_FOUND, "service",
-            "%s is none of the services that Gantry looks after, and has not "
-            "failed: use systemctl on %s",
+            "%s is not a service that Gantry manages, and has not failed: use systemctl on %s",
             request->name, g_get_host_name());
     /* What does not run can't be interrupted, and starting it is the cure. */
     if (!harm || g_str_equal(active, "failed") || g_str_equal(active, "inactive"))

@@ -135,7 +135,7 @@ static gboolean speak_for_peer(Identity *identity, uid_t connected, const char *
         return TRUE;
     if (connected != 0 || !peer || !person)
         return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "peer",
-                               "only gantryd itself speaks for other nodes");
+                               "only gantryd itself may act on behalf of other nodes");
     if (role) {
         identity->token = g_strdup(params->token_mark);
         return TRUE;
@@ -176,8 +176,9 @@ static gboolean speak_for_task(Session *session, Identity *identity, const Hello
     if (!params->task)
         return TRUE;
     if (!task)
-        return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "task",
-                               "only a task that is at work speaks for whoever began it");
+        return wire_fail_field(
+            error, WIRE_ERROR_NOT_ALLOWED, "task",
+            "only a running task may act on behalf of the user who started it");
     if (calls_as_owner(session->table->agent, task)) {
         identity->token = g_strdup(task->caller->token);
         return TRUE;

@@ -102,8 +102,8 @@ static gboolean own_key(const char *state, guint8 *key, GError **error)
     }
     gboolean good = file >= 0 && io_read_all(file, key, KEY_BYTES);
     if (!good)
-        wire_error_set(error, WIRE_ERROR_STORAGE, "the key of tickets, %s, can't be used: %s",
-                       path, g_strerror(errno));
+        wire_error_set(error, WIRE_ERROR_STORAGE, "cannot use the ticket key %s: %s", path,
+                       g_strerror(errno));
     if (file >= 0)
         (void)close(file);
     return good;

@@ -39,7 +39,8 @@ static gboolean stays_admin(const Request *request, const char *path, WireRole r
         session_role_without(session_of(request), path) == WIRE_ROLE_ADMIN)
         return TRUE;
     return wire_fail(error, WIRE_ERROR_STATE,
-                     "%s would not be admin any more: let another admin do it", request->user);
+                     "%s would lose the admin role: ask another admin to make this change",
+                     request->user);
 }
 
 static gboolean is_as_read(const Store *store, const Request *request, const char *path,

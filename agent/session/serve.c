@@ -21,7 +21,8 @@ gboolean session_explain_lockout(const Agent *agent, const Identity *identity, G
                          "the account %s has expired or was deleted on %s", identity->user,
                          agent->node);
     return !identity->token || tokens_hold(agent->store, identity->token) ||
-           wire_fail(error, WIRE_ERROR_AUTH, "the token of this session is good no more");
+           wire_fail(error, WIRE_ERROR_AUTH,
+                     "the API token of this session is no longer valid");
 }
 
 static gboolean may_call(const Session *session, const Request *request, GError **error)
@@ -32,7 +33,8 @@ static gboolean may_call(const Session *session, const Request *request, GError 
     if (!session_explain_lockout(request->agent, session->identity, error))
         return FALSE;
     if (session->identity->token && session->identity->role == WIRE_ROLE_NONE)
-        return wire_fail(error, WIRE_ERROR_AUTH, "the token of this session is good no more");
+        return wire_fail(error, WIRE_ERROR_AUTH,
+                         "the API token of this session is no longer valid");
     g_autofree char *call = name_call(method);
     g_autofree char *on_pools =
         session->most_on_pools > session->identity->role ? pool_roles_explain(request) : NULL;

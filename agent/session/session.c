@@ -84,7 +84,7 @@ static void on_line(const char *line, size_t length, gpointer user)
         return;
     }
     if (message->kind != WIRE_REQUEST) {
-        wire_error_set(&error, WIRE_ERROR_PARSE, "only requests are understood here");
+        wire_error_set(&error, WIRE_ERROR_PARSE, "only requests are accepted");
         session_refuse(session, message->id, error);
         return;
     }
@@ -151,7 +151,7 @@ static void displace(Session *session)
 {
     GError *error = NULL;
     wire_error_set(&error, WIRE_ERROR_LIMIT,
-                   "all sessions of %s are taken, and this one had not succeeded with hello",
+                   "%s has reached its session limit, and this session had not completed hello",
                    session->table->agent->node);
     wire_channel_send_last(session->channel, wire_message_failure(0, error));
     g_error_free(error);
@@ -184,7 +184,7 @@ static void turn_away(int descriptor, GError *error)
     char *line = wire_message_failure(0, error);
     struct iovec parts[] = {{line, strlen(line)}, {(char[]){'\n'}, 1}};
     if (writev(descriptor, parts, 2) < 0)
-        g_info("could not tell a peer that it was turned away: %s", g_strerror(errno));
+        g_info("could not tell a client that it was rejected: %s", g_strerror(errno));
     free(line);
     g_error_free(error);
     close(descriptor);

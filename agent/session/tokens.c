@@ -276,7 +276,7 @@ static gboolean may_add(const Request *request, const TokenAddParams *token, GEr
     /* A token of root's is root, which an admin need not be. */
     if (!request_is_root(request) && strcmp(token->user, request->user) != 0)
         return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "user",
-                               "only root makes tokens for others");
+                               "only root may create tokens for other users");
     if (role > request->role && json_object_size(request->caller->pools) > 0 &&
         !request->caller->token)
         return wire_fail_field(
@@ -286,7 +286,7 @@ static gboolean may_add(const Request *request, const TokenAddParams *token, GEr
             token->role, request->user, wire_role_name(request->role));
     if (role > request->role)
         return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "role",
-                               "you are %s here, and can't give more than that",
+                               "your role here is %s, and you cannot grant a higher one",
                                wire_role_name(request->role));
     if (expires && (!token->days || token->days > left))
         return wire_fail_field(
@@ -339,11 +339,11 @@ static void change(Request *request, gboolean add, DocumentBuild builder)
     g_autofree char *path = path_of(token.user, token.name);
     if (!path)
         wire_error_set_field(&error, WIRE_ERROR_PARAMS, "name",
-                             "names of tokens and their users have letters, digits and -_. "
-                             "only: a user has no @REALM here");
+                             "token and user names may contain only letters, digits and -_. "
+                             "(give the user without @REALM)");
     else if (request->role != WIRE_ROLE_ADMIN && strcmp(token.user, request->user) != 0)
         wire_error_set_field(&error, WIRE_ERROR_NOT_ALLOWED, "user",
-                             "only an admin changes the tokens of others");
+                             "only an admin may change the tokens of other users");
     if (error || (add && !may_add(request, &token, &error)) ||
         !may_change(request, path, &error)) {
         request_fail(request, error);

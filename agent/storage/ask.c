@@ -114,7 +114,7 @@ static Asker *asker_start(const char *name, GError **error)
     Asker *asker = g_new0(Asker, 1);
     gboolean good = complaints >= 0 && pipe2(to, O_CLOEXEC) == 0 && pipe2(from, O_CLOEXEC) == 0;
     if (!good)
-        wire_error_set(error, WIRE_ERROR_FAILED, "storage %s can't be asked: %s", name,
+        wire_error_set(error, WIRE_ERROR_FAILED, "cannot query storage %s: %s", name,
                        g_strerror(errno));
     good = good && launch_start(&(Launch){.arguments = words,
                                           .files = {to[0], from[1], complaints},
@@ -208,7 +208,7 @@ static json_t *take_answer(const char *name, const GString *text, GError **error
     if (message && message->error)
         g_propagate_error(error, g_steal_pointer(&message->error));
     else
-        wire_error_set(error, WIRE_ERROR_FAILED, "what storage %s answers makes no sense",
+        wire_error_set(error, WIRE_ERROR_FAILED, "storage %s returned a malformed answer",
                        name);
     return NULL;
 }
@@ -234,7 +234,7 @@ static Answer ask(Asker **asker, const char *act, const char *name, const json_t
                                                             : HUNG_UP;
     if (answer == HUNG_UP) {
         g_clear_pointer(asker, asker_end);
-        wire_error_set(error, WIRE_ERROR_FAILED, "the process that asked storage %s has died",
+        wire_error_set(error, WIRE_ERROR_FAILED, "the process that queried storage %s has died",
                        name);
     }
     return answer;
@@ -425,7 +425,7 @@ static char *answer_question(const json_t *question)
     while (act < G_N_ELEMENTS(acts) && strcmp(acts[act].name, word) != 0)
         act++;
     if (act == G_N_ELEMENTS(acts))
-        wire_error_set(&error, WIRE_ERROR_METHOD, "no storage can be asked for '%s'", word);
+        wire_error_set(&error, WIRE_ERROR_METHOD, "unknown storage operation '%s'", word);
     else
         answer = acts[act].run(json_object_get(question, "catalog"),
                                wire_get_string(question, "name", ""), &error);

@@ -83,8 +83,8 @@ gboolean storage_change_check(const Store *store, const char *name, const json_t
         store_each(store, GUEST_DOCUMENTS_FOLDER, check_guest, &change);
     return !change.count ||
            wire_fail(error, WIRE_ERROR_BUSY,
-                     "storage %s exists, and this change would take it from guests that have "
-                     "disks on it: %s%s. Move their disks first, or say --replace",
+                     "storage %s exists, and this change would cut off guests that have disks "
+                     "on it: %s%s. Move their disks first, or give --replace",
                      name, names->str, change.count > NAMED_MAX ? " and more" : "");
 }
 
@@ -180,5 +180,5 @@ gboolean storage_change_check_removal(const Store *store, const char *name, GErr
     g_autofree char *based = search.found;
     return !based ||
            wire_fail(error, WIRE_ERROR_BUSY,
-                     "storage %s lies on a LUN of %s: remove that first", based, name);
+                     "storage %s uses a LUN of %s: remove that storage first", based, name);
 }

@@ -31,9 +31,9 @@ static char *words_of(gint64 left)
     if (left == 0)
         return g_strdup("");
     if (left < HOUR)
-        return g_strdup(", and will be in less than an hour at this rate");
+        return g_strdup(", and will be full in less than an hour at this rate");
     gboolean days = left >= (gint64)2 * DAY;
-    return g_strdup_printf(", and will be in %d %s at this rate",
+    return g_strdup_printf(", and will be full in %d %s at this rate",
                            (int)(left / (days ? DAY : HOUR)), days ? "days" : "hours");
 }
 
@@ -45,11 +45,10 @@ void storage_fill_check(StorageFill *fill, AlarmTable *alarms, const char *node,
     g_autofree char *left =
         words_of(storage_fill_left(fill, fullness, g_get_real_time() / G_USEC_PER_SEC));
     if (percent >= RAISE)
-        alarms_raise(
-            alarms, percent >= RAISE_ERROR ? EVENT_ERROR : EVENT_WARNING, key, name,
-            "storage %s on %s is %.0f%% full%s: guests stop when it is; delete volumes "
-            "or make it larger",
-            name, node, percent, left);
+        alarms_raise(alarms, percent >= RAISE_ERROR ? EVENT_ERROR : EVENT_WARNING, key, name,
+                     "storage %s on %s is %.0f%% full%s: guests stop when it fills up; delete "
+                     "volumes or make it larger",
+                     name, node, percent, left);
     else if (percent < CLEAR)
         alarms_clear(alarms, key);
 }

@@ -127,8 +127,8 @@ static gboolean read_list(const char *path, json_t *images, GError **error)
         const ConfNode *node = conf_item(list, i);
         if (!conf_string(node, "checksums") && !conf_string(node, "checksum"))
             return conf_node_fail(node, error,
-                                  "an image needs checksums or checksum: what can't be "
-                                  "proved is not downloaded");
+                                  "an image needs checksums or checksum: images that cannot be "
+                                  "verified are not downloaded");
         add_image(images, node);
     }
     return TRUE;
@@ -189,11 +189,10 @@ static json_t *find_image(const ImageGetParams *params, GError **error)
         if (strcmp(wire_get_string(image, "name", ""), name) == 0)
             return json_incref(image);
     if (images)
-        wire_error_set_field(
-            error, WIRE_ERROR_NOT_FOUND, "image",
-            "no list has an image %s: 'gantry image ls' shows them, or say its "
-            "--url and --checksum",
-            name);
+        wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "image",
+                             "no image list has %s: 'gantry image ls' shows the images, or "
+                             "give --url and --checksum",
+                             name);
     return NULL;
 }
 
@@ -210,7 +209,7 @@ static gboolean check_image(const ImageGetParams *params, const json_t *image, G
     const char *url = wire_get_string(image, "url", "");
     if (!is_address(url))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "url",
-                               "an address begins with https:// or http://");
+                               "the URL must begin with https:// or http://");
     if (!kind_at(url) && !image_name_kind(params->image, NULL))
         return refuse_name("url", url, error);
     return field(image, "checksum") || field(image, "checksums") || params->unchecked ||
@@ -230,7 +229,8 @@ gboolean images_place(const json_t *catalog, const char *storage, const char *gi
     if (!stem)
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "image",
-            "'%s' has no Latin letter or digit before its ending: give it another name", given);
+            "'%s' has no Latin letter or digit before its extension: give it another name",
+            given);
     size_t given_stem;
     if (keep_case && image_name_kind(given, &given_stem))
         (void)g_strlcpy(name + stem, given + given_stem, strlen(name + stem) + 1);
@@ -262,8 +262,8 @@ static gssize read_unpacked(ImportInput *input, char *piece, GError **error)
     gssize got = import_input_read(input, piece, PIECE, &failure);
     if (got < 0 && wire_error_code(failure) == WIRE_ERROR_LIMIT)
         wire_error_set(error, WIRE_ERROR_LIMIT,
-                       "it grows to more than 1 GiB and %d times its size; if that is "
-                       "as it should be, unpack it yourself and upload it",
+                       "it unpacks to more than 1 GiB and %d times its size; if that is "
+                       "expected, unpack it yourself and upload it",
                        IMPORT_RATIO_MAX);
     else if (got < 0)
         g_propagate_error(error, g_steal_pointer(&failure));
@@ -390,7 +390,7 @@ void images_fit_vm(json_t *params, const Job *job)
     g_autofree char *name = listed_name(vm.image);
     g_autoptr(json_t) image = find_image(&(ImageGetParams){.image = name}, &failure);
     if (failure && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
-        job_warn(job, "what %s needs of a VM is not known: %s", name, failure->message);
+        job_warn(job, "cannot determine the VM requirements of %s: %s", name, failure->message);
     const char *needed = field(image, "cpu"), *given = WIRE_OR(vm, cpu, "");
     /* The names of the levels sort as the levels do. */
     if (needed && is_cpu_level(given) && strcmp(given, needed) < 0) {

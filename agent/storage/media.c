@@ -36,8 +36,7 @@ const StorageDriver *guest_volumes_place(const json_t *catalog, const char *name
             return driver;
         return wire_fail_field_null(
             error, WIRE_ERROR_PARAMS, "storage",
-            "storage %s is not for %s: take another, or let it hold them with "
-            "storage add",
+            "storage %s is not for %s: choose another, or allow that content with storage add",
             name, storage_content_name(content));
     }
     g_autoptr(GPtrArray) names = storage_names(catalog);
@@ -50,8 +49,8 @@ const StorageDriver *guest_volumes_place(const json_t *catalog, const char *name
     }
     return wire_fail_field_null(
         error, WIRE_ERROR_NOT_FOUND, "storage",
-        "no storage of this node is there that may hold %s: add one with "
-        "'gantry storage add', or a directory under storages in gantryd.yaml",
+        "this node has no available storage that may hold %s: add one with 'gantry storage "
+        "add', or a directory under storages in gantryd.yaml",
         storage_content_name(content));
 }
 
@@ -82,7 +81,7 @@ static gboolean read_image(const char *path, StorageImage *image, const char **p
     if (length < 0)
         return wire_fail(error, reason == ENOENT ? WIRE_ERROR_NOT_FOUND : WIRE_ERROR_PARAMS,
                          refusal, path,
-                         descriptor < 0 ? g_strerror(reason) : "it is no plain file");
+                         descriptor < 0 ? g_strerror(reason) : "it is not a regular file");
     storage_image_probe(head, (size_t)length, image);
     if (page)
         *page = storage_image_web_page(head, (size_t)length);
@@ -93,8 +92,8 @@ static const char *judge_cd(const StorageImage *image)
 {
     return image->damaged     ? "its header is damaged"
            : image->dependent ? STORAGE_IMAGE_DEPENDENT
-           : image->packed    ? "it is packed, and a CD is read as it is; unpack it"
-                              : NULL;
+           : image->packed ? "it is compressed, and a CD image must be uncompressed; unpack it"
+                           : NULL;
 }
 
 static const char *judge_template(const StorageImage *image)
@@ -184,7 +183,7 @@ static gboolean search_all(const json_t *catalog, Search *search, const char *st
         return TRUE;
     if (search->several)
         wire_error_set(error, WIRE_ERROR_AMBIGUOUS,
-                       "several volumes are meant by '%s', one is %s: name it whole",
+                       "'%s' matches several volumes, such as %s: give the full name",
                        search->text, search->found);
     else
         wire_error_set(
@@ -265,8 +264,7 @@ static gboolean check_layers(const json_t *catalog, const StoragePlace *place, c
             return TRUE;
         if (good && image.data_file)
             return wire_fail(error, WIRE_ERROR_PARAMS, refusal, at,
-                             "its data is in another file; make it whole with 'qemu-img "
-                             "convert'");
+                             "its data is in another file; merge them with 'qemu-img convert'");
         if (!good || image.damaged || !*image.backing || strchr(image.backing, ':'))
             break;
         g_autofree char *directory = g_path_get_dirname(at);
@@ -276,7 +274,7 @@ static gboolean check_layers(const json_t *catalog, const StoragePlace *place, c
     }
     if (error && !*error)
         wire_error_set(error, WIRE_ERROR_PARAMS, refusal, path,
-                       "it is damaged, or stands on a file that no storage has");
+                       "it is damaged, or has a backing file that is in no storage");
     return FALSE;
 }
 
@@ -335,10 +333,10 @@ gboolean guest_volumes_find_disk(const json_t *catalog, const char *text,
         volume = g_strdup(strchr(text, ':') + 1);
     }
     if (!storage)
-        return wire_fail_field(error, WIRE_ERROR_PARAMS, "volume",
-                               "'%s' names no storage: say STORAGE:VOLUME, as 'gantry storage "
-                               "show' lists them",
-                               text);
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "volume",
+            "'%s' names no storage: use STORAGE:VOLUME, as 'gantry storage show' lists them",
+            text);
     const StorageDriver *driver = storage_place_find(catalog, storage, &place, error);
     if (!driver || !driver->activate(&place, error) ||
         !locate_disk(driver, &place, volume, &found, error) ||

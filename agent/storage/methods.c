@@ -108,7 +108,7 @@ static gboolean check_path(const char *path, GError **error)
 {
     return !path || *path == '/' ||
            wire_fail_field(error, WIRE_ERROR_PARAMS, "path",
-                           "'%s' is no absolute path: begin it with /", path);
+                           "'%s' is not an absolute path: begin it with /", path);
 }
 
 /* The storage as the request has it: a new object. */
@@ -172,11 +172,11 @@ static StoreTransaction *build_remove(const Store *store, gpointer user, GError 
     g_autofree char *busy = task ? task_info_busy(task, asked(request)) : NULL;
     if (!g_str_equal(asked(request), storage_remove_params(request->params).confirm))
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "confirm",
-                             "the storage is named %s: it stays", asked(request));
+                             "the storage is named %s: nothing was removed", asked(request));
     else if (!store_get(store, path))
         wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "storage",
-                             "the cluster has no storage %s (one of gantryd.yaml is removed "
-                             "there)",
+                             "the cluster has no storage %s (if it is defined in gantryd.yaml, "
+                             "remove it from that file)",
                              asked(request));
     else if (busy)
         wire_error_set(error, WIRE_ERROR_BUSY, "the storage %s", busy);

@@ -180,7 +180,8 @@ static StoreTransaction *build_marker(const Store *store, gpointer user, GError 
     const Marking *marking = user;
     g_autoptr(json_t) document = document_read(store, marking->path, NULL);
     if (json_object_size(document) == 0 || json_object_get(document, "marker"))
-        return wire_fail_null(error, WIRE_ERROR_STATE, "another node was faster");
+        return wire_fail_null(error, WIRE_ERROR_STATE,
+                              "another node has already set the marker");
     json_object_set_new(document, "marker", wire_string(marking->marker));
     return document_replace(store, marking->path, document);
 }
@@ -212,8 +213,8 @@ static void publish_answer(StorageTable *table, Entry *entry, const json_t *answ
                            const char *problem)
 {
     static const char other[] =
-        "this is not the storage that the other nodes have, as its marker is another: see what "
-        "lies there on this node; if it was made anew, add it once more";
+        "this is not the storage that the other nodes have, as its marker differs: check what "
+        "this node has at that location; if the storage was recreated, add it again";
     if (!problem && !is_the_same(table, entry, wire_get_string(answer, "marker", NULL)))
         problem = other;
     set_trouble(table, entry, problem == other ? other : NULL);

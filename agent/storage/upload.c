@@ -52,7 +52,7 @@ static int open_part(const char *part, gint64 size, gint64 *offset, GError **err
     if (file < 0 || fstat(file, &status) < 0) {
         (void)fail(error, part);
     } else if (!lock_descriptor(file, LOCK_EX | LOCK_NB) || !storage_part_is_at(file, part)) {
-        wire_error_set(error, WIRE_ERROR_BUSY, "somebody else is sending that image just now");
+        wire_error_set(error, WIRE_ERROR_BUSY, "another upload of that image is in progress");
     } else {
         *offset = status.st_size <= size ? status.st_size : 0;
         if (ftruncate(file, *offset) == 0 && lseek(file, *offset, SEEK_SET) == *offset)
@@ -72,10 +72,9 @@ static gboolean receive(int data, int file, const char *part, gint64 left, GErro
         if (got < 0 && errno == EINTR)
             continue;
         if (got <= 0)
-            return wire_fail(
-                error, WIRE_ERROR_UNAVAILABLE,
-                "the connection was cut; what has come is kept, and the same command "
-                "goes on");
+            return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                             "the connection was cut; the partial upload is kept, and the same "
+                             "command resumes it");
         if (!io_write_all(file, piece, (size_t)got))
             return fail(error, part);
         left -= got;
@@ -91,10 +90,10 @@ static gboolean check_sum(const char *part, const char *expected, GError **error
     if (g_ascii_strcasecmp(sum, expected) == 0)
         return TRUE;
     (void)unlink(part);
-    return wire_fail(error, WIRE_ERROR_FAILED,
-                     "what has come is not the image: its checksum is wrong, or a part of "
-                     "another one of that name was "
-                     "there; it was removed, send the image once more");
+    return wire_fail(
+        error, WIRE_ERROR_FAILED,
+        "the uploaded data does not match the image: its checksum is wrong, or it continued a "
+        "partial upload of another image of that name; it was removed, upload the image again");
 }
 
 /* Its ending does not tell what a file is to guests: an .iso may be a disk, or lie below one.
@@ -104,7 +103,7 @@ static gboolean may_replace(const json_t *upload, const char *path, GError **err
 {
     if (image_name_kind(path, NULL) == IMAGE_DISK)
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "it may be a guest's disk: delete that volume first to have it anew");
+                         "it may be a guest's disk: delete that volume first to replace it");
     g_autoptr(json_t) answer =
         agent_ask(wire_get_string(upload, "socket", ""), "cluster.needs",
                   json_pack("{s:[o]}", "paths", wire_string(path)), error);
@@ -129,8 +128,8 @@ static gboolean replace(const json_t *upload, const char *part, const char *path
     (void)unlink(part);
     return present && (g_str_equal(sent, present) ||
                        wire_fail(error, wire_error_code(refusal),
-                                 "a file of that name is there with other content, and stays, "
-                                 "so choose another name: %s",
+                                 "a file of that name exists with other content and cannot be "
+                                 "replaced, so choose another name: %s",
                                  refusal->message));
 }
 
@@ -145,7 +144,7 @@ gboolean upload_receive(const json_t *upload, int data, GError **error)
         return FALSE;
     if (!params.replace && g_file_test(path, G_FILE_TEST_EXISTS))
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "%s:%s is there already: delete that volume first to have it anew",
+                         "%s:%s already exists: delete that volume first to replace it",
                          place.name, volume);
     g_autofree char *part = storage_files_temporary(path);
     g_autofree char *sum =

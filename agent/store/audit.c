@@ -55,7 +55,7 @@ void cluster_audit_put(const Store *store, StoreTransaction *transaction, const 
 static void on_added(guint64 revision, const GError *error, gpointer user)
 {
     if (error)
-        g_info("an entry of the audit is not in the cluster's store: %s", error->message);
+        g_info("cannot add an audit entry to the cluster's store: %s", error->message);
 }
 
 void cluster_audit_add(Agent *agent, const json_t *entry)

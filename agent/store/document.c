@@ -47,9 +47,8 @@ gboolean document_check(const Store *store, const char *path, const json_t *para
     if (wanted < 0 || (guint64)wanted == present)
         return TRUE;
     return wire_fail_field(error, WIRE_ERROR_CONFLICT, "revision",
-                           "%s changed since you read it (at revision %" G_GINT64_FORMAT
-                           ", it is at %" G_GUINT64_FORMAT
-                           " now): read it again and change that",
+                           "%s changed since you read it (you read revision %" G_GINT64_FORMAT
+                           ", it is now at %" G_GUINT64_FORMAT "): reload and try again",
                            what, wanted, present);
 }
 
@@ -118,9 +117,10 @@ static void on_tried(guint64 revision, const GError *error, gpointer user)
     }
     g_autoptr(GError) busy = NULL;
     if (conflict)
-        wire_error_set(&busy, WIRE_ERROR_CONFLICT,
-                       "others changed it at the same moment, %d times: try again in a while",
-                       TRIES_MAX);
+        wire_error_set(
+            &busy, WIRE_ERROR_CONFLICT,
+            "the change conflicted with concurrent changes %d times: try again later",
+            TRIES_MAX);
     end_change(change, revision, busy ? busy : error);
 }
 

@@ -58,7 +58,7 @@ static void stream_free(gpointer data)
             close(*descriptors[i]);
     for (guint i = 0; i < stream->waiting->len; i++) {
         request_refuse(stream->waiting->pdata[i], WIRE_ERROR_CANCELLED, NULL,
-                       "the agent stops");
+                       "the agent is stopping");
     }
     g_ptr_array_unref(stream->waiting);
     json_decref(stream->request);

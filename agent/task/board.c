@@ -41,7 +41,7 @@ static void waiter_free(gpointer data)
     Waiter *waiter = data;
     g_clear_handle_id(&waiter->deadline, g_source_remove);
     if (waiter->request) {
-        request_refuse(waiter->request, WIRE_ERROR_CANCELLED, NULL, "the agent stops");
+        request_refuse(waiter->request, WIRE_ERROR_CANCELLED, NULL, "the agent is stopping");
     }
     g_free(waiter->id);
     g_free(waiter);

@@ -189,7 +189,7 @@ static const TaskKind *begin_kind(TaskKindFind find, TaskRequest *request, const
     if (kind)
         request->variant = kind->variant;
     else
-        wire_error_set(error, WIRE_ERROR_METHOD, "no task does %s in this version of gantryd",
+        wire_error_set(error, WIRE_ERROR_METHOD, "this version of gantryd has no task for %s",
                        request->method);
     return kind && (!begin_task || begin_task(kind, request, job, error)) ? kind : NULL;
 }
@@ -233,8 +233,8 @@ static int recover_task(Child *child, TaskKindFind find)
     const TaskKind *kind = note ? begin_kind(find, &child->view, &job, &error) : NULL;
     job_log(&job, "cleaning up: finishing or undoing what the task began");
     if (kind && !kind->recover)
-        wire_error_set(&error, WIRE_ERROR_INTERNAL, "%s leaves notes and can't read them",
-                       child->view.method);
+        wire_error_set(&error, WIRE_ERROR_INTERNAL,
+                       "%s writes a journal but has no recovery handler", child->view.method);
     else if (kind && !kind->recover(&child->view, note, &job, &outcome, &error) && !error)
         wire_error_set(&error, WIRE_ERROR_INTERNAL,
                        "the recovery of %s failed without a reason", child->view.method);

@@ -37,7 +37,7 @@ static void set_file_error(GError **error, const char *doing, const char *name)
 int task_files_open(int tasks, const char *id, gboolean create, GError **error)
 {
     if (!task_id_check(id)) {
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "task", "that is no task's identifier");
+        wire_error_set_field(error, WIRE_ERROR_PARAMS, "task", "not a valid task ID");
         return -1;
     }
     if (create && mkdirat(tasks, id, 0700) < 0 && errno != EEXIST) {

@@ -257,8 +257,8 @@ static void end_failed(Task *task)
 
 static void end_unfinished(Task *task, const char *reason)
 {
-    g_autofree char *more = g_strdup_printf("; what it began could not be finished or undone "
-                                            "(%s): it is tried again when gantryd starts",
+    g_autofree char *more = g_strdup_printf("; its work could not be finished or undone (%s): "
+                                            "recovery is retried when gantryd starts",
                                             reason);
     json_decref(task->info->result);
     task->info->result = json_pack("{s:o}", FAILURE, wire_string(task->info->error));

@@ -53,7 +53,8 @@ static void stop(Agent *agent, json_t *run, const char *why)
 static void on_begun(const json_t *result, const GError *error, gpointer user)
 {
     if (error)
-        g_message("the turn in the rolling upgrade can't begin yet: %s", error->message);
+        g_message("this node's step of the rolling upgrade cannot begin yet: %s",
+                  error->message);
 }
 
 /* TRUE: this node is at it, or has just seen to it. */

@@ -80,7 +80,7 @@ gboolean power_return_run(const TaskRequest *request, const Job *job, json_t **r
         update_undrain(&task, way_back(note).with_disks, error);
     forget_return(&task);
     return good ||
-           wire_fail_prefix(error, "'gantry node undrain %s' is left to do: ", task.node);
+           wire_fail_prefix(error, "'gantry node undrain %s' must still be run: ", task.node);
 }
 
 /* ---- down ---- */

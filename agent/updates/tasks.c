@@ -91,13 +91,14 @@ static gboolean check_power(TaskStart *start, GError **error)
     task_start_set_object(start, params.plan ? "" : "power", node, "");
     if (params.with_disks && !params.migrate)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "with_disks",
-                               "--with-disks is of use only with --migrate");
+                               "--with-disks requires --migrate");
     if (params.plan || params.force || !rolling_is(run, "running") || !current.node ||
         (g_str_equal(current.node, node) && g_strcmp0(current.step, "boot") == 0))
         return TRUE;
-    return wire_fail(error, WIRE_ERROR_BUSY,
-                     "a rolling upgrade is running, at %s: wait for its end, or say --force",
-                     current.node);
+    return wire_fail(
+        error, WIRE_ERROR_BUSY,
+        "a rolling upgrade is running, at %s: wait for it to finish, or give --force",
+        current.node);
 }
 
 /* ---- a rolling upgrade ---- */

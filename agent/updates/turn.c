@@ -124,7 +124,7 @@ static gboolean check(Turn *turn, GError **error)
     if (obstacle)
         return wire_fail(error, WIRE_ERROR_STATE, "%s", obstacle);
     JSON_EACH (pool, json_object_get(baseline, "ailing"))
-        warn(turn, "%s is not well, and is not waited for: see 'gantry doctor'",
+        warn(turn, "%s is unhealthy, and the upgrade does not wait for it: see 'gantry doctor'",
              json_string_value(pool));
     gboolean reboots = wants_reboot(turn, wire_get_boolean(plan, "reboot_expected", FALSE));
     remember(turn, &(RollingNode){.baseline = baseline,
@@ -260,7 +260,7 @@ static gboolean bring_back(Turn *turn, GError **error)
         return FALSE;
     if (!rolling_node(turn->entry).maintained)
         return update_undrain(&turn->task, turn->options.with_disks, error);
-    warn(turn, "%s was drained before, and stays so: 'gantry node undrain %s' ends that",
+    warn(turn, "%s was drained before, and stays drained: 'gantry node undrain %s' ends that",
          turn->task.node, turn->task.node);
     return TRUE;
 }

@@ -33,9 +33,10 @@ static json_t *read_outcome(int answer, GError **error)
         text ? wire_message_parse(text->str, text->len, NULL) : NULL;
     if (message && message->kind == WIRE_RESPONSE)
         return json_incref(message->result);
-    return message && message->error ? wire_pass_null(error, &message->error)
-                                     : wire_fail_null(error, WIRE_ERROR_FAILED,
-                                                      "the process that applies it has died");
+    return message && message->error
+               ? wire_pass_null(error, &message->error)
+               : wire_fail_null(error, WIRE_ERROR_FAILED,
+                                "the process that applies the virtual networks has died");
 }
 
 static json_t *run_with(const char *state, const int files[3], GError **error)
@@ -110,8 +111,8 @@ static void keep_for_boot(const char *state, const GString *text, json_t *outcom
         state, json_object_size(networks) || json_object_size(problems) ? text : NULL);
     JSON_MEMBERS (name, unused, failure ? networks : NULL)
         json_object_set_new(problems, name,
-                            json_sprintf("it can't be kept for the next boot in %s: %s", state,
-                                         g_strerror(failure)));
+                            json_sprintf("it cannot be saved for the next boot in %s: %s",
+                                         state, g_strerror(failure)));
 }
 
 static json_t *apply_text(const GString *text, const char *keep, GError **error)

@@ -274,11 +274,10 @@ static gboolean assign_family(const Asking *asking, VnetFamily family, json_t *a
         return TRUE;
     if (named && !subnet_has_host(subnet, named))
         return !asking->nic.changed ||
-               wire_fail_field(
-                   error, WIRE_ERROR_PARAMS, address_keys[family],
-                   "%s is no host address in %s of %s: choose one that is, or leave "
-                   "it out to get a free one",
-                   named, subnet, asking->nic.bridge);
+               wire_fail_field(error, WIRE_ERROR_PARAMS, address_keys[family],
+                               "%s is not a host address in %s of %s: choose one that is, or "
+                               "leave it out to get a free one",
+                               named, subnet, asking->nic.bridge);
     /* With an external router, that router's DHCP server assigns the address. */
     if (!named && !vnet_is_served(&asking->vnet) && (setting || !asking->nic.writable))
         return TRUE;

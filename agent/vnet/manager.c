@@ -116,9 +116,10 @@ static json_t *gather_warnings(const VnetManager *manager, const Waiter *waiter)
             return NULL;
         else
             json_array_append_new(
-                warnings, json_sprintf(is_off ? "%s is offline, and applies it when it is back"
-                                              : "%s has not reported yet: see 'gantry vnet ls'",
-                                       node));
+                warnings,
+                json_sprintf(is_off ? "%s is offline, and applies the change when it is back"
+                                    : "%s has not reported yet: see 'gantry vnet ls'",
+                             node));
     }
     return g_steal_pointer(&warnings);
 }
@@ -248,7 +249,7 @@ static void on_applied(gpointer outcome, const GError *error, gpointer user)
         else if (mtu > limit)
             json_object_set_new(problems, name,
                                 json_sprintf("the node can carry an MTU of %d, not %d: give "
-                                             "--mtu 0, or raise that of the link below",
+                                             "--mtu 0, or raise the MTU of the underlying link",
                                              (int)limit, (int)mtu));
     }
     manager->running = FALSE;
@@ -315,8 +316,8 @@ static StoreTransaction *build_joined(const Store *store, gpointer user, GError 
     }
     if (json_array_size(vnet_forwards(manager->left_over)))
         alarms_raise(agent->alarms, EVENT_WARNING, "vnet/joined-forwards", agent->node,
-                     "%s has joined a cluster, which has ended its forwarded ports: add them "
-                     "again with 'gantry vnet forward'",
+                     "%s has joined a cluster, which removed its port forwards: add them again "
+                     "with 'gantry vnet forward'",
                      agent->node);
     return document_replace(store, VNET_CONFIG_PATH, config);
 }

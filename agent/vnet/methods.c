@@ -29,10 +29,11 @@ static gboolean check_mtu(const Agent *agent, const json_t *config, gint64 mtu, 
     JSON_MEMBERS (name, limit, limits)
         if (vnet_of(vnet_find(config, name, NULL)).mtu == mtu &&
             mtu > json_integer_value(limit))
-            return wire_fail_field(error, WIRE_ERROR_STATE, "mtu",
-                                   "%s can carry an MTU of %d for %s: first raise that of the "
-                                   "link below, or give --mtu 0 to have it worked out",
-                                   agent->node, (int)json_integer_value(limit), name);
+            return wire_fail_field(
+                error, WIRE_ERROR_STATE, "mtu",
+                "%s can carry an MTU of %d for %s: first raise the MTU of the underlying link, "
+                "or give --mtu 0 to set it automatically",
+                agent->node, (int)json_integer_value(limit), name);
     return TRUE;
 }
 
@@ -45,7 +46,8 @@ static StoreTransaction *build(const Store *store, const Request *request, Edit 
     g_autoptr(json_t) before = vnet_config_read(store);
     if (mtu && mtu < MTU_MIN)
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "mtu",
-                                    "an MTU is at least %d; 0 has it worked out", MTU_MIN);
+                                    "the MTU must be at least %d, or 0 to set it automatically",
+                                    MTU_MIN);
     if (!edit(request, config, error) || !check_mtu(request->agent, config, mtu, error) ||
         !vnet_guard_check(request->agent, before, config, error))
         return NULL;
@@ -278,7 +280,7 @@ static gboolean find_guest(const json_t *hosts, const char *name, const char *on
             continue;
         if (forward->guest && forward->guest != host.guest)
             return wire_fail_field(error, WIRE_ERROR_AMBIGUOUS, "to",
-                                   "'%s' means several guests: name one by its number", name);
+                                   "'%s' matches several guests: name one by its number", name);
         if (forward->guest && !g_str_equal(forward->vnet, host.vnet))
             return wire_fail_field(error, WIRE_ERROR_AMBIGUOUS, "vnet",
                                    "%s is in %s and in %s: name the network to forward into",
@@ -299,7 +301,7 @@ static gboolean find_target(const json_t *hosts, const char *text, VnetForward *
     if (halves[1] &&
         !g_ascii_string_to_signed(halves[1], 10, 1, G_MAXUINT16, &forward->to, NULL))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "to",
-                               "'%s' is no GUEST:PORT, such as web:80", text);
+                               "'%s' is not GUEST:PORT, such as web:80", text);
     if (!find_guest(hosts, halves[0], asked, forward, error) ||
         (!forward->guest && !find_guest(hosts, halves[0], NULL, forward, error)))
         return FALSE;

@@ -27,18 +27,18 @@ static gboolean open_volume(const TaskRequest *request, StorageHandle *volume, G
 {
     const char *text = volume_names(request->params).volume, *colon = strchr(text, ':');
     if (!colon)
-        return wire_fail_field(error, WIRE_ERROR_PARAMS, "volume",
-                               "'%s' names no storage: say STORAGE:VOLUME, as 'gantry storage "
-                               "show' lists them",
-                               text);
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "volume",
+            "'%s' names no storage: use STORAGE:VOLUME, as 'gantry storage show' lists them",
+            text);
     g_autofree char *storage = g_strndup(text, (gsize)(colon - text));
     if (!storage_handle_open(catalog_of(request), storage, colon + 1, volume, error))
         return FALSE;
     /* As a volume, even a protected backup could be deleted. */
     if (volume->driver->contents & STORAGE_BACKUP && storage_name_is_of_backups(volume->volume))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "volume",
-                               "%s is no volume, it belongs to the backups: see 'gantry backup "
-                               "ls' and 'gantry backup delete'",
+                               "%s is not a volume, it belongs to the backups: see 'gantry "
+                               "backup ls' and 'gantry backup delete'",
                                text);
     (void)guest_volumes_settle_format(&volume->address, NULL); /* any file can be deleted */
     return TRUE;
@@ -66,7 +66,7 @@ static gboolean make(const TaskRequest *request, const VolumeCreateParams *param
         (void)storage_format_from_name(params->format, &spec.format);
     if (from && tree != (spec.format == STORAGE_TREE))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "format",
-                               "a disk cannot become a tree of files, nor a tree a disk");
+                               "cannot convert between a disk image and a directory volume");
     if (!storage_driver_permits(driver, spec.format, STORAGE_CAN_CREATE, FALSE, error) ||
         !driver->activate(&place, error))
         return FALSE;
@@ -139,8 +139,8 @@ static gboolean recover_new(const TaskRequest *request, const json_t *journal, c
         guest_volumes_sweep_origin(catalog_of(request), origin[0], origin[1], asked.name, job);
     if (!sweep(request, asked.storage, WIRE_OR(made, volume, ""), &there, error))
         return FALSE;
-    *outcome = g_strdup(there ? "finished: the volume is there"
-                              : "the volume was not made, and nothing is left of it");
+    *outcome = g_strdup(there ? "finished: the volume exists"
+                              : "the volume was not created, and nothing is left of it");
     return job_note(job, NULL, error);
 }
 
@@ -228,7 +228,7 @@ static gboolean recover_delete(const TaskRequest *request, const json_t *journal
     g_auto(GStrv) names = g_strsplit(volume_delete_params(request->params).volume, ":", 2);
     if (!sweep(request, names[0], names[1], &there, error))
         return FALSE;
-    *outcome = g_strdup(there ? "the volume is there still: delete it again"
+    *outcome = g_strdup(there ? "the volume still exists: delete it again"
                               : "finished: the volume is gone");
     return job_note(job, NULL, error);
 }
@@ -245,7 +245,7 @@ static gboolean finish_change(const TaskRequest *request, const json_t *journal,
         g_propagate_error(error, g_steal_pointer(&failure));
         return FALSE;
     }
-    *outcome = g_strdup("it was begun, and is finished now");
+    *outcome = g_strdup("the interrupted change was completed");
     return job_note(job, NULL, error);
 }
 

@@ -14,8 +14,7 @@ BackupWriter *backup_writer_new(BackupStore *store, const char *group, const Job
                                 GError **error)
 {
     if (!backup_group_is_good(group))
-        return wire_fail_null(error, WIRE_ERROR_PARAMS,
-                              "backups can't be kept under the name %s", group);
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "invalid backup group name %s", group);
     g_autoptr(GPtrArray) present = backup_list(store, group, error);
     gint64 earliest = 0;
     if (!present)

@@ -245,8 +245,8 @@ BackupReader *backup_reader_open(BackupStore *store, const char *name, const Job
             fingerprint ? fingerprint : "");
     if (reader && store->key && !reader->session->key)
         job_warn(job,
-                 "the backup %s is not signed with a key of this cluster, so whoever can write "
-                 "to %s could have made it",
+                 "the backup %s is not signed with a key of this cluster, so anyone with write "
+                 "access to %s could have made it",
                  name, store->label);
     return g_steal_pointer(&reader);
 }
@@ -273,8 +273,8 @@ static gboolean check_sum(const BackupReader *reader, const char *file, const Ch
     chunk_digest_print(sum, text);
     return g_ascii_strcasecmp(listed, text) == 0 ||
            wire_fail(error, WIRE_ERROR_PARSE,
-                     "%s of the backup %s is damaged: it is not what the manifest names", file,
-                     reader->session->name);
+                     "%s of the backup %s is damaged: its checksum does not match the manifest",
+                     file, reader->session->name);
 }
 
 GBytes *backup_reader_stored_blob(const BackupReader *reader, const char *file, GError **error)
@@ -310,10 +310,10 @@ BackupIndex *backup_reader_index(const BackupReader *reader, const char *file, G
     /* The sum is that of the chunks alone. */
     if (backup_file_size(reader->manifest, file) != (gint64)index->size ||
         index->fixed != g_str_has_suffix(file, ".fidx"))
-        return wire_fail_null(error, WIRE_ERROR_PARSE,
-                              "%s of the backup %s is damaged: it has not the size or the kind "
-                              "that the manifest says",
-                              file, reader->session->name);
+        return wire_fail_null(
+            error, WIRE_ERROR_PARSE,
+            "%s of the backup %s is damaged: its size or type does not match the manifest",
+            file, reader->session->name);
     index->key = is_encrypted(find_file(reader->manifest, file)) ? reader->session->key : NULL;
     return g_steal_pointer(&index);
 }

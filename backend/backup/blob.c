@@ -134,8 +134,7 @@ gboolean blob_open(const BackupKey *key, const void *blob, size_t length, void *
         memcpy(data, payload, found);
     if ((compressed && ZSTD_isError(found)) || found > capacity)
         return wire_fail(error, WIRE_ERROR_PARSE,
-                         "it is damaged, or holds more than the %zu bytes that it may",
-                         capacity);
+                         "it is damaged, or exceeds the limit of %zu bytes", capacity);
     *size = found;
     return TRUE;
 }

@@ -34,7 +34,8 @@ static gboolean unwrap(const BackupSession *session, GBytes *wrapped, const Chun
         return FALSE;
     backup_key_digest(key, data, size, &found);
     return (size == length && chunk_digest_equal(&found, digest)) ||
-           wire_fail(error, WIRE_ERROR_PARSE, "it is damaged: its data is not what it was");
+           wire_fail(error, WIRE_ERROR_PARSE,
+                     "it is damaged: its data does not match its digest");
 }
 
 gboolean backup_chunk_read(BackupSession *session, const ChunkDigest *digest, void *data,

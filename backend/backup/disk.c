@@ -142,10 +142,10 @@ static gboolean ask(Nbd *nbd, const DiskServer *server, Map *map, GError **error
             return FALSE;
         if (nbd_block_status(nbd, MIN(map->size - offset, ASK_AT_ONCE), offset, callback, 0) <
             0)
-            return refuse(server, "asked for what is in it", 0, error);
+            return refuse(server, "queried for its block status", 0, error);
         if (map->answered == offset)
-            return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "%s: no answer what is in it",
-                             server->what);
+            return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                             "%s: no reply to the block status request", server->what);
     }
     return TRUE;
 }
@@ -232,8 +232,7 @@ BackupIndex *disk_save(const DiskServer *server, Packer *packer, const BackupInd
                     before->chunk_size != server->chunk_size || before->size != (guint64)size)))
         return wire_fail_null(
             error, WIRE_ERROR_UNAVAILABLE,
-            "%s can't be saved: its size or its list of changes is not as expected",
-            server->what);
+            "cannot back up %s: its size or its dirty bitmap is not as expected", server->what);
     g_autoptr(BackupIndex) index = backup_index_new_fixed((guint64)size, server->chunk_size);
     g_autofree guint8 *chunks = g_malloc0(index->count);
     Map map = {.context = context,

@@ -260,6 +260,6 @@ BackupIndex *backup_index_read(const void *data, size_t length, GError **error)
 {
     BackupIndex *index = parse(data, length);
     if (!index)
-        wire_error_set(error, WIRE_ERROR_PARSE, "it is damaged: it is no index of chunks");
+        wire_error_set(error, WIRE_ERROR_PARSE, "it is damaged: it is not a chunk index");
     return index;
 }

@@ -158,7 +158,7 @@ static BackupKey *refuse_file(GError **error)
 {
     return wire_fail_field_null(
         error, WIRE_ERROR_PARAMS, "key",
-        "this is no key file of Proxmox Backup Server, or it is damaged");
+        "this is not a Proxmox Backup Server key file, or it is damaged");
 }
 
 static BackupKey *unlock(const KeyFile *file, const guint8 *box, const char *passphrase,
@@ -176,7 +176,7 @@ static BackupKey *unlock(const KeyFile *file, const guint8 *box, const char *pas
         return refuse_file(error);
     if (!backup_key_decrypt(lock, box, sizeof bytes, bytes))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "passphrase",
-                                    "the passphrase is not that of the key file%s", hint);
+                                    "wrong passphrase for the key file%s", hint);
     BackupKey *key = backup_key_new(bytes);
     OPENSSL_cleanse(bytes, sizeof bytes);
     return key;

@@ -232,7 +232,7 @@ gboolean chunk_reader_read(ChunkReader *reader, guint64 offset, void *data, size
 {
     guint8 *to = data;
     if (offset > reader->index->size || length > reader->index->size - offset)
-        return wire_fail(error, WIRE_ERROR_PARSE, "it ends too early");
+        return wire_fail(error, WIRE_ERROR_PARSE, "the data is truncated");
     while (length > 0) {
         guint place = backup_index_find(reader->index, offset);
         if (!load(reader, place, error))

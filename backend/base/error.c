@@ -28,7 +28,7 @@ static const struct {
     int exit_status;
     const char *help;
 } codes[WIRE_ERROR_COUNT] = {
-    [WIRE_ERROR_FAILED] = {"failed", 1, "it was tried and did not work"},
+    [WIRE_ERROR_FAILED] = {"failed", 1, "the operation failed"},
     [WIRE_ERROR_PARSE] = {"parse", 1, "not JSON, or not a JSON-RPC message"},
     [WIRE_ERROR_METHOD] = {"method", 2, "there is no such method"},
     [WIRE_ERROR_PARAMS] =
@@ -36,16 +36,16 @@ static const struct {
          "a parameter is unknown, missing, of the wrong type or outside its limits"},
     [WIRE_ERROR_NOT_ALLOWED] = {"not-allowed", 3, "the caller's role does not permit this"},
     [WIRE_ERROR_NOT_FOUND] = {"not-found", 5, "the object does not exist, or not any more"},
-    [WIRE_ERROR_AMBIGUOUS] = {"ambiguous", 5, "a name fits more than one object"},
+    [WIRE_ERROR_AMBIGUOUS] = {"ambiguous", 5, "a name matches more than one object"},
     [WIRE_ERROR_STATE] = {"state", 1, "the object's present state does not permit this"},
     [WIRE_ERROR_BUSY] = {"busy", 1, "another task or person holds the object"},
-    [WIRE_ERROR_CONFLICT] = {"conflict", 1, "the object changed since it was looked at"},
-    [WIRE_ERROR_LIMIT] = {"limit", 1, "a stated limit of size, count or rate"},
+    [WIRE_ERROR_CONFLICT] = {"conflict", 1, "the object changed since it was read"},
+    [WIRE_ERROR_LIMIT] = {"limit", 1, "a limit of size, count or rate was exceeded"},
     [WIRE_ERROR_TIMEOUT] = {"timeout", 1, "no answer within the deadline"},
     [WIRE_ERROR_UNAVAILABLE] = {"unavailable", 1, "a component is absent or does not answer"},
     [WIRE_ERROR_UNREACHABLE] = {"unreachable", 4, "the node could not be reached"},
-    [WIRE_ERROR_AUTH] = {"auth", 4, "SSH refused the person, or the host key changed"},
-    [WIRE_ERROR_CANCELLED] = {"cancelled", 1, "somebody asked for it to stop"},
+    [WIRE_ERROR_AUTH] = {"auth", 4, "SSH authentication failed, or the host key changed"},
+    [WIRE_ERROR_CANCELLED] = {"cancelled", 1, "the operation was cancelled"},
     [WIRE_ERROR_VERSION] = {"version", 4, "the peer speaks another major version"},
     [WIRE_ERROR_STORAGE] = {"storage", 1,
                             "state could not be written: disk full, read-only, damaged"},

@@ -48,7 +48,7 @@ gboolean proc_file_read(ProcFile *file, GError **error)
             continue;
         if (got < 0)
             return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
-                             "can't read the kernel's figures: %s", g_strerror(errno));
+                             "cannot read the kernel's statistics: %s", g_strerror(errno));
         length += (size_t)got;
         if (got < LAST_READ_BELOW && length + 1 < file->capacity)
             break;

@@ -154,7 +154,7 @@ static gboolean take_output(Program *program, GError **error)
             if (both[i].fd >= 0 && both[i].revents)
                 read_piece(program, i);
         if (program->texts[0]->len > PROGRAM_OUTPUT_MAX)
-            return wire_fail(error, WIRE_ERROR_LIMIT, "%s says more than %u bytes",
+            return wire_fail(error, WIRE_ERROR_LIMIT, "%s printed more than %u bytes",
                              program->words[0], PROGRAM_OUTPUT_MAX);
     }
     return TRUE;

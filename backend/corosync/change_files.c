@@ -32,10 +32,11 @@ gboolean change_files_prepare(int directory, const char *node, const char *text,
     g_autofree char *hash = change_hash(dump);
     if (strcmp(hash, base) != 0 ||
         corosync_conf_version(fresh) != corosync_conf_version(present) + 1)
-        return wire_fail(error, WIRE_ERROR_STATE,
-                         "corosync.conf on %s is another (version %" G_GUINT64_FORMAT
-                         ") than the one to be changed: see gantry cluster status",
-                         node, corosync_conf_version(present));
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "corosync.conf on %s (version %" G_GUINT64_FORMAT
+            ") differs from the one that this change is based on: see gantry cluster status",
+            node, corosync_conf_version(present));
     return corosync_key_check(directory, fresh, error) &&
            corosync_file_save(directory, COROSYNC_CONF_NEW, fresh, error);
 }
@@ -94,7 +95,8 @@ gboolean change_files_adopt(int directory, const char *node, const char *text, G
     if (!fresh)
         return FALSE;
     if (corosync_conf_version(fresh) <= corosync_conf_version(present))
-        return wire_fail(error, WIRE_ERROR_STATE, "%s has no older corosync.conf", node);
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "corosync.conf on %s is not older than the new one", node);
     return corosync_key_check(directory, fresh, error) &&
            corosync_file_save(directory, COROSYNC_CONF, fresh, error) &&
            corosync_key_follow(directory, fresh, error) &&

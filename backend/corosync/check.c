@@ -137,14 +137,13 @@ static gboolean check_addresses(const Check *check, const CorosyncNode *node,
     for (guint i = 0; i < COROSYNC_LINKS_MAX; i++) {
         if ((node->addresses[i] != NULL) != (first->addresses[i] != NULL))
             return wrong(check, 0,
-                         "node %s: every node needs the same links, ring%u_addr is not at all "
-                         "of them",
+                         "node %s: every node needs the same links, but some lack ring%u_addr",
                          node->name, i);
         if (!node->addresses[i])
             continue;
         if (!corosync_address_is_valid(node->addresses[i]))
-            return wrong(check, 0, "node %s: ring%u_addr: \"%s\" is no address", node->name, i,
-                         node->addresses[i]);
+            return wrong(check, 0, "node %s: ring%u_addr: \"%s\" is not a valid address",
+                         node->name, i, node->addresses[i]);
         if (!g_hash_table_add(seen, node->addresses[i]))
             return wrong(check, 0, "node %s: ring%u_addr: %s is there already", node->name, i,
                          node->addresses[i]);
@@ -169,8 +168,7 @@ static gboolean check_nodes(const Check *check)
             !check_number(check, "nodelist.node", i, "quorum_votes", 0, VOTES_MAX, FALSE))
             return FALSE;
         if (!corosync_node_name_is_valid(node->name))
-            return wrong(check, 0, "node %u has no name, or none that a host can have",
-                         node->id);
+            return wrong(check, 0, "node %u has no name, or an invalid host name", node->id);
         if (!g_hash_table_add(names, node->name))
             return wrong(check, 0, "two nodes have the name %s", node->name);
         if (!g_hash_table_add(ids, GUINT_TO_POINTER(node->id)))

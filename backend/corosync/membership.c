@@ -263,7 +263,7 @@ static gboolean on_no_place(gpointer data)
 {
     Order *order = data;
     g_autoptr(GError) error = NULL;
-    wire_error_set(&error, WIRE_ERROR_LIMIT, "too much waits for corosync already");
+    wire_error_set(&error, WIRE_ERROR_LIMIT, "too many requests are queued for corosync");
     order->done(error, order->user);
     return G_SOURCE_REMOVE;
 }

@@ -15,11 +15,11 @@ const char *membership_error_words(cs_error_t code)
         return "corosync is busy";
     case CS_ERR_ACCESS:
     case CS_ERR_SECURITY:
-        return "corosync does not let this user in";
+        return "corosync denies access to this user";
     case CS_ERR_INVALID_PARAM:
         return "corosync refuses the value";
     case CS_ERR_NOT_EXIST:
-        return "corosync does not know it";
+        return "corosync has no such entry";
     case CS_ERR_NO_MEMORY:
     case CS_ERR_NO_RESOURCES:
         return "corosync has no memory left";

@@ -75,8 +75,8 @@ static guint votes_for(const char *algorithm, guint nodes, GError **error)
     else
         wire_error_set_field(error, WIRE_ERROR_STATE, "algorithm",
                              "%u nodes are an odd number, which has a majority without a "
-                             "device. If the last node standing shall go on: --algorithm lms, "
-                             "but then none may be lost while the device is",
+                             "device. To keep the last surviving node quorate, use --algorithm "
+                             "lms; then no node may fail while the device is down",
                              nodes);
     return 0;
 }
@@ -92,7 +92,8 @@ gboolean corosync_quorum_device_add(CorosyncText *conf, const char *host, const 
                          "cluster device remove",
                          *present->host ? present->host : present->model);
     if (!corosync_address_is_valid(host))
-        return wire_fail_field(error, WIRE_ERROR_PARAMS, "host", "\"%s\" is no host", host);
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "host", "\"%s\" is not a valid host",
+                               host);
     guint votes = votes_for(algorithm, corosync_text_count(conf, "nodelist.node"), error);
     if (!votes)
         return FALSE;

@@ -111,7 +111,7 @@ static gboolean add_line(CorosyncText *self, const char *begin, size_t length, g
     if (length > COROSYNC_LINE_MAX)
         return wrong(error, number, "the line is longer than the 511 bytes corosync reads");
     if (!is_printable(begin, length))
-        return wrong(error, number, "the line holds what is not UTF-8 text");
+        return wrong(error, number, "the line is not UTF-8 text");
     Line *line = g_new0(Line, 1);
     line->raw = g_strndup(begin, length);
     g_ptr_array_add(self->lines, line);
@@ -122,7 +122,7 @@ static gboolean add_line(CorosyncText *self, const char *begin, size_t length, g
     if (line->kind == LINE_CLOSE && (*depth)-- == 0)
         return wrong(error, number, "this } closes no section");
     if (line->kind == LINE_PAIR && *depth == 0)
-        return wrong(error, number, "a value must stand in a section");
+        return wrong(error, number, "a value must be inside a section");
     return TRUE;
 }
 

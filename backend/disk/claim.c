@@ -20,7 +20,7 @@ DiskPin *disk_pin(const char *name, GError **error)
     g_autofree char *path = g_strconcat("/dev/", name, NULL);
     struct stat status;
     if (lstat(path, &status) < 0 || !S_ISBLK(status.st_mode))
-        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "%s is no block device", path);
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "%s is not a block device", path);
     int file = open(path, O_RDONLY | O_CLOEXEC);
     if (file < 0)
         return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "%s can't be opened: %s", path,
@@ -94,7 +94,7 @@ static int claim(const DiskPin *pin, const char *const *partitions, int mode, GE
         pinned.st_rdev == claimed.st_rdev)
         return file;
     (void)close(file);
-    return wire_fail_negative(error, WIRE_ERROR_CONFLICT, "%s has become another device",
+    return wire_fail_negative(error, WIRE_ERROR_CONFLICT, "%s now refers to a different device",
                               pin->path);
 }
 

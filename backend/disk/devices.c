@@ -67,7 +67,7 @@ json_t *disk_devices_parse(const char *text, GError **error)
     g_autoptr(json_t) answer = json_loads(*text ? text : "{\"blockdevices\":[]}", 0, NULL);
     const json_t *all = json_object_get(answer, "blockdevices");
     if (!json_is_array(all))
-        return wire_fail_null(error, WIRE_ERROR_PARSE, "lsblk answers no list of devices");
+        return wire_fail_null(error, WIRE_ERROR_PARSE, "lsblk printed no valid device list");
     json_t *disks = json_array();
     JSON_EACH (device, all) {
         if (!(disk_device_is(device, "disk") || disk_device_is(device, "loop")) ||
@@ -95,7 +95,8 @@ json_t *disk_signatures(const char *path, GError **error)
     g_autoptr(json_t) answer = json_loads(*output ? output : "{\"signatures\":[]}", 0, NULL);
     json_t *signatures = json_object_get(answer, "signatures");
     if (!json_is_array(signatures))
-        return wire_fail_null(error, WIRE_ERROR_PARSE, "wipefs answers no list for %s", path);
+        return wire_fail_null(error, WIRE_ERROR_PARSE,
+                              "wipefs printed no valid signature list for %s", path);
     return json_incref(signatures);
 }
 

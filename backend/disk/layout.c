@@ -160,7 +160,7 @@ static char *find_file(const char *directory)
 static gboolean refuse_content(const DiskLayout *layout, const char *what, GError **error)
 {
     return wire_fail(error, WIRE_ERROR_STATE,
-                     "%s holds %s, so it stays: move or delete all that is in it first",
+                     "%s holds %s, so it is not removed: move or delete its contents first",
                      layout->name, what);
 }
 
@@ -176,12 +176,12 @@ static gboolean check_no_files(const DiskLayout *layout, const char *uuid, const
     g_autofree char *doubt = disk_mount_find_doubt(mounts, place);
     g_autofree char *user = disk_fstab_find_user(fstab, uuid, place);
     if (doubt)
-        return wire_fail(error, WIRE_ERROR_STATE, "%s %s, so it stays: see 'findmnt'", place,
-                         doubt);
+        return wire_fail(error, WIRE_ERROR_STATE, "%s %s, so it is not removed: see 'findmnt'",
+                         place, doubt);
     if (user)
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "%s stays: the line for %s in " DISK_FSTAB " needs it, and Gantry has "
-                         "not written that. Remove the line first",
+                         "cannot remove %s: the line for %s in " DISK_FSTAB
+                         " needs it, and Gantry did not write that line. Remove the line first",
                          layout->name, user);
     g_autofree char *file = find_file(place);
     return !file || refuse_content(layout, file, error);
@@ -286,11 +286,10 @@ static gboolean lvm_check_empty(const DiskLayout *layout, gboolean whole, GError
     /* Docker and containerd keep devices in a thin pool that LVM does not list. */
     if (layout->thin_pool &&
         lvm_number(lvm_find_row(volumes, layout->thin_pool), "data_percent") > 0)
-        return wire_fail(
-            error, WIRE_ERROR_STATE,
-            "%s/%s holds data that is in no volume of LVM's, so it stays: if nobody "
-            "needs that, run 'lvremove %s/%s'",
-            layout->name, layout->thin_pool, layout->name, layout->thin_pool);
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s/%s holds data outside any logical volume, so it is not removed: "
+                         "if the data is not needed, run 'lvremove %s/%s'",
+                         layout->name, layout->thin_pool, layout->name, layout->thin_pool);
     return volumes != NULL;
 }
 
@@ -329,8 +328,7 @@ static gboolean check_zfs(const DiskLayout *layout, size_t count, GError **error
     size_t level = level_of(layout, count);
     if (g_regex_match_simple("^(mirror|raidz|draid|spare|log$)", layout->name, 0, 0))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "storage",
-                               "ZFS keeps the name %s for itself: choose another",
-                               layout->name);
+                               "ZFS reserves the name %s: choose another", layout->name);
     if (!levels[level].vdev && count > 1)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "raid",
                                "single is one disk, not %zu: choose mirror or raidz", count);
@@ -548,7 +546,7 @@ json_t *disk_layout_find(const DiskLayout *layout, const json_t *survey, GError 
     g_autofree char *place = place_of(layout);
     g_autoptr(json_t) rows = json_array();
     if (doubt)
-        return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "%s can't be looked for: %s",
+        return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "cannot search for %s: %s",
                               layout->name, doubt);
     JSON_EACH (row, json_object_get(survey, "disks"))
         if (kind ? wire_array_has(members, text_of(row, "disk"))
@@ -558,8 +556,8 @@ json_t *disk_layout_find(const DiskLayout *layout, const json_t *survey, GError 
     JSON_EACH (member, members)
         if (!wire_array_find(rows, "disk", json_string_value(member)))
             return wire_fail_null(error, WIRE_ERROR_STATE,
-                                  "%s stays: it lies on %s, which is no disk or partition. If "
-                                  "nobody needs it, run '%s %s'",
+                                  "cannot remove %s: it is on %s, which is not a disk or "
+                                  "partition. If it is not needed, run '%s %s'",
                                   layout->name, json_string_value(member),
                                   g_strcmp0(kind, "lvm") == 0 ? "vgremove" : "zpool destroy",
                                   layout->name);
@@ -599,8 +597,8 @@ gboolean disk_layout_check_empty(const DiskLayout *layout, const json_t *survey,
 {
     JSON_EACH (disk, layout->disks)
         if (json_object_get(disk, "outsider"))
-            return wire_fail(error, WIRE_ERROR_BUSY, "%s stays: its disk %s %s", layout->name,
-                             text_of(disk, "disk"), text_of(disk, "outsider"));
+            return wire_fail(error, WIRE_ERROR_BUSY, "cannot remove %s: its disk %s %s",
+                             layout->name, text_of(disk, "disk"), text_of(disk, "outsider"));
     if (wire_get_boolean(find_pool(layout, survey), "shared", FALSE))
         return wire_fail(error, WIRE_ERROR_BUSY,
                          "other machines may share the volume group %s: if none does, run "

@@ -200,7 +200,7 @@ static json_t *add_group(json_t *pools, const json_t *row)
                     g_strdup_printf("%" G_GINT64_FORMAT " of its disks %s missing", missing,
                                     missing == 1 ? "is" : "are"),
                     g_strdup_printf("reconnect the disk and run 'vgextend --restoremissing %s "
-                                    "DISK', or give it up with 'vgreduce --removemissing %s'",
+                                    "DISK', or drop it with 'vgreduce --removemissing %s'",
                                     name, name));
     return pool;
 }
@@ -263,7 +263,7 @@ static void read_lvm(const json_t *devices, json_t *pools, json_t *unknown)
     if (!program_run(argv, ASK_SECONDS, &output, &failure))
         wire_set_text(unknown, "lvm", failure->message);
     else if (!disk_pools_parse_lvm(output, devices, pools))
-        wire_set_text(unknown, "lvm", "pvs answers no table");
+        wire_set_text(unknown, "lvm", "pvs printed no valid report");
 }
 
 /* ---- md and btrfs ---- */

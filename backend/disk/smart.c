@@ -168,7 +168,7 @@ static json_t *explain_silence(const json_t *answer)
             complaint = text;
     }
     if (!answer)
-        return disk_smart_unknown("smartctl answers no JSON");
+        return disk_smart_unknown("smartctl printed no valid JSON");
     if (wire_get_boolean(support, "available", FALSE) &&
         !wire_get_boolean(support, "enabled", TRUE))
         return disk_smart_unknown(

@@ -411,7 +411,7 @@ static void judge_family(const json_t *facts, const json_t *disk, const json_t *
     char *content = describe_content(facts, device);
     if (doubt)
         refuse(usage, content ? content : g_strdup("unknown"),
-               "may be in use, which can't be found out: %s", doubt);
+               "may be in use, which cannot be checked: %s", doubt);
     else if (wire_get_boolean(device, "ro", FALSE))
         refuse(usage, content ? content : g_strdup("read-only"), "is read-only");
     else
@@ -426,7 +426,7 @@ static char *find_outsider(const json_t *facts, const json_t *disk, const json_t
     if (in_guest(facts, device, &usage) || in_guest(facts, disk, &usage) ||
         is_remote(facts, disk, &usage))
         return g_steal_pointer(&usage.refusal);
-    return doubt ? g_strconcat("may be in use, which can't be found out: ", doubt, NULL) : NULL;
+    return doubt ? g_strconcat("may be in use, which cannot be checked: ", doubt, NULL) : NULL;
 }
 
 /* ---- rows ---- */

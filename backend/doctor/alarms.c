@@ -25,10 +25,11 @@ const Check doctor_checks_alarms[] = {
     {"driver", .alarms = "driver/", ABOUT_NODE_OBJECT,
      .remedy = "see what the agent has logged",
      .command = "gantry node log {node} --unit gantryd --priority warning"},
-    {"firewall", .alarms = "firewall", ABOUT_NODE, .remedy = "mend what the status names",
-     .command = "gantry firewall status", .causes = "package:nftables@{node}"},
-    {"vnet", .alarms = "vnet/", ABOUT_NODE_OBJECT, .remedy = "mend what the list names",
-     .command = "gantry vnet ls"},
+    {"firewall", .alarms = "firewall", ABOUT_NODE,
+     .remedy = "fix the problems that the status shows", .command = "gantry firewall status",
+     .causes = "package:nftables@{node}"},
+    {"vnet", .alarms = "vnet/", ABOUT_NODE_OBJECT,
+     .remedy = "fix the problems that the list shows", .command = "gantry vnet ls"},
 
     /* storages */
     {"storage-full", .alarms = "full/", ABOUT_NODE_OBJECT,
@@ -72,7 +73,8 @@ const Check doctor_checks_alarms[] = {
     {"autostart", .alarms = "boot/", ABOUT_OBJECT},
     {"replica", .alarms = "replica/", ABOUT_OBJECT, .command = "gantry replica ls"},
     {"schedule", .alarms = "schedule/", ABOUT_NODE_OBJECT,
-     .remedy = "mend the cause, and run it again", .command = "gantry schedule run {object}"},
+     .remedy = "fix the cause, and run the schedule again",
+     .command = "gantry schedule run {object}"},
     {"notify", .alarms = "notify/", ABOUT_NODE_OBJECT,
      .remedy = "correct the recipient or its server", .command = "gantry notify show {object}"},
 

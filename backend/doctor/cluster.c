@@ -34,10 +34,9 @@ static void judge_two_nodes(Exam *exam)
 {
     if (json_array_size(nodes_of(exam)) == 2 &&
         !json_is_object(exam_fact(exam, "cluster", "device")))
-        exam_find(
-            exam, WARNING, NULL,
-            "the cluster has two nodes and no quorum device: when either is off, the other "
-            "can change nothing");
+        exam_find(exam, WARNING, NULL,
+                  "the cluster has two nodes and no quorum device: when either is off, the "
+                  "other loses quorum and cannot make changes");
 }
 
 static void judge_links(Exam *exam)
@@ -79,8 +78,9 @@ static void judge_capacity(Exam *exam)
     const json_t *loss =
         wire_array_find(exam_fact(exam, "losses", "nodes"), "node", exam->node);
     if (json_array_size(exam_fact(exam, "ha", "guests")) && member_is(loss, "borne", "no"))
-        exam_find(exam, WARNING, NULL, "high availability could not bear the loss of %s: %s",
-                  exam->node, wire_get_string(loss, "reason", "see the preview"));
+        exam_find(exam, WARNING, NULL,
+                  "high availability could not tolerate the loss of %s: %s", exam->node,
+                  wire_get_string(loss, "reason", "see the preview"));
 }
 
 static void judge_firewall_trial(Exam *exam)
@@ -106,15 +106,17 @@ const Check doctor_checks_cluster[] = {
     {"one-link", "cluster", judge_links, .about = ABOUT_CLUSTER,
      .remedy = "add a link on another network with 'gantry cluster link add NODE=ADDRESS ...'"},
     {"watchdog", "watchdog", judge_watchdog, .about = ABOUT_NODE,
-     .remedy = "load the driver of the board's watchdog, or the kernel's own",
+     .remedy = "load the hardware watchdog's driver, or the kernel's software watchdog",
      .command = "modprobe softdog", .run_on = HERE},
     {"maintenance", "ha", judge_maintenance, .about = ABOUT_NODE,
-     .remedy = "end it when the work is done", .command = "gantry node undrain {node}"},
+     .remedy = "end maintenance when the work is done",
+     .command = "gantry node undrain {node}"},
     {"ha-capacity", "ha losses", judge_capacity, .about = ABOUT_NODE,
-     .remedy = "make room on the other nodes, or protect fewer guests",
+     .remedy = "free up capacity on the other nodes, or protect fewer guests",
      .command = "gantry ha preview {node}", .causes = "two-nodes quorum"},
     {"firewall-unconfirmed", "firewall", judge_firewall_trial, .about = ABOUT_CLUSTER,
-     .remedy = "keep it if all nodes are still reached", .command = "gantry firewall confirm"},
+     .remedy = "confirm the change if all nodes are still reachable",
+     .command = "gantry firewall confirm"},
     {"no-recipient", "recipients", judge_recipients, .about = ABOUT_CLUSTER,
      .remedy = "add a mail address or a webhook with 'gantry notify add NAME ADDRESS'"},
     {NULL}};

@@ -7,9 +7,9 @@
 
 #define PLAIN G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "-_./"
 
-static const Check checks_own[] = {
-    {"unchecked", .about = ABOUT_NODE_OBJECT, .remedy = "mend that, and run the doctor again"},
-    {NULL}};
+static const Check checks_own[] = {{"unchecked", .about = ABOUT_NODE_OBJECT,
+                                    .remedy = "fix that error, and run the doctor again"},
+                                   {NULL}};
 
 static const Check *const tables[] = {doctor_checks_machine, doctor_checks_cluster,
                                       doctor_checks_guests, doctor_checks_alarms, checks_own};

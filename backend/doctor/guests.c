@@ -133,8 +133,8 @@ static void judge_memory(Exam *exam)
     g_autofree char *asked = g_format_size_full((guint64)given, G_FORMAT_SIZE_IEC_UNITS);
     g_autofree char *there = g_format_size_full((guint64)total, G_FORMAT_SIZE_IEC_UNITS);
     exam_find(exam, WARNING, NULL,
-              "the VMs that run or start with %s have %s of memory, and it has %s: the kernel "
-              "kills one when they use it. The largest is %s %s",
+              "the VMs that run or start with %s have %s of memory, but the node has %s: the "
+              "kernel kills a VM if they use it all. The largest is %s %s",
               exam->node, asked, there, wire_get_string(largest, "id", "?"),
               wire_get_string(largest, "name", ""));
 }
@@ -143,10 +143,10 @@ const Check doctor_checks_guests[] = {
     {"no-backup", "guests jobs", judge_cover, .about = ABOUT_OBJECT,
      .remedy = "add it to a job, or add a job"},
     {"old-backup", "guests jobs backups", judge_age, .about = ABOUT_OBJECT,
-     .remedy = "back it up now; 'gantry backup jobs' tells how its job went"},
+     .remedy = "back it up now; 'gantry backup jobs' shows its job's last result"},
     {"crashed", "guests", judge_crashes, .about = ABOUT_OBJECT, .remedy = "start it again"},
     {"privileged-nesting", "guests", judge_nesting, .about = ABOUT_OBJECT,
      .remedy = "turn nesting off, then shut the container down and start it again"},
     {"overcommitted", "node guests", judge_memory, .about = ABOUT_NODE,
-     .remedy = "migrate a VM, or give it less with 'gantry guest set GUEST memory=SIZE'"},
+     .remedy = "migrate a VM, or reduce its memory with 'gantry guest set GUEST memory=SIZE'"},
     {NULL}};

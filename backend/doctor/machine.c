@@ -24,7 +24,7 @@ static void judge_clock(Exam *exam)
     if (g_str_equal(service, "kernel"))
         return;
     json_object_set_new(finding, "remedy",
-                        json_sprintf("give %s a server that it reaches", service));
+                        json_sprintf("configure %s with a reachable time server", service));
     json_object_set_new(finding, "run_on", json_null());
     exam_set_command(exam, finding, "gantry node time {node} --servers pool.ntp.org", NULL);
 }
@@ -191,10 +191,10 @@ static void judge_name(Exam *exam)
     const char *name = json_string_value(exam_fact(exam, "address", "name"));
     if (!address || !name || !is_link_address(exam, name))
         return;
-    json_t *finding = exam_find(
-        exam, WARNING, NULL,
-        "corosync.conf names %s, which resolves to %s there: no other node can reach that",
-        name, address);
+    json_t *finding = exam_find(exam, WARNING, NULL,
+                                "corosync.conf names %s, which resolves to %s on that node: "
+                                "other nodes cannot reach this address",
+                                name, address);
     /* The first address that is not a guest's or the loopback's; a bridge's comes before. */
     const char *best = NULL;
     JSON_EACH (link, exam_fact(exam, "links", NULL)) {
@@ -218,17 +218,16 @@ static void judge_port(Exam *exam, const char *master, const char *port)
     g_autofree char *both = g_strconcat(master, "/", port, NULL);
     if (link && member_is(link, "master", master) && !member_is(link, "state", "down"))
         return;
-    json_t *finding = exam_find(exam, ERROR, both, "%s on %s is without its port %s, which %s",
+    json_t *finding = exam_find(exam, ERROR, both, "%s on %s is missing its port %s, which %s",
                                 master, exam->node, port,
                                 !link                               ? "does not exist"
                                 : member_is(link, "master", master) ? "is down"
-                                                                    : "is not plugged into it");
+                                                                    : "is not attached to it");
     if (!link) {
-        json_object_set_new(
-            finding, "remedy",
-            json_sprintf("the NIC may have another name now: find it, and give it "
-                         "to 'gantry network set %s'",
-                         master));
+        json_object_set_new(finding, "remedy",
+                            json_sprintf("the NIC may have been renamed: find its new name, "
+                                         "and set it with 'gantry network set %s'",
+                                         master));
         json_object_set_new(finding, "run_on", json_null());
         exam_set_command(exam, finding, "gantry link ls --node {node}", NULL);
         return;
@@ -288,17 +287,17 @@ const Check doctor_checks_machine[] = {
     {"space", "node", judge_root, .about = ABOUT_NODE_OBJECT,
      .command = "du -xh -d 2 {object} | sort -h | tail", .run_on = HERE},
     {"hung-mount", "node", judge_mounts, .about = ABOUT_NODE_OBJECT,
-     .remedy = "bring its server back, or let go of it", .command = "umount -fl {object}",
+     .remedy = "bring its server back, or unmount it", .command = "umount -fl {object}",
      .run_on = HERE},
     {"certificate", "certificate", judge_certificate, .about = ABOUT_NODE,
-     .remedy =
-         "replace it and api.key and restart gantry-api, or let that make a self-signed one",
+     .remedy = "replace it and api.key and restart gantry-api, or let gantry-api create a "
+               "self-signed one",
      .run_on = HERE},
     {"loopback-name", "address", judge_name, .about = ABOUT_NODE,
-     .remedy = "give the name the node's own address in /etc/hosts", .run_on = HERE},
+     .remedy = "map the name to the node's own address in /etc/hosts", .run_on = HERE},
     {"bridge-port", "ports links", judge_ports, .about = ABOUT_NODE_OBJECT,
-     .remedy = "make it as /etc/network/interfaces says", .run_on = HERE},
+     .remedy = "set it up as /etc/network/interfaces describes", .run_on = HERE},
     {"network-unconfirmed", "networks", judge_network_trial, .about = ABOUT_NODE,
-     .remedy = "keep it if the network works",
+     .remedy = "confirm the change if the network works",
      .command = "gantry network confirm --node {node}"},
     {NULL}};

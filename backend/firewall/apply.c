@@ -429,10 +429,10 @@ json_t *firewall_apply(const FirewallUpdate *update, GError **error)
     if (work.policy->guests->len && tracking == FIREWALL_UNTRACKED)
         g_ptr_array_add(problems, g_strdup(UNTRACKED));
     if (work.policy->guests->len && state_of(work.state).lean)
-        g_ptr_array_add(
-            problems, g_strdup("this node's kernel lacks NFT_BRIDGE_REJECT, NFT_BRIDGE_META or "
-                               "NF_CONNTRACK_ZONES: a guest's OUT REJECT drops, and all "
-                               "bridges share their table of connections"));
+        g_ptr_array_add(problems,
+                        g_strdup("this node's kernel lacks NFT_BRIDGE_REJECT, NFT_BRIDGE_META "
+                                 "or NF_CONNTRACK_ZONES: a guest's OUT REJECT acts as DROP, "
+                                 "and all bridges share one connection tracking table"));
     g_autoptr(json_t) sentences = json_array();
     for (guint i = 0; i < problems->len; i++)
         json_array_append_new(sentences, wire_string(problems->pdata[i]));

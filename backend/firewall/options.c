@@ -10,7 +10,7 @@
 #define GUEST   (1u << FIREWALL_GUEST)
 
 #define SWITCH "[01]", "0 or 1"
-#define OFF    "0", "0, as Gantry does not have it"
+#define OFF    "0", "0, as Gantry does not support it"
 #define NUMBER "[1-9][0-9]{0,8}", "a number from 1 up"
 #define POLICY "ACCEPT|DROP|REJECT", "ACCEPT, DROP or REJECT"
 #define LEVEL                                                                                  \
@@ -22,13 +22,14 @@ const FirewallOption firewall_options[] = {
     {"enable", NODE, SWITCH, NULL,
      "whether the node is filtered; default: as the cluster says"},
     {"enable", GUEST, SWITCH, "0", "whether the guest is filtered"},
-    {"policy_in", CLUSTER | GUEST, POLICY, "DROP", "for what comes in and meets no rule"},
-    {"policy_out", CLUSTER | GUEST, POLICY, "ACCEPT", "for what goes out and meets no rule"},
+    {"policy_in", CLUSTER | GUEST, POLICY, "DROP", "for incoming packets that match no rule"},
+    {"policy_out", CLUSTER | GUEST, POLICY, "ACCEPT",
+     "for outgoing packets that match no rule"},
     {"policy_forward", CLUSTER, "ACCEPT|DROP", "ACCEPT or DROP", "ACCEPT",
-     "for what a node routes and meets no rule"},
+     "for routed packets that match no rule"},
     {"log_ratelimit", CLUSTER,
      "(((enable=)?[01]|rate=[1-9][0-9]{0,5}/(second|minute|hour|day)|burst=[0-9]{1,6})(,|$))+",
-     "as enable=1,rate=1/second,burst=5", "enable=1,rate=1/second,burst=5",
+     "like enable=1,rate=1/second,burst=5", "enable=1,rate=1/second,burst=5",
      "how often each rule writes to the kernel's log"},
     {"ebtables", CLUSTER, SWITCH, "1", "no effect: frames are always filtered too"},
     {"dhcp", GUEST, SWITCH, "1", "the guest may ask for an address by DHCP"},
@@ -46,10 +47,10 @@ const FirewallOption firewall_options[] = {
     {"tcpflags", NODE, SWITCH, "0", "drop impossible combinations of TCP flags"},
     {"tcp_flags_log_level", NODE, LEVEL, "nolog", "log what tcpflags drops"},
     {"protection_synflood", NODE, SWITCH, "0", "limit new TCP connections by their source"},
-    {"protection_synflood_rate", NODE, NUMBER, "200", "so many a second"},
-    {"protection_synflood_burst", NODE, NUMBER, "1000", "and so many at once"},
+    {"protection_synflood_rate", NODE, NUMBER, "200", "SYN rate limit per second"},
+    {"protection_synflood_burst", NODE, NUMBER, "1000", "SYN burst limit"},
     {"nf_conntrack_allow_invalid", NODE, SWITCH, "0",
-     "guests' packets that fit no connection go by the rules, and are not dropped"},
+     "apply the rules to guests' packets in the invalid state instead of dropping them"},
     {"nf_conntrack_max", NODE, NUMBER, NULL, "how many connections the kernel tracks"},
     {"nf_conntrack_tcp_timeout_established", NODE, NUMBER, NULL,
      "seconds until an idle connection is forgotten"},

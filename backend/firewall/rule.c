@@ -116,7 +116,8 @@ static gboolean check_interface(const FirewallFile *file, gboolean in_group, con
     if (!name)
         return TRUE;
     if (in_group)
-        return REFUSE("a rule of a group has no -i: give it where the group is used");
+        return REFUSE(
+            "a rule in a group cannot have -i: put it on the GROUP rule that uses the group");
     if (file->scope == FIREWALL_GUEST)
         return (g_str_has_prefix(name, "net") &&
                 g_ascii_string_to_unsigned(name + strlen("net"), 10, 0, 31, &index, NULL)) ||
@@ -170,8 +171,9 @@ static gboolean read_parameter(FirewallFile *file, const char *word, const char 
         *field = firewall_file_keep(file, value);
         return TRUE;
     }
-    return REFUSE("'%s' is none of -source, -dest, -p, -dport, -sport, -icmp-type, -i and -log",
-                  word);
+    return REFUSE(
+        "unknown option '%s': use -source, -dest, -p, -dport, -sport, -icmp-type, -i or -log",
+        word);
 }
 
 gboolean firewall_rule_parse(FirewallFile *file, gboolean in_group, char *text,

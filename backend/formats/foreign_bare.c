@@ -53,7 +53,7 @@ static void check_newest(GuestSource *source, const ImportFile *file, const Fore
     else if (count_named(names, stem, "_[-0-9a-f]{36}\\.avhdx?"))
         remedy = "delete the VM's checkpoints in Hyper-V, which merges them";
     else if (count_named(names, stem, "\\.\\d{10}"))
-        remedy = "make one file of them with 'qemu-img convert'";
+        remedy = "merge them with 'qemu-img convert'";
     else if (!g_str_equal(disk->format, "raw") && has_virtualbox_snapshots(file))
         remedy = "export the VM as an OVA in VirtualBox";
     if (remedy)
@@ -77,8 +77,8 @@ static void look_around(GuestSource *source, const ImportFile *file, const Forei
                                         shown));
     if (count_named(names, "", ".*\\.(vmx|ovf)"))
         guest_source_change(source,
-                            "a .vmx or .ovf file lies beside %s: if it is this VM's, import "
-                            "that, since it knows the hardware",
+                            "there is a .vmx or .ovf file next to %s: if it belongs to this "
+                            "VM, import it instead, since it describes the hardware",
                             shown);
 }
 
@@ -112,8 +112,8 @@ static GuestSource *open_disk(const ImportFrom *from, const char *id, const Job 
     spec->ostype = foreign ? "other" : "l26";
     foreign_vm_guess_firmware(vm);
     guest_source_change(source,
-                        "a disk says nothing of its VM, so the hardware is a guess: change it "
-                        "with --set, as in --set bios=ovmf,bus=sata,memory=4G");
+                        "a disk image does not describe its VM, so the hardware is a guess: "
+                        "change it with --set, as in --set bios=ovmf,bus=sata,memory=4G");
     foreign_vm_finish(vm);
     return g_steal_pointer(&source);
 }

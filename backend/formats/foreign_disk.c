@@ -79,8 +79,8 @@ static gboolean bytes_drain(Bytes *bytes, int to, const Job *job, GError **error
             return FALSE;
         if (to >= 0 && !io_write_all(to, piece, (size_t)got))
             return wire_fail(error, WIRE_ERROR_STORAGE,
-                             "%s can't be unpacked in " FOREIGN_SCRATCH ": %s; make room, or "
-                             "unpack it elsewhere first",
+                             "cannot unpack %s in " FOREIGN_SCRATCH
+                             ": %s; free some space, or unpack it elsewhere first",
                              bytes->file->name, g_strerror(errno));
     }
     return TRUE;

@@ -139,11 +139,10 @@ static gboolean start_server(Decoded *decoded, const char *format, const char *f
     g_autofree char *messages = NULL;
     (void)import_child_finish(&decoded->server, &messages);
     if (g_str_equal(format, "vhdx") && strstr(messages, "Operation not supported"))
-        return wire_fail(
-            error, WIRE_ERROR_PARSE,
-            "%s can't be read by QEMU, which takes no VHDX with sectors of 4 KiB or "
-            "with a parent: make a plain disk of it in Hyper-V",
-            decoded->base.name);
+        return wire_fail(error, WIRE_ERROR_PARSE,
+                         "QEMU cannot read %s: it does not support a VHDX with 4 KiB sectors "
+                         "or with a parent; convert it to a plain disk in Hyper-V",
+                         decoded->base.name);
     const char *reason = g_strrstr(messages, "': ");
     return fail(decoded, reason ? reason + strlen("': ") : messages, error);
 }

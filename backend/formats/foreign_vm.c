@@ -128,7 +128,7 @@ void foreign_vm_read_state(GuestSource *source, const Job *job)
     else if (!defaults || !(source->nvram = efi_boot_write(defaults, variables)))
         warn_of_variables(source, "this node has no OVMF with 4 MiB");
     else
-        job_log(job, "its UEFI boot entries are taken over");
+        job_log(job, "its UEFI boot entries are imported");
 }
 
 static gboolean write_image(gpointer image, guint64 offset, const void *data, size_t length,
@@ -253,7 +253,8 @@ void foreign_vm_set_cpus(ForeignVm *vm, guint64 count, guint64 cores_per_socket)
     GUEST_SET(vm->base.spec, cores, cpus / sockets);
     if (sockets != wanted)
         guest_source_change(
-            &vm->base, "its %d sockets become cores of one, since a VM here has at most %d",
+            &vm->base,
+            "its %d sockets become cores of one socket, since Gantry supports at most %d",
             (int)wanted, SOCKETS_MAX);
 }
 
@@ -297,7 +298,7 @@ void foreign_vm_set_uuid(ForeignVm *vm, const char *text, guint64 version)
         return;
     g_autofree char *shown = g_strdup(uuid);
     foreign_uuid_swap(uuid);
-    guest_source_change(&vm->base, "its system has seen the UUID %s, which VMware shows as %s",
+    guest_source_change(&vm->base, "its guest OS sees the UUID %s, which VMware shows as %s",
                         uuid, shown);
 }
 
@@ -452,18 +453,16 @@ void foreign_vm_guess_firmware(ForeignVm *vm)
     if (!first || !first->content)
         return;
     if (!foreign_disk_peek(first->content, head, GPT_END)) {
-        guest_source_change(source,
-                            "it gets a BIOS, since its disk can't be looked into before "
-                            "the copy: for UEFI, give --set bios=ovmf");
+        guest_source_change(source, "it gets a BIOS, since its disk cannot be inspected before "
+                                    "the copy: for UEFI, give --set bios=ovmf");
     } else if (needs_uefi(head)) {
         source->spec->bios = "ovmf";
         guest_source_change(source,
-                            "it gets UEFI, since its disk has partitions only for that");
+                            "it gets UEFI, since its disk is partitioned only for UEFI boot");
     } else if (memcmp(head + SECTOR, GPT_MAGIC, strlen(GPT_MAGIC)) != 0 &&
                memcmp(head + LARGE_SECTOR, GPT_MAGIC, strlen(GPT_MAGIC)) == 0) {
-        guest_source_warn(source,
-                          "its disk is made for sectors of 4 KiB, and gets those of 512 "
-                          "bytes: its partitions will not be found");
+        guest_source_warn(source, "its disk is formatted for 4 KiB sectors, but gets 512-byte "
+                                  "sectors: its partitions will not be found");
     }
 }
 
@@ -634,9 +633,8 @@ void foreign_vm_finish(ForeignVm *vm)
     doubt_boot(vm);
     source->has_nvram = uefi && (vm->nvram || vm->efi_boot);
     if (source->has_nvram)
-        guest_source_change(source,
-                            "of its UEFI variables it keeps the boot entries and shim's "
-                            "keys; those of Secure Boot become OVMF's");
+        guest_source_change(source, "its UEFI boot entries and shim's keys are kept; its "
+                                    "Secure Boot keys are replaced by OVMF's");
     else if (uefi)
         warn_of_variables(source, "they are not among its files");
     if (*devices)

@@ -81,7 +81,7 @@ static gboolean unpack_into(const Work *work, ImportInput *input, int file, GErr
         if (got < 0 && wire_error_code(failure) == WIRE_ERROR_LIMIT)
             return wire_fail(error, WIRE_ERROR_LIMIT,
                              "it unpacks to more than 1 GiB and %d times its size; if that is "
-                             "as it should be, unpack it first",
+                             "expected, unpack it first",
                              IMPORT_RATIO_MAX);
         if (got < 0)
             return wire_fail(error, wire_error_code(failure), "%s", failure->message);
@@ -161,7 +161,7 @@ static gboolean prepare(Work *work, GError **error)
         (work->header.packed && (!unpack(work, error) || !examine(work, &why, error))))
         return FALSE;
     if (work->takes_cd && g_str_equal(work->header.format, "iso")) {
-        job_warn(work->job, "the image is a CD: the disk gets its bytes as they are");
+        job_warn(work->job, "the image is a CD: it is copied to the disk unchanged");
         work->header.format = "raw";
     } else if (why) {
         return wire_fail(error, WIRE_ERROR_PARAMS, "%s", why);

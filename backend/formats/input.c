@@ -198,10 +198,10 @@ gssize import_input_read(ImportInput *input, void *data, size_t length, GError *
     if (got < 0)
         wire_error_set(error, WIRE_ERROR_STORAGE, "it can't be read: %s", g_strerror(errno));
     else if ((input->given += (guint64)got) > input->limit)
-        wire_error_set_field(error, WIRE_ERROR_LIMIT, "trust",
-                             "it unpacks to more than %d times its size. If that is as it "
-                             "should be, use --trust",
-                             IMPORT_RATIO_MAX);
+        wire_error_set_field(
+            error, WIRE_ERROR_LIMIT, "trust",
+            "it unpacks to more than %d times its size. If that is expected, use --trust",
+            IMPORT_RATIO_MAX);
     else if ((size_t)got == length || !input->child.process || finish(input, error))
         return got;
     return -1;

@@ -85,11 +85,11 @@ static ImportFile *open_inside(ImportOrigin *origin, const char *name, GError **
     g_autoptr(GError) failure = NULL;
     if (!clean)
         return wire_fail_null(error, WIRE_ERROR_PARAMS,
-                              "the file %s is outside of %s, and so is not read: put it in "
-                              "there, and name it without a path",
+                              "the file %s is outside of %s, and so is not read: move it "
+                              "inside, and refer to it without a path",
                               name, origin->name);
     if (!*clean)
-        return wire_fail_null(error, WIRE_ERROR_PARAMS, "a file in %s is named without a name",
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "a file reference in %s is empty",
                               origin->name);
     ImportFile *file = origin->ops->open(origin, clean, &failure);
     if (file)
@@ -314,7 +314,7 @@ ImportFile *import_file_of_descriptor(int descriptor, const char *name, GError *
     struct stat status;
     if (fstat(descriptor, &status) != 0 || !S_ISREG(status.st_mode)) {
         (void)close(descriptor);
-        return wire_fail_null(error, WIRE_ERROR_PARAMS, "%s is no regular file", name);
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "%s is not a regular file", name);
     }
     Local *file = import_file_new(sizeof *file, &ops, name, (guint64)status.st_size);
     file->descriptor = descriptor;
@@ -346,8 +346,8 @@ static int open_beneath(ImportOrigin *origin, const char *name, int flags, GErro
                                   name, origin->name);
     if (errno == EXDEV)
         return wire_fail_negative(error, WIRE_ERROR_PARAMS,
-                                  "%s is a link that leads out of %s, and so is not read: put "
-                                  "the file itself in there",
+                                  "%s is a link that leads out of %s, and so is not read: "
+                                  "replace the link with the file itself",
                                   name, origin->name);
     return wire_fail_negative(error, WIRE_ERROR_STORAGE, "%s in %s can't be opened: %s", name,
                               origin->name, g_strerror(errno));

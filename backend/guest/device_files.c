@@ -34,8 +34,8 @@ static gint64 map_id(int pid, const char *table, gint64 id)
 
 static gboolean fail(const GuestDeviceSpec *device, GError **error)
 {
-    return wire_fail(error, WIRE_ERROR_FAILED, "%s can't get its own file %s: %s", device->name,
-                     device->target, g_strerror(errno));
+    return wire_fail(error, WIRE_ERROR_FAILED, "%s: cannot create the device node %s: %s",
+                     device->name, device->target, g_strerror(errno));
 }
 
 static gboolean make_file(int root, const GuestSpec *spec, const GuestDeviceSpec *device,
@@ -53,7 +53,7 @@ static gboolean make_file(int root, const GuestSpec *spec, const GuestDeviceSpec
     if (stat(device->source, &status) != 0)
         return fail(device, error);
     if (!S_ISCHR(status.st_mode) && !S_ISBLK(status.st_mode))
-        return wire_fail(error, WIRE_ERROR_STATE, "%s is no device", device->source);
+        return wire_fail(error, WIRE_ERROR_STATE, "%s is not a device", device->source);
     return (mknodat(root, device->name, status.st_mode & S_IFMT, status.st_rdev) == 0 &&
             fchownat(root, device->name, (uid_t)uid, (gid_t)gid, 0) == 0 &&
             fchmodat(root, device->name, mode, 0) == 0) ||
@@ -74,8 +74,9 @@ static gboolean make_files(const GuestSpec *spec, int pid, GArray *trees, GError
                        mount("gantry", "/run", "tmpfs", MS_NOSUID | MS_NOEXEC, "mode=700") == 0
                    ? open("/run", O_RDONLY | O_DIRECTORY | O_CLOEXEC)
                    : -1;
-    gboolean good = root >= 0 || wire_fail(error, WIRE_ERROR_FAILED,
-                                           "no tmpfs for its devices: %s", g_strerror(errno));
+    gboolean good =
+        root >= 0 || wire_fail(error, WIRE_ERROR_FAILED,
+                               "cannot create a tmpfs for its devices: %s", g_strerror(errno));
     for (const GuestDeviceSpec *device = spec->devices; good && device; device = device->next) {
         if (!has_own_file(device))
             continue;
@@ -107,7 +108,8 @@ static gboolean mount_files(const GuestSpec *spec, int pid, GError **error)
     int space = open(path, O_RDONLY | O_CLOEXEC);
     gboolean good =
         (space >= 0 && setns(space, CLONE_NEWNS) == 0) ||
-        wire_fail(error, WIRE_ERROR_FAILED, "%s can't be entered: %s", path, g_strerror(errno));
+        wire_fail(error, WIRE_ERROR_FAILED, "cannot enter the mount namespace %s: %s", path,
+                  g_strerror(errno));
     guint next = 0;
     for (const GuestDeviceSpec *device = spec->devices; good && device; device = device->next)
         good = !has_own_file(device) ||

@@ -38,8 +38,7 @@ gboolean guest_file_remove(const char *path, GuestFile meant, GError **error)
     } else if (!S_ISREG(info.st_mode) || info.st_dev != meant.device ||
                info.st_ino != meant.inode) {
         wire_error_set(error, WIRE_ERROR_CONFLICT,
-                       "%s is another file than the one that was to be deleted, it was kept",
-                       path);
+                       "%s was not deleted: it has been replaced by another file", path);
         good = FALSE;
     } else if (unlinkat(directory, name, 0) < 0 && errno != ENOENT) {
         good = fail(path, error);

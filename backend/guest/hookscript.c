@@ -65,13 +65,14 @@ char *guest_hookscript_find(const json_t *catalog, const char *volume, GError **
     /* A definition may come from anywhere. */
     if (g_strv_length(names) != 2 || strchr(names[1], '/'))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "hookscript",
-                                    "the hookscript %s is no snippet", volume);
+                                    "the hookscript %s is not a snippet", volume);
     const StorageDriver *driver = storage_place_find(catalog, names[0], &place, error);
     if (!driver || !driver->activate(&place, error))
         return wire_fail_prefix_null(error, "the hookscript %s can't be run: ", volume);
     if (!(driver->contents & STORAGE_ISO))
-        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "hookscript",
-                                    "storage %s has no files, and so no hookscript", names[0]);
+        return wire_fail_field_null(
+            error, WIRE_ERROR_PARAMS, "hookscript",
+            "storage %s does not store files, so it cannot hold a hookscript", names[0]);
     g_autofree char *root = storage_files_path(&place);
     g_autofree char *path = g_build_filename(root, "snippets", names[1], NULL);
     return check_file(path, volume, error) ? g_steal_pointer(&path) : NULL;
@@ -295,8 +296,10 @@ static gboolean prepare(const GuestHooked *guest, const char *volume, Mark *mark
     if (mark_lock(mark, LOCK_SECONDS))
         mark_run(mark, "post-stop", job);
     else if (guest_hookscript_is_owed(guest->native))
-        job_warn(job, "the hookscript has been in post-stop for %d s, and is not waited for",
-                 LOCK_SECONDS);
+        job_warn(
+            job,
+            "the post-stop hookscript is still running after %d s; continuing without waiting",
+            LOCK_SECONDS);
     mark_remove(mark);
     if (!volume)
         return TRUE;
@@ -438,5 +441,5 @@ void guest_hookscript_follow(const GuestHooked *guest, const char *volume, const
     g_autofree char *path =
         volume ? guest_hookscript_find(guest->settings->storages, volume, &failure) : NULL;
     if (volume && (!path || !mark_make(&mark, guest->number, path, &failure)))
-        job_warn(job, "%s; it holds from the next start on", failure->message);
+        job_warn(job, "%s; the change takes effect at the next start", failure->message);
 }

@@ -189,8 +189,8 @@ static gboolean check_group(const char *root, const char *address, const char *c
             !is_bridge(other) && !is_set_aside(other))
             return wire_fail(
                 error, WIRE_ERROR_STATE,
-                "the PCI device %s shares IOMMU group %s with %s, which the node "
-                "keeps: give the VM both, as %s,%s, or move the card to another slot",
+                "the PCI device %s shares IOMMU group %s with %s, which is not passed through: "
+                "give the VM both, as %s,%s, or move the card to another slot",
                 address, group, *member, address, *member);
     }
     return TRUE;
@@ -207,7 +207,7 @@ static gboolean check_pci(const char *root, const char *source, const char *cons
         if (use)
             return wire_fail(
                 error, WIRE_ERROR_STATE, "the node uses the PCI device %s: %s%s", *address, use,
-                read_hex(device, "boot_vga") ? "; bind it to vfio-pci to give that up" : "");
+                read_hex(device, "boot_vga") ? "; bind it to vfio-pci to release it" : "");
         if (!check_group(root, *address, together, error))
             return FALSE;
     }
@@ -381,10 +381,10 @@ gboolean host_device_find(const char *root, const char *text, HostDevice *device
         return find_usb(root, text, device, error);
     if (matches("^" PCI_FORM "([;,]" PCI_FORM ")*$", text))
         return find_pci(root, text, device, error);
-    return wire_fail_field(error, WIRE_ERROR_PARAMS, "source",
-                           "'%s' is no PCI address (0000:01:00.0), USB device (046d:c52b) or "
-                           "absolute path",
-                           text);
+    return wire_fail_field(
+        error, WIRE_ERROR_PARAMS, "source",
+        "'%s' is not a PCI address (0000:01:00.0), USB device (046d:c52b) or absolute path",
+        text);
 }
 
 gboolean host_device_check(const char *root, const HostDevice *device,

@@ -394,7 +394,7 @@ static void add_mounts(GuestNeeds *needs)
     g_autoptr(GPtrArray) mounts = mounts_read(NULL);
     if (!mounts)
         return;
-    guest_needs_begin_other(needs, "what is mounted there");
+    guest_needs_begin_other(needs, "a file system mounted there");
     PTR_EACH (const Mount, mount, mounts)
         add_mount(needs, mount);
 }
@@ -417,8 +417,9 @@ GPtrArray *guest_needs_ask(const GuestSettings *settings, const GuestNeedsQuesti
 {
     for (guint i = 0; i < question->paths->len; i++)
         if (!g_utf8_validate(question->paths->pdata[i], -1, NULL))
-            return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE,
-                                  "who needs it can't be asked: its path is not UTF-8");
+            return wire_fail_null(
+                error, WIRE_ERROR_UNAVAILABLE,
+                "cannot check whether the file is in use: its path is not UTF-8");
     if (settings->needs)
         return settings->needs->ask(question, settings->needs->user, error);
     g_autoptr(GuestNeeds) needs =

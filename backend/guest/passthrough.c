@@ -93,8 +93,8 @@ gboolean guest_passthrough_find(const GuestSettings *settings, const char *text,
     if (host_device_is_source(text))
         return by_root ? host_device_find("", text, found, error)
                        : wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "source",
-                                         "only root may give a guest the node's %s: ask for a "
-                                         "mapping, and give its name",
+                                         "only root may pass the node's %s to a guest: ask "
+                                         "root to add a mapping, and use its name",
                                          text);
     if (!mapping.source)
         return wire_fail_field(
@@ -261,11 +261,11 @@ static void warn_of_owner(const GuestSpec *spec, const Item *item, const Job *jo
     if (spec->unprivileged && !(item->device && item->device->mode) &&
         stat(item->source, &status) == 0 && status.st_uid < 65536 &&
         (status.st_mode & needed) != needed)
-        job_warn(
-            job,
-            "the container is unprivileged, so it may not %s %s: grant that to the node's "
-            "user that its root is mapped to (lxc.idmap), as with 'setfacl -m u:100000:rwX'",
-            item->readonly ? "read" : "write to", item->source);
+        job_warn(job,
+                 "the container is unprivileged, so it may not %s %s: grant access to the "
+                 "node's user that its root maps to (lxc.idmap), for example with 'setfacl -m "
+                 "u:100000:rwX'",
+                 item->readonly ? "read" : "write to", item->source);
 }
 
 /* With nesting, a container may mount a fresh /proc and /sys, which LXC does not protect. */
@@ -454,11 +454,12 @@ void guest_passthrough_offer(const GuestSpec *spec, gboolean live, MigrationVerd
                                ? "it shares a directory of this node"
                                : "a device of this node is passed through to it";
         if (!item->mapping && !is(item->kind, "directory"))
-            migration_verdict_add(verdict,
-                                  "remove it, or give it by a mapping that both nodes have",
-                                  "%s (%s)", what, item->name);
+            migration_verdict_add(
+                verdict, "remove it, or pass it through a mapping that both nodes have",
+                "%s (%s)", what, item->name);
         else if (live)
-            migration_verdict_add(verdict, "move it by restart", "%s (%s)", what, item->name);
+            migration_verdict_add(verdict, "migrate it with a restart", "%s (%s)", what,
+                                  item->name);
     }
 }
 
@@ -471,8 +472,8 @@ void guest_passthrough_accept(const GuestSettings *settings, const MigrationOffe
     if (spec)
         guest_passthrough_lacks(settings, spec, lacks);
     for (guint i = 0; i < lacks->len; i++)
-        migration_verdict_add(verdict, "add that there, or change the guest to do without",
-                              "the node there lacks %s", (char *)lacks->pdata[i]);
+        migration_verdict_add(verdict, "add it on the target node, or remove it from the guest",
+                              "the target node lacks %s", (char *)lacks->pdata[i]);
 }
 
 /* ---- snapshots, clones and backups ---- */
@@ -483,7 +484,7 @@ gboolean guest_passthrough_lets_save(const GuestSpec *running, GError **error)
         if (is(one->kind, "pci") || is(one->kind, "directory"))
             return wire_fail(error, WIRE_ERROR_STATE,
                              "the memory of vm %s can't be saved while it has the node's %s "
-                             "(%s): go without its memory, or remove the device",
+                             "(%s): leave out the memory, or remove the device",
                              running->name, one->source ? one->source : one->kind, one->name);
     return TRUE;
 }

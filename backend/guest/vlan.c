@@ -101,8 +101,8 @@ int guest_vlans_trunk_main(int argc, char **argv)
         return 2;
     }
     if (!guest_vlans_parse(g_strdelimit(argv[2], "\t", ' '), &vlans))
-        wire_error_set(&error, WIRE_ERROR_PARAMS, "write them as in 10 20-30, up to %d",
-                       GUEST_VLAN_MAX);
+        wire_error_set(&error, WIRE_ERROR_PARAMS,
+                       "expected a list such as 10 20-30, with IDs up to %d", GUEST_VLAN_MAX);
     else if (guest_vlan_set_port(argv[1], 0, argv[2], &error))
         return 0;
     (void)fprintf(stderr, "gantry: %s does not carry the VLANs '%s': %s\n", argv[1], argv[2],

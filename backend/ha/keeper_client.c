@@ -135,10 +135,10 @@ gboolean keeper_lets_start(const char *native, GError **error)
             "elsewhere, or this node is cut off from the majority; see 'gantry ha ls'");
     else
         wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                       "it is under high availability, and %s, so nobody knows whether it runs "
-                       "elsewhere: it is started here by itself if it is to be",
+                       "it is under high availability, and %s, so it may be running elsewhere: "
+                       "it starts here automatically if it should run here",
                        !runs    ? "the keeper of this node does not run"
-                       : answer ? "this node does not know yet what became of it"
+                       : answer ? "this node does not know its state yet"
                                 : "the keeper of this node does not answer");
     return FALSE;
 }

@@ -55,8 +55,8 @@ const ImportFormat *import_format_of(ImportFile *file, GError **error)
         if (formats[i]->recognise(head, length))
             return formats[i];
     return wire_fail_null(error, WIRE_ERROR_PARSE,
-                          "%s has no guest: it is no OVA, OVF or VMX file, no vzdump archive "
-                          "and no disk image",
+                          "%s contains no guest: it is not an OVA, OVF or VMX file, a vzdump "
+                          "archive or a disk image",
                           file->name);
 }
 

@@ -55,7 +55,7 @@ static gboolean tell_to_stop(const HostGuest *guest, const Job *job, gboolean *t
     if (said)
         return TRUE;
     if (*told) {
-        job_log(job, "it does not shut down when asked (%s): do that yourself",
+        job_log(job, "the shutdown request failed (%s): shut the source guest down yourself",
                 (*failure)->message);
         job_progress(job, LIVE_PART, "waiting for you to shut the source guest down");
         return TRUE;
@@ -73,7 +73,8 @@ static gboolean shut_down(const HostGuest *guest, GuestSource *source, const Job
 {
     const gint64 end = g_get_monotonic_time() + (gint64)HOST_SHUTDOWN_PATIENCE * G_USEC_PER_SEC;
     g_autoptr(GError) failure = NULL;
-    job_log(job, "shutting down %s; '%s' there starts it again", source->name, guest->start);
+    job_log(job, "shutting down %s; '%s' on the source host starts it again", source->name,
+            guest->start);
     for (gboolean told = FALSE, running;;) {
         if (!told && !tell_to_stop(guest, job, &told, &failure))
             return wire_pass(error, &failure);
@@ -100,15 +101,16 @@ static gboolean check_untouched(const HostGuest *guest, GuestSource *source,
         return FALSE;
     if (running) {
         *stage = STAGE_RUNS;
-        return wire_fail(error, WIRE_ERROR_CONFLICT,
-                         "it was started there during the copy, which is therefore worthless");
+        return wire_fail(
+            error, WIRE_ERROR_CONFLICT,
+            "it was started on the source host during the copy, so the copy is unusable");
     }
     g_autoptr(GString) after =
         guest->ops->check(source, error) ? guest->ops->mark(source, error) : NULL;
     return after && (!after->len || g_string_equal(before, after) ||
                      wire_fail(error, WIRE_ERROR_CONFLICT,
-                               "it has run or was rolled back there during the copy, which is "
-                               "therefore worthless: import it again"));
+                               "it ran or was rolled back on the source host during the copy, "
+                               "so the copy is unusable: import it again"));
 }
 
 /* *mark: is set before anything is copied. */
@@ -135,8 +137,9 @@ static gboolean copy_running(const HostGuest *guest, GuestSource *source,
     const HostOps *ops = guest->ops;
     g_autoptr(GString) mark = NULL;
     if (!read->shut_down)
-        return wire_fail_field(error, WIRE_ERROR_STATE, "shutdown",
-                               "it runs: shut it down there first, or add --shutdown");
+        return wire_fail_field(
+            error, WIRE_ERROR_STATE, "shutdown",
+            "it is running: shut it down on the source host first, or add --shutdown");
     if (!ops->copy(source, read, HOST_LIVE, 0, LIVE_PART, error) ||
         !ops->check(source, error) || !job_continue(read->job, error))
         return FALSE;
@@ -170,7 +173,7 @@ static gboolean copy_all(const HostGuest *guest, GuestSource *source,
 gboolean host_guest_read(const HostGuest *guest, GuestSource *source,
                          const GuestSourceRead *read, GError **error)
 {
-    static const char *const states[] = {[STAGE_UNKNOWN] = "is as it was",
+    static const char *const states[] = {[STAGE_UNKNOWN] = "is unchanged",
                                          [STAGE_WAS_OFF] = "is off, as it was",
                                          [STAGE_RUNS] = "still runs",
                                          [STAGE_TOLD] = "has been told to shut down",
@@ -180,8 +183,9 @@ gboolean host_guest_read(const HostGuest *guest, GuestSource *source,
     if (copy_all(guest, source, read, &stage, &failure))
         return TRUE;
     g_autofree char *way_back =
-        stage >= STAGE_TOLD ? g_strdup_printf(": '%s' there starts it again", guest->start)
-                            : NULL;
+        stage >= STAGE_TOLD
+            ? g_strdup_printf(": '%s' on the source host starts it again", guest->start)
+            : NULL;
     /* The task's engine adds by whom. */
     if (wire_error_code(failure) == WIRE_ERROR_CANCELLED)
         return wire_fail(error, WIRE_ERROR_CANCELLED, "the source, %s, %s%s. The import was %s",

@@ -49,7 +49,7 @@ void host_blocks_free(HostBlocks *blocks)
 
 static gboolean fail_garbled(const Pass *pass, GError **error)
 {
-    return wire_fail(error, WIRE_ERROR_PARSE, "what %s sends of %s is not understood",
+    return wire_fail(error, WIRE_ERROR_PARSE, "%s sent invalid data for %s",
                      import_relay_name(pass->guest->relay), pass->blocks->key);
 }
 
@@ -114,7 +114,7 @@ static gboolean take_records(Pass *pass, HostPass which, GError **error)
     const HostBlocks *blocks = pass->blocks;
     const HostBlocksTarget *target = pass->target;
     g_autofree char *doing = g_strdup_printf(
-        which == HOST_LAST ? "copying what has changed of %s" : "copying %s", blocks->key);
+        which == HOST_LAST ? "copying the changes to %s" : "copying %s", blocks->key);
     for (guint8 record[5]; take(pass, record, sizeof record, error);) {
         guint32 index;
         memcpy(&index, record + 1, sizeof index);

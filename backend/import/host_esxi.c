@@ -118,7 +118,7 @@ static gboolean ask_state(ImportRelay *relay, const char *id, gboolean *running,
     g_strchomp(state->str);
     *running = !g_str_has_suffix(state->str, "Powered off");
     if (g_str_has_suffix(state->str, "Suspended"))
-        *problem = "it is suspended: resume it there first";
+        *problem = "it is suspended: resume it on the source host first";
     else if (*running && !g_str_has_suffix(state->str, "Powered on"))
         *problem = "vim-cmd does not say whether it runs";
     return TRUE;
@@ -215,11 +215,10 @@ static gboolean find_vlans(GuestSource *source, GError **error)
                 "standard switch: set it yourself if it has one",
                 (int)nic->index);
         else if (vlan > VLAN_MAX)
-            guest_source_change(
-                source,
-                "net%d carries all VLANs there (4095): here it has no tag, and gets "
-                "those that its bridge passes on",
-                (int)nic->index);
+            guest_source_change(source,
+                                "net%d carries all VLANs on ESXi (4095): here it has no tag, "
+                                "and gets the VLANs that its bridge allows",
+                                (int)nic->index);
         else if (vlan > 0)
             GUEST_SET(nic, vlan, vlan);
     }
@@ -324,11 +323,10 @@ static gboolean check(GuestSource *source, GError **error)
     const Esxi *esxi = esxi_of(source);
     g_autoptr(GuestSource) now = open_vmx(esxi->origin, esxi->vmx, esxi->job, error);
     g_autoptr(GString) layers = now ? describe_layers(esxi, now, FALSE, error) : NULL;
-    return layers &&
-           (g_string_equal(layers, esxi->layers) ||
-            wire_fail(error, WIRE_ERROR_CONFLICT,
-                      "its disks or snapshots have changed there: import it again, while "
-                      "no backup of it runs"));
+    return layers && (g_string_equal(layers, esxi->layers) ||
+                      wire_fail(error, WIRE_ERROR_CONFLICT,
+                                "its disks or snapshots have changed on the source host: "
+                                "import it again, while no backup of it runs"));
 }
 
 static GString *mark(GuestSource *source, GError **error)
@@ -355,7 +353,7 @@ static gboolean copy(GuestSource *source, const GuestSourceRead *read, HostPass 
         if (pass == HOST_LIVE && part == FOREIGN_WHOLE)
             continue;
         g_autofree char *doing =
-            g_strdup_printf("copying %s%s", part == FOREIGN_TOP ? "what has changed of " : "",
+            g_strdup_printf("copying %s%s", part == FOREIGN_TOP ? "the changes to " : "",
                             target->disk->label ? target->disk->label : target->disk->name);
         const ForeignSink sink = {write_piece,
                                   target->image,
@@ -413,12 +411,11 @@ static void describe_disks(GuestSource *source, const Row *row)
             file += strlen(RELAY_DATASTORES);
         disk->storage = guest_spec_take(source->spec, g_strndup(file, strcspn(file, "/")));
         if (source->running && foreign_vm_disk(source, disk)->layers == 1)
-            guest_source_change(
-                source,
-                "ESXi locks %s while the VM runs, so it is down for all of that "
-                "copy. For a short downtime take a snapshot there first: vim-cmd "
-                "vmsvc/snapshot.create %s moving",
-                disk->label, row->id);
+            guest_source_change(source,
+                                "ESXi locks %s while the VM runs, so the VM is down for that "
+                                "whole copy. For a short downtime, take a snapshot on ESXi "
+                                "first: vim-cmd vmsvc/snapshot.create %s moving",
+                                disk->label, row->id);
     }
 }
 
@@ -447,11 +444,10 @@ static GuestSource *open_row(ImportRelay *relay, const Row *row, const Job *job,
         !find_vlans(source, error))
         return NULL;
     if (failure && source->running && wire_error_code(failure) == WIRE_ERROR_FAILED)
-        return wire_fail_null(
-            error, WIRE_ERROR_STATE,
-            "what is below its snapshots can't be read while it runs, so shut "
-            "it down there first: %s",
-            failure->message);
+        return wire_fail_null(error, WIRE_ERROR_STATE,
+                              "its base disks cannot be read while it runs, so shut it down on "
+                              "the source host first: %s",
+                              failure->message);
     if (!esxi->layers)
         return wire_pass_null(error, &failure);
     if (problem)

@@ -71,13 +71,16 @@ static char *find_problem(GuestKind kind, const char *id, const char *config, gb
 {
     g_autofree char *lock = setting(config, "lock");
     if (managed)
-        return g_strdup_printf("high availability there switches it off if it is slow to shut "
-                               "down: first run 'ha-manager set %s:%s --state ignored'",
-                               guest_kind_name(kind), id);
+        return g_strdup_printf(
+            "high availability on the source host powers it off if it is slow to shut down: "
+            "first run 'ha-manager set %s:%s --state ignored'",
+            guest_kind_name(kind), id);
     if (g_strcmp0(lock, "suspended") == 0)
-        return g_strdup("it is hibernated: resume it there first");
-    return lock ? g_strdup_printf("it is locked there (%.20s): wait for that to end", lock)
-                : NULL;
+        return g_strdup("it is hibernated: resume it on the source host first");
+    return lock
+               ? g_strdup_printf(
+                     "it is locked on the source host (%.20s): wait until it is unlocked", lock)
+               : NULL;
 }
 
 static gboolean is_number(const char *id)
@@ -164,14 +167,14 @@ static gboolean check(GuestSource *base, GError **error)
     if (!now)
         return FALSE;
     if (!has_volumes_of(now, source->facts) || !has_volumes_of(source->facts, now))
-        return wire_fail(error, WIRE_ERROR_CONFLICT,
-                         "a disk has been added, moved or removed there: import it again");
+        return wire_fail(
+            error, WIRE_ERROR_CONFLICT,
+            "a disk has been added, moved or removed on the source host: import it again");
     g_autofree char *before = settings_of(source->facts, base->spec->kind),
                     *after = settings_of(now, base->spec->kind);
     if (!source->changed && (source->changed = g_strcmp0(before, after) != 0))
-        guest_source_warn(base,
-                          "its settings have changed there during the import: here it has "
-                          "those of the plan");
+        guest_source_warn(base, "its settings changed on the source host during the import: it "
+                                "keeps the settings of the import plan");
     return TRUE;
 }
 
@@ -369,8 +372,8 @@ static void take_firewall(Source *source)
     base->firewall = g_strconcat(rules, dormant ? "\n[OPTIONS]\nenable: 0\n" : "", NULL);
     base->cluster_firewall = g_strdup(shared ? shared : "");
     if (dormant)
-        guest_source_change(base, "its firewall is off here, as that of its whole cluster is "
-                                  "there: 'gantry firewall enable' switches it on");
+        guest_source_change(base, "its firewall is off, because the source cluster's firewall "
+                                  "is off: 'gantry firewall enable' switches it on");
 }
 
 static GuestSource *open_guest(const ImportFrom *from, const char *id, const Job *job,

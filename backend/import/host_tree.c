@@ -51,8 +51,8 @@ static void on_moved(size_t bytes, gpointer user)
     progress->sent += bytes;
     g_autofree char *doing =
         g_strdup_printf("copying %s%s: %" G_GUINT64_FORMAT " MiB",
-                        progress->pass == HOST_LAST ? "what has changed of " : "",
-                        progress->key, progress->sent >> 20);
+                        progress->pass == HOST_LAST ? "the changes to " : "", progress->key,
+                        progress->sent >> 20);
     job_progress(progress->job, progress->percent, doing);
     job_pace(progress->job, bytes);
 }

@@ -168,7 +168,7 @@ void import_relay_change_client(ImportRelay *relay)
 static gboolean fail_cut(GError **error)
 {
     return wire_fail(error, WIRE_ERROR_UNREACHABLE,
-                     "the connection to the gantry that began this import is lost");
+                     "lost the connection to the gantry client that began this import");
 }
 
 static gboolean connect_stream(ImportRelay *relay, GError **error)
@@ -487,7 +487,8 @@ gboolean import_relay_open(const char *id, const Job *job, ImportFrom *from,
         return FALSE;
     g_auto(GStrv) lines = g_strsplit(about->str, "\n", 3);
     if (g_strv_length(lines) != 3)
-        return wire_fail(error, WIRE_ERROR_PARSE, "the client does not say what it offers");
+        return wire_fail(error, WIRE_ERROR_PARSE,
+                         "the client sent an invalid description of its source");
     relay->name = g_utf8_make_valid(lines[1], -1);
     *host_format = NULL;
     if (g_str_equal(lines[0], "file")) {

@@ -50,7 +50,8 @@ static GString *ask(const Origin *origin, const char *operation, const char *nam
 static gboolean read_number(const Origin *origin, char *text, guint64 *number, GError **error)
 {
     return g_ascii_string_to_unsigned(g_strstrip(text), 10, 0, G_MAXINT64, number, NULL) ||
-           wire_fail(error, WIRE_ERROR_PARSE, "%s: an answer is no number", origin->base.name);
+           wire_fail(error, WIRE_ERROR_PARSE, "%s: expected a number in the reply",
+                     origin->base.name);
 }
 
 /* ---- reading ---- */
@@ -226,7 +227,7 @@ static ImportFile *open_at_datastore(ImportOrigin *origin, const char *name, GEr
 static ImportFile *open_absolute(ImportOrigin *origin, const char *path, GError **error)
 {
     if (!g_str_has_prefix(path, RELAY_DATASTORES))
-        return wire_fail_null(error, WIRE_ERROR_PARAMS, "%s is on no datastore", path);
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "%s is not on a datastore", path);
     return open_at_datastore(origin, path, error);
 }
 

@@ -56,8 +56,9 @@ static char *read_bytes(const char *path, gsize *length, GError **error)
         return NULL;
     }
     if (!S_ISREG(status.st_mode) || status.st_size > INTERFACES_MAX)
-        return wire_fail_null(error, WIRE_ERROR_LIMIT, "%s is no file of at most %u bytes",
-                              path, INTERFACES_MAX);
+        return wire_fail_null(error, WIRE_ERROR_LIMIT,
+                              "%s is not a regular file, or is larger than %u bytes", path,
+                              INTERFACES_MAX);
     if (!g_file_get_contents(path, &bytes, length, &failure))
         return wire_fail_null(error, WIRE_ERROR_STORAGE, "%s", failure->message);
     return bytes;
@@ -70,7 +71,7 @@ char *net_file_read(const char *path, GError **error)
     if (!text || strlen(text) == length)
         return text;
     g_free(text);
-    return wire_fail_null(error, WIRE_ERROR_CONFIG, "%s is no text", path);
+    return wire_fail_null(error, WIRE_ERROR_CONFIG, "%s is not a text file", path);
 }
 
 mode_t net_file_mode(const char *path, mode_t absent)
@@ -178,9 +179,9 @@ gboolean net_trial_begin(const char *state, const char *task, const GPtrArray *f
     g_autofree char *fresh = place_of(state, "new");
     g_autofree char *undoing = place_of(state, "undoing");
     if (g_file_test(pending, G_FILE_TEST_EXISTS) || g_file_test(undoing, G_FILE_TEST_EXISTS))
-        return wire_fail(error, WIRE_ERROR_BUSY,
-                         "another change of the networks waits for its confirmation, or for "
-                         "being undone: see gantry task ls");
+        return wire_fail(
+            error, WIRE_ERROR_BUSY,
+            "another network change is waiting to be confirmed or undone: see gantry task ls");
     (void)tree_remove(fresh, NULL);
     if (g_mkdir_with_parents(fresh, 0700) < 0)
         return failed(error, "making", fresh);

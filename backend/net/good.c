@@ -188,7 +188,7 @@ static void plan_file(NetPlan *plan, const char *path, const char *text, mode_t 
         interfaces_difference(present ? present : "", text ? text : "");
     g_string_append_printf(plan->difference, "%s%s:\n%s", path,
                            !text      ? " is removed"
-                           : !present ? " comes back"
+                           : !present ? " is restored"
                                       : "",
                            difference);
     NetFile *file = net_file_new(path, text);
@@ -230,7 +230,8 @@ static void plan_restarts(NetPlan *plan)
                           gone, *name);
         } else if (!g_strv_contains((const char *const *)changed, *name)) {
             g_string_append_printf(plan->difference,
-                                   "%s is not as its file says, and is started again\n", *name);
+                                   "%s does not match its configuration, and is restarted\n",
+                                   *name);
             net_config_set(plan->before, net_config_stanza(plan->before, *name, NULL, 0),
                            "gantry-stale", "yes");
         }
@@ -258,7 +259,7 @@ static NetPlan *plan_for(const json_t *kept, json_t *kernel)
     plan_restarts(plan);
     g_auto(GStrv) lost = net_good_lost_bridges(plan);
     for (char **bridge = lost; *bridge; bridge++)
-        net_plan_warn(plan, "The bridge %s goes, and guests on it lose their network.",
+        net_plan_warn(plan, "The bridge %s is removed, and guests on it lose their network.",
                       *bridge);
     return plan;
 }
@@ -268,9 +269,9 @@ NetPlan *net_good_plan(const char *state, gint64 *kept, GError **error)
     g_autoptr(json_t) record = read_record(state);
     if (!record)
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND,
-                              "no network is known to have worked on this node: one is kept "
-                              "when a change is confirmed, or a boot comes up well. Change it "
-                              "with gantry network set");
+                              "this node has no known good network configuration: one is saved "
+                              "when a change is confirmed, or after a successful boot. Change "
+                              "the network with gantry network set");
     if (net_manager_find() == NET_MANAGER_NONE)
         return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE,
                               "nothing applies " NET_INTERFACES
@@ -291,13 +292,12 @@ NetPlan *net_good_plan(const char *state, gint64 *kept, GError **error)
     }
     if (lack)
         return wire_fail_null(error, WIRE_ERROR_STATE,
-                              "the files are those that worked last. %s A card gets another "
-                              "name when cards, firmware or kernel change: find it with gantry "
-                              "link ls, and use it with gantry network set",
+                              "the files are already the last known good ones. %s A NIC can "
+                              "get a new name when hardware, firmware or kernel change: find "
+                              "it with gantry link ls, and use it with gantry network set",
                               lack);
-    return wire_fail_null(
-        error, WIRE_ERROR_STATE,
-        "the network is the last one that worked, and no earlier one is kept: "
-        "check cables and switches (gantry link ls), or change it with gantry "
-        "network set");
+    return wire_fail_null(error, WIRE_ERROR_STATE,
+                          "the network configuration is already the last known good one, and "
+                          "no earlier one is saved: check cables and switches (gantry link "
+                          "ls), or change it with gantry network set");
 }

@@ -73,7 +73,7 @@ static gboolean read_options(NetPlan *plan, const NetChange *change, json_t *opt
         const char *equals = strchr(*option, '=');
         if (!equals || equals == *option)
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "options",
-                                   "'%s' is not OPTION=VALUE, as mtu=9000 is", *option);
+                                   "'%s' is not OPTION=VALUE, such as mtu=9000", *option);
         g_autofree char *name = g_strndup(*option, (gsize)(equals - *option));
         g_autofree char *value = g_strstrip(g_strdup(equals + 1));
         if (!net_plan_check_option(plan, g_strdelimit(name, "_", '-'), value, error))
@@ -351,7 +351,7 @@ static gboolean collect_files(NetPlan *plan, GError **error)
         g_ptr_array_add(plan->files, net_file_new(is->path, is->text));
     }
     return plan->files->len ||
-           wire_fail(error, WIRE_ERROR_STATE, "%s is like that already", plan->network);
+           wire_fail(error, WIRE_ERROR_STATE, "%s already has these settings", plan->network);
 }
 
 NetPlan *net_plan_begin(const char *network, json_t *kernel, NetManager manager,

@@ -123,9 +123,9 @@ static const char *fault_of(const char *option, const char *value)
     guint prefix;
     gboolean address = net_address_parse(value, &family, bytes, &prefix);
     if (strcmp(option, "address") == 0 && !address)
-        return "not an address with its prefix, as 192.0.2.10/24 is one";
+        return "not an address with a prefix length, such as 192.0.2.10/24";
     if (strcmp(option, "gateway") == 0 && !address)
-        return "not an address, as 192.0.2.1 is one";
+        return "not an address, such as 192.0.2.1";
     if (strcmp(option, "gateway") == 0 && strchr(value, '/'))
         return "a gateway has no prefix";
     if (strcmp(option, "method") == 0 && !g_strv_contains(methods, value))
@@ -139,7 +139,7 @@ static const char *fault_of(const char *option, const char *value)
     /* ifupdown's scripts hand these to a shell. */
     if (g_regex_match_simple("^(bridge-ports|bond-slaves|vlan-raw-device)$", option, 0, 0) &&
         g_regex_match_simple("(^|\\s)-|[/:,;$`]", value, G_REGEX_RAW, 0))
-        return "not names of links with blanks between them";
+        return "not a space-separated list of link names";
     return NULL;
 }
 
@@ -163,8 +163,8 @@ gboolean net_plan_check_name(const char *name, GError **error)
     return (length > 0 && length < IFNAMSIZ && *name != '-' && *name != '.' &&
             strspn(name, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "._-") == length) ||
            wire_fail_field(error, WIRE_ERROR_PARAMS, "network",
-                           "'%s' is no name of a network: up to 15 letters, digits, dots and "
-                           "dashes, as vmbr1, eno1.20 or bond0",
+                           "'%s' is not a valid network name: use up to 15 letters, digits, "
+                           "dots and dashes, such as vmbr1, eno1.20 or bond0",
                            name);
 }
 

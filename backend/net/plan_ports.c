@@ -160,8 +160,8 @@ static void warn_of_losses(NetPlan *plan, const char *port)
         return;
     if (net_config_uses_method(plan->after, plan->network, NULL, "dhcp"))
         net_plan_warn(plan,
-                      "%s asks the DHCP server in the name of %s. If it gets another address, "
-                      "run 'gantry network confirm' there.",
+                      "%s requests a DHCP lease with the identity of %s. If it gets another "
+                      "address, run 'gantry network confirm' through that address.",
                       plan->network, port);
     else
         net_plan_warn(plan, "%s gives up the address that it has from DHCP.", port);

@@ -224,7 +224,7 @@ static gboolean read_all(NetRates *rates, gint64 now, GError **error)
     g_array_set_size(rates->spare, 0);
     if (!ask(rates, 0, now))
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
-                         "the kernel does not tell the links' counters over netlink");
+                         "the kernel does not report the links' counters over netlink");
     name_links(rates);
     GArray *last = rates->links;
     rates->links = rates->spare;

@@ -247,8 +247,8 @@ static void warn_of_vlans(const NetTransition *step, const char *bridge)
     for (char **port = ports; *port; port++)
         if (!carries(*port, last))
             job_warn(step->job,
-                     "%s lacks VLANs of %s, so guests in those reach only this node: %s", *port,
-                     bridge,
+                     "%s lacks VLANs of %s, so guests in those VLANs reach only this node: %s",
+                     *port, bridge,
                      last ? "list fewer in bridge-vids if the NIC can't take them all. Where "
                             "/etc/network has 'bridge vlan' commands, add them with those"
                           : "list them, as in bridge-vids=2-4094");

@@ -231,11 +231,11 @@ static gboolean take_rings(Reader *reader, HistoryObject *object, const int *ser
         /* The slot under way is the one in which something was added last. */
         ring->current = history_slot(shape, object->added);
         if ((gint64)take(reader, 8) != ring->current)
-            return damaged(error, "a ring's place does not fit its time");
+            return damaged(error, "a ring's position does not match its time");
         for (size_t i = 0; i < series_count; i++)
             take_series(reader, ring, shape, series[i]);
     }
-    return !reader->broken || damaged(error, "it is cut off");
+    return !reader->broken || damaged(error, "it is truncated");
 }
 
 static int series_from_name(HistoryKind kind, const guint8 *name, size_t length)
@@ -256,7 +256,7 @@ static gboolean take_object(Reader *reader, History *history, gint64 time, GErro
     gint64 added = (gint64)take(reader, 8);
     if (!name || kind >= HISTORY_KIND_COUNT || series_count > SERIES_IN_FILE_MAX ||
         length == 0 || length > HISTORY_NAME_MAX || memchr(name, 0, length))
-        return damaged(error, "a record's head makes no sense");
+        return damaged(error, "a record's header is invalid");
     if (added < HISTORY_TIME_MIN || added > time)
         return damaged(error, "a record is from the future");
     int series[SERIES_IN_FILE_MAX];
@@ -264,7 +264,7 @@ static gboolean take_object(Reader *reader, History *history, gint64 time, GErro
         size_t name_length = take(reader, 1);
         const guint8 *series_name = take_bytes(reader, name_length);
         if (!series_name)
-            return damaged(error, "it is cut off");
+            return damaged(error, "it is truncated");
         series[i] = series_from_name((HistoryKind)kind, series_name, name_length);
     }
     g_autofree char *key = g_strndup((const char *)name, length);
@@ -287,7 +287,7 @@ static gint64 time_since(gint64 saved_up, gint64 saved_wall, gboolean same_boot,
 static gboolean check_header(const guint8 *data, size_t length, GError **error)
 {
     if (length < HEADER_SIZE || memcmp(data, magic, sizeof magic) != 0)
-        return damaged(error, "it does not begin as one");
+        return damaged(error, "it has no valid header");
     Reader reader = {.at = data + sizeof magic, .left = length - sizeof magic};
     guint64 version = take(&reader, 4);
     if (version != VERSION)
@@ -298,7 +298,7 @@ static gboolean check_header(const guint8 *data, size_t length, GError **error)
     if (take(&reader, 4) > HISTORY_OBJECTS_MAX)
         return damaged(error, "it has too many records");
     if (take(&reader, 8) != length || length > HISTORY_FILE_MAX)
-        return damaged(error, "it is cut off or too long");
+        return damaged(error, "it is truncated or too long");
     if (take(&reader, 8) != history_checksum(data, length))
         return damaged(error, "its checksum is wrong");
     return TRUE;
@@ -316,7 +316,7 @@ History *history_load_bytes(const guint8 *data, size_t length, HistoryTime now,
     gint64 saved_up = (gint64)take(&reader, 8), saved_wall = (gint64)take(&reader, 8);
     const guint8 *id = take_bytes(&reader, BOOT_ID_SIZE);
     if (!id || time < HISTORY_TIME_MIN || time > HISTORY_TIME_MAX / 2) {
-        (void)damaged(error, "its time makes no sense");
+        (void)damaged(error, "its timestamp is invalid");
         return NULL;
     }
     size_t id_length = strnlen((const char *)id, BOOT_ID_SIZE);
@@ -327,7 +327,7 @@ History *history_load_bytes(const guint8 *data, size_t length, HistoryTime now,
         if (!take_object(&reader, history, time, error))
             return NULL;
     if (reader.left) {
-        (void)damaged(error, "there is more than its records");
+        (void)damaged(error, "it has data after its last record");
         return NULL;
     }
     history->base = time + time_since(saved_up, saved_wall, same_boot, now) - now.up;
@@ -354,8 +354,9 @@ GBytes *history_file_read(int directory, const char *name, GError **error)
     if (data)
         return g_string_free_to_bytes(data);
     if (errno == EINVAL || errno == EFBIG)
-        return wire_fail_null(error, WIRE_ERROR_STORAGE, "%s is no file of at most %u bytes",
-                              name, HISTORY_FILE_MAX);
+        return wire_fail_null(error, WIRE_ERROR_STORAGE,
+                              "%s is not a regular file, or is larger than %u bytes", name,
+                              HISTORY_FILE_MAX);
     (void)refuse_file(error, "read", name);
     return NULL;
 }

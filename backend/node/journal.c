@@ -194,8 +194,8 @@ static gboolean read_time(const char *field, const char *text, gint64 *seconds, 
     g_autoptr(GDateTime) now = g_date_time_new_now_local();
     return !is_set(text) || journal_parse_time(text, now, seconds) ||
            wire_fail_field(error, WIRE_ERROR_PARAMS, field,
-                           "%s: '%s' is no time: give one like 2h, 09:30, yesterday or "
-                           "'2026-12-17 20:00'",
+                           "%s: '%s' is not a valid time: give one like 2h, 09:30, yesterday "
+                           "or '2026-12-17 20:00'",
                            field, text);
 }
 
@@ -227,10 +227,11 @@ static gboolean add_units(GPtrArray *options, const char *const *units, GError *
         if (!node_unit_is_name(*unit, TRUE))
             return wire_fail_field(
                 error, WIRE_ERROR_PARAMS, "unit",
-                "'%s' is no name of a unit: 'gantry node services' lists some", *unit);
+                "'%s' is not a valid unit name: 'gantry node services' lists some", *unit);
         if (kernel && units[1])
-            return wire_fail_field(error, WIRE_ERROR_PARAMS, "unit",
-                                   "the kernel is no unit: ask for it alone");
+            return wire_fail_field(
+                error, WIRE_ERROR_PARAMS, "unit",
+                "the kernel is not a unit, and cannot be combined with units");
         g_ptr_array_add(options, kernel ? g_strdup("_TRANSPORT=kernel")
                                         : g_strconcat("--unit=", *unit, NULL));
         /* journalctl fails when its patterns leave it no unit at all to look for. */
@@ -250,7 +251,7 @@ static GPtrArray *options_of(const JournalQuery *query, GError **error)
         int priority = journal_parse_priority(query->priority);
         if (priority < 0)
             return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "priority",
-                                        "'%s' is no priority: give emerg, alert, crit, err, "
+                                        "'%s' is not a priority: give emerg, alert, crit, err, "
                                         "warning, notice, info or debug",
                                         query->priority);
         g_ptr_array_add(options, g_strdup_printf("--priority=%d", priority));
@@ -264,7 +265,7 @@ static GPtrArray *options_of(const JournalQuery *query, GError **error)
     if (!is_cursor(cursor))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS,
                                     is_set(query->after) ? "after" : "before",
-                                    "'%s' is no cursor of the journal", cursor);
+                                    "'%s' is not a journal cursor", cursor);
     /* Not --after-cursor: that skips a match when the cursor's own entry is none. */
     g_ptr_array_add(options, g_strconcat("--cursor=", cursor, NULL));
     return g_steal_pointer(&options);

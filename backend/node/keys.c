@@ -99,8 +99,8 @@ gboolean node_keys_add(const char *path, const char *source, guint *added, GErro
     }
     if (!found)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "key",
-                               "there is no public key in it: it is a line such as ssh-ed25519 "
-                               "AAAA... anna@laptop, or a web address that has some");
+                               "no public key found: give a line such as ssh-ed25519 AAAA... "
+                               "anna@laptop, or a URL that lists keys");
     if (fresh && (!make_directory(path, error) || !net_file_write(path, text->str, error)))
         return FALSE;
     *added = fresh;

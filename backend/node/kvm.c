@@ -99,7 +99,7 @@ gboolean node_kvm_probe(char **reason)
         else if (errno == EBUSY)
             problem = g_strdup("another hypervisor has the processor's virtualisation in use");
         else
-            problem = g_strdup_printf("KVM can't make a machine: %s", g_strerror(errno));
+            problem = g_strdup_printf("KVM cannot create a VM: %s", g_strerror(errno));
     }
     (void)close(device);
     if (problem)

@@ -38,8 +38,8 @@ static gboolean check_name(const char *name, GError **error)
                     strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-") == length;
     if (!good)
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "name",
-                             "'%s' is no host name: it has small letters, digits and dashes, "
-                             "with a letter or a digit at both ends",
+                             "'%s' is not a valid host name: use lower-case letters, digits "
+                             "and dashes, with a letter or a digit at both ends",
                              name);
     return good;
 }
@@ -90,7 +90,7 @@ gboolean node_name_set(const char *name, GError **error)
         if (!net_file_write("/etc/hostname", line, error))
             return FALSE;
         if (sethostname(name, strlen(name)) < 0)
-            return failed(error, "naming this machine after", "/etc/hostname");
+            return failed(error, "setting the host name from", "/etc/hostname");
     }
     return rename_in_hosts(old, name, error);
 }
@@ -208,5 +208,5 @@ gboolean node_time_servers_set(const char *const *servers, GError **error)
     if (has_systemd() && access("/usr/lib/systemd/systemd-timesyncd", X_OK) == 0)
         return tell_timesyncd(servers, error);
     return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
-                     "nothing keeps the time here: install it with apt install chrony");
+                     "no time synchronization service is installed: run apt install chrony");
 }

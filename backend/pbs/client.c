@@ -98,7 +98,7 @@ static void name_server(const PbsClient *client, GError **error)
 gboolean pbs_client_refuse_answer(const PbsClient *client, GError **error)
 {
     wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                   "its answer makes no sense: is this a Proxmox Backup Server?");
+                   "its reply is invalid: is this a Proxmox Backup Server?");
     name_server(client, error);
     return FALSE;
 }

@@ -20,7 +20,7 @@ guint8 *pbs_answer_extend(PbsAnswer *answer, const PbsRequest *request, guint64 
     const guint before = answer->body->len;
     if (before > max || length > max - before)
         return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE,
-                              "its answer is longer than the %zu bytes that it may be", max);
+                              "its reply is longer than the limit of %zu bytes", max);
     return g_byte_array_set_size(answer->body, before + (guint)length)->data + before;
 }
 

@@ -180,9 +180,9 @@ PeerStream *peer_book_dial(const PeerBook *book, const char *own, const char *na
     PeerKey key;
     int reason = EHOSTUNREACH, made = -1;
     if (!node)
-        return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "node",
-                                    "%s is no node of this cluster: see gantry cluster status",
-                                    name);
+        return wire_fail_field_null(
+            error, WIRE_ERROR_NOT_FOUND, "node",
+            "%s is not a node of this cluster: see gantry cluster status", name);
     if (!peer_key_derive(book->authkey, own, name, &key, error))
         return NULL;
     /* Neither link 0 nor the preferred link is certain to exist. */

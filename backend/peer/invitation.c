@@ -155,7 +155,7 @@ static gboolean exchange_keys(InvitationChannel *channel, const InvitationCode *
              ? crypto_kx_client_session_keys(in, out, own.key, secret, other.key)
              : crypto_kx_server_session_keys(in, out, own.key, secret, other.key)) != 0)
         return wire_fail(error, WIRE_ERROR_PARSE,
-                         "the other side is no agent of Gantry, or one of another version");
+                         "the peer is not a Gantry agent, or runs another version");
     mix_code(&channel->in, in, code);
     mix_code(&channel->out, out, code);
     return TRUE;
@@ -287,7 +287,7 @@ gboolean invitation_request_check(const InvitationRequest *request, const char *
     enum { MINUTE = 60, HOUR = 3600, DAY = 86400 };
     if (!is_name(request->node) || !request->given.time || request->time < 0)
         return wire_fail(error, WIRE_ERROR_PARAMS,
-                         "the machine that asks does not tell its name and its time");
+                         "the joining machine did not send its name and its time");
     const gint64 apart = ABS(request->time - now);
     if (apart <= INVITATION_CLOCKS_APART)
         return TRUE;

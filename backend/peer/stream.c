@@ -171,7 +171,7 @@ static PeerStream *stream_new(int socket, gboolean server, GError **error)
         SSL_set_app_data(stream->ssl, stream);
         return stream;
     }
-    wire_error_set(error, WIRE_ERROR_INTERNAL, "OpenSSL makes no TLS 1.3 connection");
+    wire_error_set(error, WIRE_ERROR_INTERNAL, "OpenSSL cannot create a TLS 1.3 connection");
     peer_stream_free(stream);
     return NULL;
 }
@@ -196,14 +196,15 @@ static gboolean shake_hands(PeerStream *stream, int (*step)(SSL *), GError **err
             return wire_fail(error, tls ? WIRE_ERROR_AUTH : WIRE_ERROR_UNREACHABLE,
                              tls ? "the nodes do not have the same cluster key "
                                    "(/etc/corosync/authkey), or names differ"
-                                 : "the other node hung up before it said who it is");
+                                 : "the other node hung up during the TLS handshake");
         }
         if (!wait_for(stream, result, deadline, NULL, error))
             return FALSE;
     }
     if (SSL_session_reused(stream->ssl)) /* authenticated by the pre-shared key only */
         return TRUE;
-    return wire_fail(error, WIRE_ERROR_AUTH, "the other node did not prove the cluster's key");
+    return wire_fail(error, WIRE_ERROR_AUTH,
+                     "the other node did not authenticate with the cluster key");
 }
 
 PeerStream *peer_stream_client(int socket, const char *own, const char *server,
@@ -287,7 +288,7 @@ json_t *peer_line_parse(const char *text, size_t length, GError **error)
         return object;
     json_decref(object);
     return wire_fail_null(error, WIRE_ERROR_PARSE,
-                          "the other node sent a line that is no JSON");
+                          "the other node sent a line that is not JSON");
 }
 
 static json_t *take_line(PeerStream *stream, GError **error)

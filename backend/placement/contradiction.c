@@ -36,7 +36,8 @@ static char *tell(const GPtrArray *blamed, char *why)
                                                      : " and",
                                ((const PlacementRule *)blamed->pdata[i])->name);
     g_string_append_printf(text, " %s: %s",
-                           blamed->len > 1 ? "contradict each other" : "can't be kept", why);
+                           blamed->len > 1 ? "contradict each other" : "cannot be satisfied",
+                           why);
     g_free(why);
     return g_string_free(text, FALSE);
 }
@@ -156,10 +157,11 @@ static char *check_count(const PlacementCluster *cluster, PlacementRule *rule)
     g_ptr_array_add(blamed, rule);
     for (guint i = 0; count < cluster->count && i < rule->members->len; i++)
         blame_limits(blamed, group_of(cluster->rules, rule, i));
-    return tell(blamed,
-                g_strdup_printf("%u guests are to be apart, and only %u node%s there "
-                                "for them",
-                                rule->members->len, count, count == 1 ? " is" : "s are"));
+    return tell(
+        blamed,
+        g_strdup_printf(
+            "%u guests must run on separate nodes, and only %u node%s available to them",
+            rule->members->len, count, count == 1 ? " is" : "s are"));
 }
 
 static char *check_group(const PlacementCluster *cluster, const PlacementMember *group)

@@ -64,7 +64,7 @@ static gboolean write_file(const char *storage, const char *ending, const char *
     (void)mkdir(DIRECTORY, 0700);
     return g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600,
                                     &failure) ||
-           wire_fail(error, WIRE_ERROR_UNAVAILABLE, "storage %s: its key can't be kept: %s",
+           wire_fail(error, WIRE_ERROR_UNAVAILABLE, "storage %s: cannot save its key: %s",
                      storage, failure->message);
 }
 
@@ -139,7 +139,7 @@ static LibvirtSecret *define(virConnectPtr connection, const char *uuid, const c
 static gboolean set_refused(const char *storage, GError **error)
 {
     return wire_fail(error, WIRE_ERROR_FAILED,
-                     "storage %s: libvirt does not take its key, which VMs on it need: %s",
+                     "storage %s: libvirt rejects its key, which VMs on this storage need: %s",
                      storage, virGetLastErrorMessage());
 }
 

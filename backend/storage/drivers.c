@@ -60,7 +60,7 @@ static char *way_out(const StorageDriver *driver, const StorageAbility *ability,
         return g_string_free(g_string_assign(text, ": stop its guest first"), FALSE);
     for (size_t i = 0; i < driver->ability_count; i++)
         if (can(&driver->abilities[i], act, running))
-            g_string_append_printf(text, "%s%s", text->len ? " or " : ": it can with ",
+            g_string_append_printf(text, "%s%s", text->len ? " or " : ": supported with ",
                                    storage_format_name(driver->abilities[i].format));
     return g_string_free(text, FALSE);
 }
@@ -76,9 +76,9 @@ gboolean storage_driver_holds(const StorageDriver *driver, unsigned contents, co
         driver->kind, storage_content_name((StorageContent)(1U << g_bit_nth_lsf(lacking, -1))),
         driver->contents & STORAGE_ISO ? "it does not keep the owners, permissions and special "
                                          "files that a container needs"
-        : driver->contents == STORAGE_BACKUP ? "it has only backups"
-        : driver->contents & STORAGE_ROOTDIR ? "it has only guests' volumes"
-                                             : "it has only disks for VMs");
+        : driver->contents == STORAGE_BACKUP ? "it holds only backups"
+        : driver->contents & STORAGE_ROOTDIR ? "it holds only guests' volumes"
+                                             : "it holds only VM disks");
 }
 
 gboolean storage_driver_permits(const StorageDriver *driver, StorageFormat format,
@@ -157,8 +157,7 @@ gboolean storage_room_suffices(const StoragePlace *place, guint64 left, const Vo
     g_autofree char *free = g_format_size_full(left, G_FORMAT_SIZE_IEC_UNITS);
     return wire_fail_field(
         error, WIRE_ERROR_STORAGE, "storage",
-        "storage %s has %s free and %s are needed: free some, or take another "
-        "storage",
+        "storage %s has %s free and %s are needed: free some space, or choose another storage",
         place->name, free, needed);
 }
 
@@ -215,7 +214,8 @@ const StorageDriver *storage_place_name(const json_t *catalog, const char *name,
         *place = (StoragePlace){name, json_object_get(document, "parameters")};
     else if (document)
         wire_error_set_field(error, WIRE_ERROR_UNAVAILABLE, "storage",
-                             "this version of gantryd has no storages of the kind %s", kind);
+                             "this version of gantryd does not support storages of the kind %s",
+                             kind);
     else
         fail_missing(catalog, name, error);
     return driver;

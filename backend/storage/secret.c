@@ -46,7 +46,7 @@ SecretKey *secret_key_load(const char *path, GError **error)
     g_autofree char *seed = NULL;
     gsize size = 0;
     if (sodium_init() < 0)
-        return wire_fail_null(error, WIRE_ERROR_INTERNAL, "libsodium does not start");
+        return wire_fail_null(error, WIRE_ERROR_INTERNAL, "cannot initialize libsodium");
     if (access(path, F_OK) != 0 && !make_seed(path, error))
         return NULL;
     if (!g_file_get_contents(path, &seed, &size, &failure) || size != crypto_box_SEEDBYTES)

@@ -77,7 +77,7 @@ static gboolean move_bytes(const StorageStream *stream, int descriptor, short di
         if (done <= 0)
             return wire_fail(error, WIRE_ERROR_UNREACHABLE, "copying %s: %s",
                              stream->channel->what,
-                             done ? g_strerror(errno) : "the sender broke it off");
+                             done ? g_strerror(errno) : "the sender closed the connection");
         bytes += done;
         length -= (size_t)done;
     }

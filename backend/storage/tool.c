@@ -57,8 +57,8 @@ gboolean storage_tool_check_snapshot(const char *snapshot, GError **error)
     return (strlen(snapshot) <= 200 && (g_ascii_isalnum(*snapshot) || *snapshot == '_') &&
             !snapshot[strspn(snapshot, NAME_CHARACTERS ": ")]) ||
            wire_fail(error, WIRE_ERROR_PARAMS,
-                     "'%s' is no name for a snapshot: it begins with a letter or a digit, and "
-                     "has letters, digits, '-', '_' and '.'",
+                     "'%s' is not a valid snapshot name: begin with a letter or a digit, and "
+                     "use letters, digits, '-', '_' and '.'",
                      snapshot);
 }
 
@@ -73,7 +73,7 @@ gboolean storage_tool_await_device(const char *device, GError **error)
     while (access(device, W_OK) != 0)
         if (!wait_next(&waiter))
             return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
-                             "the device %s does not come: is udev running?", device);
+                             "the device %s did not appear: is udev running?", device);
     return TRUE;
 }
 

@@ -133,10 +133,10 @@ static gboolean make_plan(const StorageHandle *volume, const StorageSendOptions 
         g_ptr_array_remove_range(plan->snapshots, 0, plan->snapshots->len - 1);
     } else {
         plan->encoding = is_tree(volume) ? TAR : BLOCKS;
-        why = !volume->driver->snapshot_locate ? "those of ZFS go only to ZFS"
-              : is_tree(volume) && to->shared  ? "containers have none there"
+        why = !volume->driver->snapshot_locate ? "ZFS snapshots can be copied only to ZFS"
+              : is_tree(volume) && to->shared  ? "a shared storage holds no container snapshots"
               : !is_tree(volume) && !(ability->stopped & STORAGE_CAN_SNAPSHOT)
-                  ? "a raw file has none"
+                  ? "a raw file cannot have snapshots"
                   : NULL;
     }
     return present || !why ||
@@ -348,7 +348,8 @@ static gboolean return_to_base(Receiver *receiver, const Step *step, GError **er
         return FALSE;
     if (newer->len || (step->snapshot && storage_snapshot_find(volume, step->snapshot, NULL)))
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "%s takes no increment on '%s': it has the snapshot '%s' already",
+                         "%s cannot receive an incremental stream based on '%s': it has the "
+                         "snapshot '%s' already",
                          name, step->base,
                          newer->len ? (const char *)newer->pdata[0] : step->snapshot);
     receiver->last = g_strdup(step->base);
@@ -367,10 +368,11 @@ static gboolean receive_steps(Receiver *receiver, GError **error)
         if (!step.encoding || step.size < 0 || (step.more && !step.snapshot))
             return storage_stream_refuse(&receiver->stream, error);
         if (g_strcmp0(step.base, receiver->last) != 0 || (!receiver->spec && !step.base))
-            return wire_fail(error, WIRE_ERROR_STATE,
-                             step.base ? "copying %s: an increment cannot make a new volume"
-                                       : "copying %s: a whole volume is no increment",
-                             receiver->stream.channel->what);
+            return wire_fail(
+                error, WIRE_ERROR_STATE,
+                step.base ? "copying %s: an incremental stream cannot create a new volume"
+                          : "copying %s: expected an incremental stream, received a full one",
+                receiver->stream.channel->what);
         receiver->stream.expected = (guint64)step.size;
         if (!receive_state(receiver, &step, error))
             return FALSE;

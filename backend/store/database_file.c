@@ -23,8 +23,8 @@ static void set_error_for(GError **error, const char *path, int code, int system
     switch (code & 0xff) {
     case SQLITE_FULL:
         wire_error_set(error, WIRE_ERROR_STORAGE,
-                       "%s can't be written: no space left for it; free some space on its "
-                       "file system, writing then goes on by itself",
+                       "%s can't be written: no space left for it; free some space on its file "
+                       "system, and writing resumes automatically",
                        path);
         break;
     case SQLITE_READONLY:
@@ -33,15 +33,15 @@ static void set_error_for(GError **error, const char *path, int code, int system
     case SQLITE_AUTH:
         wire_error_set(error, WIRE_ERROR_STORAGE,
                        "%s can't be opened for writing: %s; make its directory writable for "
-                       "gantryd, writing then goes on by itself",
+                       "gantryd, and writing resumes automatically",
                        path, cause);
         break;
     case SQLITE_CORRUPT:
-        wire_error_set(error, WIRE_ERROR_STORAGE,
-                       "%s is damaged (%s): what can be read is served, nothing is written; "
-                       "restore it from a copy, or save what is left with 'sqlite3 %s "
-                       ".recover', then restart gantryd",
-                       path, detail, path);
+        wire_error_set(
+            error, WIRE_ERROR_STORAGE,
+            "%s is damaged (%s): readable data is still served, nothing is written; restore it "
+            "from a copy, or salvage it with 'sqlite3 %s .recover', then restart gantryd",
+            path, detail, path);
         break;
     case SQLITE_NOTADB:
         wire_error_set(error, WIRE_ERROR_STORAGE,
@@ -52,15 +52,15 @@ static void set_error_for(GError **error, const char *path, int code, int system
     case SQLITE_BUSY:
     case SQLITE_LOCKED:
         wire_error_set(error, WIRE_ERROR_STORAGE,
-                       "%s is locked by another program; close that program, writing then "
-                       "goes on by itself",
+                       "%s is locked by another program; close that program, and writing "
+                       "resumes automatically",
                        path);
         break;
     case SQLITE_IOERR:
     case SQLITE_PROTOCOL:
         wire_error_set(error, WIRE_ERROR_STORAGE,
-                       "%s can't be read or written: %s; look at the disk's health, writing "
-                       "goes on by itself when it answers again",
+                       "%s can't be read or written: %s; check the disk's health; writing "
+                       "resumes automatically when the disk responds",
                        path, cause);
         break;
     default:
@@ -136,7 +136,8 @@ static gboolean copy_before_migration(sqlite3 *handle, const char *path, gint64 
         return TRUE;
     if (written)
         set_error_for(error, copy, SQLITE_IOERR, errno, "can't be written");
-    g_prefix_error(error, "the database is not upgraded before it is copied to %s: ", copy);
+    g_prefix_error(
+        error, "the database was not upgraded, because it could not be copied to %s: ", copy);
     (void)unlink(partial);
     return FALSE;
 }

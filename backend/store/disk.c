@@ -298,9 +298,7 @@ static gboolean read_entry(sqlite3_stmt *statement, gpointer data, GError **erro
         (kind != REPLICA_TRANSACTION && kind != REPLICA_CHANGE) ||
         sqlite3_column_bytes(statement, 6) != REPLICA_HASH_SIZE)
         return wire_fail(error, WIRE_ERROR_STORAGE,
-                         "the log of the store is not what gantryd wrote, at entry "
-                         "%" G_GUINT64_FORMAT,
-                         position);
+                         "the store's log is corrupt at entry %" G_GUINT64_FORMAT, position);
     g_autoptr(GBytes) content = column_bytes(statement, 7);
     ReplicaEntry *entry =
         replica_entry_new((ReplicaEntryKind)kind, (guint32)column_number(statement, 2),
@@ -333,7 +331,7 @@ static gboolean read_replica(sqlite3 *handle, StoreSnapshot *snapshot, GError **
     if (!statement || !database_next(statement, &row, error))
         return FALSE;
     if (!row)
-        return wire_fail(error, WIRE_ERROR_STORAGE, "the store's file says of no node's state");
+        return wire_fail(error, WIRE_ERROR_STORAGE, "the store's file has no node state");
     ReplicaDurable *durable = &snapshot->durable;
     durable->cluster = column_number(statement, 1);
     durable->birth = column_number(statement, 2);
@@ -346,9 +344,7 @@ static gboolean read_replica(sqlite3 *handle, StoreSnapshot *snapshot, GError **
     ReplicaCodec codec = replica_codec_reader(bytes);
     replica_code_base(&codec, &durable->base);
     if (!replica_codec_end(&codec))
-        return wire_fail(error, WIRE_ERROR_STORAGE,
-                         "the state of the store is not what gantryd "
-                         "wrote");
+        return wire_fail(error, WIRE_ERROR_STORAGE, "the store's state is corrupt");
     snapshot->node = (guint32)column_number(statement, 0);
     return read_log(handle, durable, error);
 }

@@ -141,7 +141,7 @@ static gboolean check_condition(const StoreDocuments *documents,
                        operation->path);
     else if (operation->kind == STORE_REQUIRE && now->revision != operation->revision)
         wire_error_set(error, WIRE_ERROR_CONFLICT,
-                       "%s was changed since it was read: look at it again", operation->path);
+                       "%s was changed since it was read: read it again", operation->path);
     else
         return TRUE;
     return FALSE;

@@ -120,19 +120,20 @@ gboolean store_knows(const Store *store, GError **error)
     }
     if (!store->grouped || !is_blank(store) || store->documents.size > 0)
         return TRUE;
-    return wire_fail(
-        error, WIRE_ERROR_UNAVAILABLE,
-        "this node has not got what the cluster knows yet: see gantry cluster status");
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                     "this node has not received the cluster's configuration yet: see gantry "
+                     "cluster status");
 }
 
 static void refuse_foreign(Store *store)
 {
-    wire_error_set(&store->foreign, WIRE_ERROR_STATE,
-                   "the store of this node, %s, belongs to another cluster (its number is "
-                   "%" G_GINT64_MODIFIER "x, and %" G_GINT64_MODIFIER
-                   "x here): gantry cluster resync on it takes this cluster's "
-                   "documents in its place",
-                   database_path(store->database), store->cluster, store->group.cluster);
+    wire_error_set(
+        &store->foreign, WIRE_ERROR_STATE,
+        "the store of this node, %s, belongs to another cluster (its ID is %" G_GINT64_MODIFIER
+        "x, this cluster's is %" G_GINT64_MODIFIER
+        "x): run gantry cluster resync on this node to replace it with this cluster's "
+        "documents",
+        database_path(store->database), store->cluster, store->group.cluster);
     store_machine_stop(store);
     store_answer_all(store, store->foreign);
     if (store->events.group)
@@ -193,15 +194,16 @@ gboolean store_resync(Store *store, GError **error)
 {
     if (!store->grouped || store->reading)
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "this node is in no cluster whose documents it could take");
+                         "this node is not in a cluster that it could resync from");
     if (store->replica && store->health == REPLICA_DIVERGED) {
         store_feed(store, &(ReplicaEvent){.kind = REPLICA_RESYNC_ASKED});
         store_drain(store);
         return TRUE;
     }
     if (store->replica)
-        return wire_fail(error, WIRE_ERROR_STATE,
-                         "the store of this node is the cluster's: nothing is to be taken");
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "the store of this node already matches the cluster's: nothing to resync");
     /* Set a foreign store's documents aside. A damaged store's are the cluster's anyway. */
     GArray *alone = store->foreign ? store_documents_list(&store->documents) : NULL;
     g_clear_error(&store->foreign);

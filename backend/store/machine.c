@@ -224,7 +224,7 @@ static GError *refusal(const Store *store, WireErrorCode code)
         break;
     case WIRE_ERROR_CONFLICT:
         wire_error_set(&error, code,
-                       "the cluster's members were changed at the same time: look again");
+                       "the cluster's members were changed concurrently: check them again");
         break;
     case WIRE_ERROR_STORAGE:
         if (database_reason(store->database))
@@ -244,8 +244,8 @@ static GError *doubt(void)
 {
     GError *error = NULL;
     wire_error_set(&error, WIRE_ERROR_TIMEOUT,
-                   "the majority of the cluster's nodes was lost on the way: the change may "
-                   "have been made, or be made when they are back. Look before trying again");
+                   "the cluster lost its majority during the change: the change may have been "
+                   "made, or be made when the nodes are back. Check before trying again");
     return error;
 }
 

@@ -172,7 +172,7 @@ void store_reject_taken(Store *store)
         store->pending_size -= pending->size;
         wire_error_set(&error, WIRE_ERROR_UNAVAILABLE,
                        "this node has just joined or left a cluster, and it is not known "
-                       "whether the change was made: look, and try again");
+                       "whether the change was made: check, and try again");
         reject(store, pending, error);
     }
 }

@@ -156,6 +156,5 @@ StoreTransaction *store_transaction_decode(GBytes *bytes, GError **error)
         return g_steal_pointer(&transaction);
     return wire_fail_null(
         error, WIRE_ERROR_PARSE,
-        "an entry of the store's log is no transaction that this gantryd knows: "
-        "update it");
+        "the store's log has a transaction that this gantryd cannot decode: update gantryd");
 }

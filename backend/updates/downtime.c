@@ -145,8 +145,8 @@ json_t *downtime_foretell(const DowntimeFacts *facts)
     else if (lost)
         json_array_append_new(
             notices,
-            json_sprintf("without %s the cluster loses its quorum: guests on the other "
-                         "nodes go on, but nothing can be changed until it is back",
+            json_sprintf("without %s the cluster loses its quorum: guests on the other nodes "
+                         "keep running, but nothing can be changed until it is back",
                          facts->node));
     return downtime_plan_json(&(DowntimePlan){facts->node, rows, tasks, lost, notices,
                                               obstacles, .given.quorum_lost = true});

@@ -162,6 +162,6 @@ char *health_ceph_problem(gboolean *unread)
         *unread = TRUE;
     return g_strdup_printf("this node has Ceph daemons, and Ceph's health can't be read (%s): "
                            "make 'ceph health' work there for root, which needs a keyring in "
-                           "/etc/ceph, or watch Ceph yourself and say --no-ceph",
+                           "/etc/ceph, or watch Ceph yourself and add --no-ceph",
                            error->message);
 }

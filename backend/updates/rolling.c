@@ -34,7 +34,7 @@ const char *rolling_step_text(const char *step)
     for (size_t i = 0; i < G_N_ELEMENTS(texts); i++)
         if (g_strcmp0(texts[i][0], step) == 0)
             return texts[i][1];
-    return "at a step of a later version";
+    return "at a step that this version does not know";
 }
 
 void rolling_describe(json_t *run)

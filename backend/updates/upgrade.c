@@ -103,12 +103,12 @@ static json_t *find_obstacles(const UpgradeOptions *options, const json_t *surve
     if (packages_new_release(survey) && !options->force)
         add_text(obstacles,
                  "the package sources lead to another release, Debian %d: correct them in "
-                 "/etc/apt, or read its release notes and say --force",
+                 "/etc/apt, or read its release notes and add --force",
                  packages_new_release(survey));
     if (vital && !options->remove)
         add_text(obstacles,
                  "the upgrade would remove %s, which the node needs: check the package "
-                 "sources, or say --allow-removal",
+                 "sources, or add --allow-removal",
                  vital);
     if (packages_has_kernel(survey) && !reboot_check_room("/boot", &full))
         add_text(obstacles, "%s", full->message);
@@ -120,7 +120,7 @@ static json_t *find_notices(const json_t *survey)
     static const struct {
         const char *package, *text;
     } effects[] = {
-        {"gantry-agent", "gantryd restarts; guests and tasks go on"},
+        {"gantry-agent", "gantryd restarts; guests and tasks keep running"},
         {"corosync", "corosync restarts, which may stop guests under high availability: drain "
                      "the node first, or use 'gantry ha freeze'"},
         {"qemu-system-*", "running VMs keep the old QEMU until they migrate or are stopped"}};
@@ -268,7 +268,7 @@ gboolean upgrade_finish(const char *node, const Job *job, char **outcome, GError
     g_auto(AptReport) report;
     apt_report_init(&report);
     while (!apt_check_unlocked(NULL)) {
-        job_progress(job, -1, "waiting for apt, which goes on");
+        job_progress(job, -1, "waiting for apt, which is still running");
         if (!wait_pause(job, LOOK_US, error))
             return FALSE;
     }
@@ -282,7 +282,7 @@ gboolean upgrade_finish(const char *node, const Job *job, char **outcome, GError
                                    failure->message, node);
     else
         *outcome = g_strdup_printf("no package is left half installed; 'gantry node updates "
-                                   "%s' shows what still waits",
+                                   "%s' shows the remaining updates",
                                    node);
     tell_kept(&report, job);
     return TRUE;

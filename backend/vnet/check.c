@@ -76,7 +76,7 @@ static gboolean check_subnet(const Vnet *vnet, VnetFamily family, GError **error
                                    "%s can't be a subnet: %s is reserved", subnet, special[i]);
     return !gateway || subnet_has_host(subnet, gateway) ||
            wire_fail_field(error, WIRE_ERROR_PARAMS, gateway_fields[family],
-                           "the gateway %s is no host address of the subnet %s", gateway,
+                           "the gateway %s is not a host address of the subnet %s", gateway,
                            subnet);
 }
 

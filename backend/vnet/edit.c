@@ -67,7 +67,7 @@ static json_t *add_zone(json_t *config, const char *name, GError **error)
     if (!matches("^\\w[\\w.-]{0,63}$", name))
         return wire_fail_field_null(
             error, WIRE_ERROR_PARAMS, "zone",
-            "'%s' can't be a zone's name: that has letters, digits, '.', '-' and '_'", name);
+            "'%s' is not a valid zone name: use letters, digits, '.', '-' and '_'", name);
     if (json_object_size(zones) >= VNET_MAX)
         return wire_fail_null(error, WIRE_ERROR_LIMIT, "a cluster has at most %d zones",
                               VNET_MAX);
@@ -155,13 +155,13 @@ static gboolean check_open(const char *zone, WireStrings open, GError **error)
     const char *text;
     if (open.count && g_str_equal(zone, VNET_DEFAULT_ZONE))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "open",
-                               "the zone default reaches all that the nodes do: leave --open "
-                               "out, and narrow it with the firewall");
+                               "the zone default can reach everything that the nodes can: "
+                               "leave --open out, and restrict it with the firewall");
     for (gsize i = 0; (text = wire_strings_at(open, i)); i++) {
         g_autofree char *subnet = subnet_of(text);
         if (!subnet)
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "open",
-                                   "'%s' is no address or subnet, such as 192.168.1.0/24",
+                                   "'%s' is not an address or subnet, such as 192.168.1.0/24",
                                    text);
     }
     return TRUE;
@@ -229,7 +229,7 @@ static gboolean complete_subnet(json_t *network, VnetFamily family, GError **err
     if (given &&
         (!subnet || !strchr(given, '/') || !strchr(given, ':') != (family == VNET_IPV4)))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, subnet_keys[family],
-                               "%s must be as %s, not '%s'", subnet_keys[family],
+                               "%s must be like %s, not '%s'", subnet_keys[family],
                                examples[family], given);
     if (router && !gateway)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, gateway_keys[family],
@@ -274,14 +274,14 @@ static gboolean check_new_name(const json_t *config, const char *name, GError **
                  name))
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "vnet",
-            "'%s' can't be a network's name: that is its bridge's too, of at "
-            "most 15 letters, digits and '-', and begins with a letter",
+            "'%s' is not a valid network name: it also names the bridge, so use at most 15 "
+            "letters, digits and '-', and begin with a letter",
             name);
     JSON_MEMBERS (other, json, vnet_networks(config))
         if (g_ascii_strcasecmp(other, name) == 0 || g_strcmp0(vnet_of(json).parent, name) == 0)
             return wire_fail_field(error, WIRE_ERROR_STATE, "vnet",
-                                   "virtual network %s already exists, or is built on that "
-                                   "name: 'gantry vnet set %s' changes it",
+                                   "virtual network %s already exists, or uses that name as "
+                                   "its parent: 'gantry vnet set %s' changes it",
                                    other, other);
     return json_object_size(vnet_networks(config)) < VNET_MAX ||
            wire_fail(error, WIRE_ERROR_LIMIT, "a cluster has at most %d virtual networks",
@@ -392,8 +392,8 @@ gboolean vnet_config_unforward(json_t *config, const VnetForward *forward, GErro
     for (size_t i = 0; is_meant && i < json_array_size(forwards); i++)
         if (json_array_get(forwards, i) == found)
             return json_array_remove(forwards, i) == 0;
-    return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "port",
-                           "%s port %d is not forwarded into %s: 'gantry vnet forwards' lists "
-                           "what is",
-                           forward->protocol, (int)forward->port, forward->vnet);
+    return wire_fail_field(
+        error, WIRE_ERROR_NOT_FOUND, "port",
+        "%s port %d is not forwarded into %s: 'gantry vnet forwards' lists the forwarded ports",
+        forward->protocol, (int)forward->port, forward->vnet);
 }

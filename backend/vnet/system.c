@@ -213,5 +213,5 @@ gboolean vnet_dnsmasq_run(const char *zone, const char *config, guint64 identity
         return FALSE;
     *process = find_process(pid_file, option);
     return *process || wire_fail(error, WIRE_ERROR_FAILED,
-                                 "dnsmasq has ended at once: see the system's log");
+                                 "dnsmasq exited immediately: see the system's log");
 }

@@ -296,7 +296,7 @@ void wire_channel_send(WireChannel *channel, const char *line, size_t length)
 check:
     if (wire_channel_backlog(channel) > WIRE_BACKLOG_MAX) {
         GError *error = NULL;
-        wire_error_set(&error, WIRE_ERROR_LIMIT, "the peer does not read: %u MiB are waiting",
+        wire_error_set(&error, WIRE_ERROR_LIMIT, "the peer is not reading: %u MiB are queued",
                        WIRE_BACKLOG_MAX >> 20);
         close_later(channel, error);
     }

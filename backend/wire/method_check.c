@@ -55,8 +55,8 @@ static char *describe_bytes(gint64 min, gint64 max)
     g_autofree char *least = g_format_size_full((guint64)min, G_FORMAT_SIZE_IEC_UNITS);
     g_autofree char *most = g_format_size_full((guint64)max, G_FORMAT_SIZE_IEC_UNITS);
     if (max == G_MAXINT64)
-        return g_strdup("a size, as 512M or 20G");
-    return g_strdup_printf("a size from %s to %s, as 512M or 20G", least, most);
+        return g_strdup("a size, such as 512M or 20G");
+    return g_strdup_printf("a size from %s to %s, such as 512M or 20G", least, most);
 }
 
 WireNames wire_parameter_names(const WireParameter *parameter)
@@ -184,9 +184,10 @@ static gboolean check_lines(const char *subject, const WireParameter *parameter,
     JSON_EACH (word, value)
         good = good && (parameter->verbatim || is_line(json_string_value(word)));
     if (!good)
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, parameter->name,
-                             "%s: parameter '%s' must be a line, without control characters",
-                             subject, parameter->name);
+        wire_error_set_field(
+            error, WIRE_ERROR_PARAMS, parameter->name,
+            "%s: parameter '%s' must be a single line, without control characters", subject,
+            parameter->name);
     return good;
 }
 
@@ -443,8 +444,8 @@ static json_t *value_from_text(const WireParameter *parameter, const char *text)
 /* What is wrong with a text that is no size, where its form tells. */
 static const char *size_advice(const char *text)
 {
-    return *text == '+'        ? "; it is a total here, so leave out the +"
-           : strchr(text, ':') ? "; give the storage by itself, with --storage"
+    return *text == '+'        ? "; this is the total size, so omit the +"
+           : strchr(text, ':') ? "; specify the storage separately, with --storage"
            : strchr(text, ',') ? "; write it without the comma, or with a decimal point"
                                : "";
 }
@@ -459,7 +460,7 @@ json_t *wire_parameter_from_text(const WireParameter *parameter, const char *tex
     if (value && value_fits(parameter, value))
         return g_steal_pointer(&value);
     g_autofree char *expected = parameter->names == WIRE_NAMES_MAC
-                                    ? g_strdup("a MAC address, as 52:54:00:12:34:56")
+                                    ? g_strdup("a MAC address, such as 52:54:00:12:34:56")
                                     : wire_parameter_describe(parameter);
     return wire_fail_field_null(error, WIRE_ERROR_PARAMS, parameter->name, "%s must be %s%s",
                                 parameter->name, expected,

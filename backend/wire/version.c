@@ -17,6 +17,7 @@ void wire_version_explain(GError *error, const char *node, const char *version)
         !wire_version_is_older(version))
         return;
     g_autofree char *message = error->message;
-    error->message = g_strdup_printf("%s (%s runs Gantry %s; upgrade it for what is new in %s)",
-                                     message, node, version, GANTRY_VERSION);
+    error->message =
+        g_strdup_printf("%s (%s runs Gantry %s; upgrade it to use the features of %s)", message,
+                        node, version, GANTRY_VERSION);
 }

@@ -75,7 +75,7 @@ def standstill(site, kind, setting=''):
         for number in range(ROUNDS):
             time.sleep(number / ROUNDS)  # Ceph's monitors commit once a second: spread the rounds over that
             write, task = longest_write(lambda: site.must('guest.snapshot', guest='web', name=f's{disks}-{number}'))
-            pause = re.search(r'stood still for (\d+) ms', site.lab.run('gantry', 'task', 'log', task['id']))
+            pause = re.search(r'was paused for (\d+) ms', site.lab.run('gantry', 'task', 'log', task['id']))
             pauses.append(int(pause[1]) / 1000)
             times.append(max(write, pauses[-1]))
         report(kind=kind, disks=disks, standstill=statistics.median(times), pause=statistics.median(pauses),

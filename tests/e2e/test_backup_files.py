@@ -80,8 +80,9 @@ def commands(lab, backup, root):
     same("names are harmless", [r"\x1b]52;c;eA==\x07\xff", r"a\x2db\x5cx1b"], list(odd))
     same("and lead to their files", [b"odd\x1b[2J\n", b"spelled"],
          [get(lab, backup, f"/odd/{name}").stdout for name in odd])
-    for path, status, words in (("/nosuch", 5, b"/nosuch is not in the backup"), ("/two/loop", 5, b"in a loop"),
-                                ("/one/first/more", 5, b"is no directory")):
+    for path, status, words in (("/nosuch", 5, b"/nosuch is not in the backup"),
+                                ("/two/loop", 5, b"symbolic link loop"),
+                                ("/one/first/more", 5, b"is not a directory")):
         ended = get(lab, backup, path)
         check(f"{path} is refused", (ended.returncode, ended.stdout) == (status, b"") and words in ended.stderr, ended)
     holds("what was left out is told", "what is mounted at /cache is not in the backup",

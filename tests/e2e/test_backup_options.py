@@ -84,7 +84,7 @@ def leaving_out(lab, rpc):
     same("the backup records both", ["vdb", "vdc"], row(rpc, saved["backup"])["excluded_disks"])
     holds("the restore says so", "disk vdc was left out", restored(rpc, saved["backup"], "small"))
     same("and has the rest", ["vda"], disks(rpc, "small"))
-    holds("a backup without any disk is a warning", "all its disks are left out",
+    holds("a backup without any disk is a warning", "all its disks are excluded",
           rpc.task("backup.run", guest="blank", exclude_disks=["sda"])["result"].get("warnings"))
     return saved["backup"]
 

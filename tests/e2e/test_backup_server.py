@@ -184,7 +184,7 @@ def faults(site, backup):
     site.change(2)
     for fault, words in (("cut _chunk", "connection was cut"), ("cut /finish", "connection was cut"),
                          ("garbage _close", "HTTP/2"), ("garbage /json/backup", "not HTTP"),
-                         ("flip /fixed_index", "makes no sense")):
+                         ("flip /fixed_index", "reply is invalid")):
         site.fault(fault)
         refused(f"a backup fails at: {fault}", "", words, rpc, "backup.run", guest="web")
     site.fault("cut /finish /reader")
@@ -256,7 +256,7 @@ def encryption(site):
     site.copy("and copied", "local", "pbs", guests=["160"])
     holds("a key file asks for its passphrase", "the dog",
           lab.try_run("gantry", "backup", "key-import", "theirs", THEIR_KEY).stderr)
-    refused("a wrong one is refused", "params", "passphrase is not", rpc, "backup.key_import", name="theirs",
+    refused("a wrong one is refused", "params", "wrong passphrase", rpc, "backup.key_import", name="theirs",
             key=lab.run("cat", THEIR_KEY), passphrase="something else")
     site.gantry("backup", "key-import", "theirs", THEIR_KEY, "--passphrase", "-", input=PASSPHRASE)
     site.restores("with the key, the copy is restored", theirs, "pbs")

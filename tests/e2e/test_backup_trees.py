@@ -87,7 +87,7 @@ def random_changes(lab, rpc, guest):
         check(f"{guest}, round {number}: the restore is the tree", was == now and len(was) > 3,
               "\n".join([f"SEED={SEED}", *sorted(set(was) ^ set(now))]))
         same("and the backup warns of each mount, and of nothing else",
-             sorted(f"the backup lacks what is in /data/{step[6:]}: another file system is mounted there"
+             sorted(f"the backup omits the contents of /data/{step[6:]}: another file system is mounted there"
                     for step in steps if step.startswith("mount ")), sorted(saved.get("warnings", [])))
     check("unchanged files were not read", reused >= ROUNDS - 2, reused)
     lab.run(*TREES, "change", data, 0, 0)

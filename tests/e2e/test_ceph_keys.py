@@ -71,7 +71,7 @@ def add(lab, key):
 
 
 def wrong_keys(lab, admin):
-    for what, key, reason in (("no key at all", "hunter2-typo", "is no key of Ceph"),
+    for what, key, reason in (("no key at all", "hunter2-typo", "is not a valid Ceph key"),
                               ("another user's key", admin, "refuses the key")):
         said = add(lab, key).stderr
         check(f"{what} is refused, and not quoted", reason in said and key not in said, said)

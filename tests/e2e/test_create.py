@@ -102,13 +102,13 @@ def container(lab, rpc):
 
 def refusals(lab, rpc):
     lab.sh(f"cd {IMAGES}/import && qemu-img create -q -f qcow2 -b /etc/shadow -F raw trap.qcow2")
-    refused("an image that stands on a file of the node is refused", "params", "stands on another file", rpc,
+    refused("an image that stands on a file of the node is refused", "params", "depends on another file", rpc,
             "guest.create", type="vm", name="trap", image="trap")
     refused("an image that is not there too", "not_found", "no volume 'nothing'", rpc, "guest.create", type="vm",
             name="none", image="nothing")
     refused("what a container lacks is said", "params", "only for type=vm", rpc, "guest.create", type="ct", name="x",
             template="busybox", bios="ovmf")
-    refused("so is a key that is none", "params", "SSH key 2 is no public key", rpc, "guest.create", type="vm", name="x",
+    refused("so is a key that is none", "params", "SSH key 2 is not a public key", rpc, "guest.create", type="vm", name="x",
             sshkeys=[KEY, "id_ed25519.pub"])
     refused("so is a bridge that is not there, with the remedy", "not-found", "no bridge vmbr9: choose vmbr0", rpc,
             "guest.create", type="vm", name="lost", disk=MIB, bridge="vmbr9", start=True)

@@ -42,7 +42,7 @@ def test(lab):
     web = guest(lab, rpc, "web", "vmbr0", 1,
                 "IN SSH(ACCEPT)\nOUT REJECT -p tcp -dport 25\nIN DROP -p tcp -log info", held)
     same("the bridge tracks connections", "nf_conntrack_bridge", rpc.call("firewall.status")["tracking"])
-    holds("what this kernel lacks is told", "OUT REJECT drops", rpc.call("firewall.status")["problems"])
+    holds("what this kernel lacks is told", "OUT REJECT acts as DROP", rpc.call("firewall.status")["problems"])
     both = [one for there, back in (("192.0.2.1", "192.0.2.2"), ("fd00::1", "fd00::2"))
             for one in (Try(other, there, 22, "open", web), Try(other, there, 80, "dropped", web),
                         Try(web, back, 80, "open", other), Try(web, back, 25, "dropped", other))]

@@ -84,7 +84,7 @@ def running(lab, rpc):
     check("reset: its agent went away", eventually(lambda: not rpc.guest("v1")["agent"]))
     check("and came again", agent_answers(lab, "v1"))
     done("send keys", rpc, "guest.sendkey", guest="v1", keys=["KEY_LEFTCTRL", "KEY_C"])
-    refused("a key that is none", "params", "is no key", rpc, "guest.sendkey", guest="v1", keys=["KEY_NONSENSE"])
+    refused("a key that is none", "params", "unknown key", rpc, "guest.sendkey", guest="v1", keys=["KEY_NONSENSE"])
     done("NMI", rpc, "guest.nmi", guest="v1")
     done("the guest is reset after that", rpc, "guest.reset", guest="v1")
 
@@ -214,9 +214,9 @@ def outside(lab, rpc):
     within("a transient guest comes",
            lambda: lab.run("virsh", "-q", "create", "/dev/stdin", input=transient), lambda: rpc.guest("passing"))
     same("and is no persistent one", False, rpc.guest("passing")["persistent"])
-    refused("it can't be set to start by itself", "state", "no saved definition", rpc, "guest.autostart",
+    refused("it can't be set to start by itself", "state", "no persistent definition", rpc, "guest.autostart",
             guest="passing", enable=True)
-    refused("nor saved", "state", "no saved definition", rpc, "guest.save", guest="passing")
+    refused("nor saved", "state", "no persistent definition", rpc, "guest.save", guest="passing")
     done("it is stopped", rpc, "guest.stop", guest="passing")
     becomes("and is gone", None, lambda: rpc.guest("passing"))
     lab.sh(f"rm {IMAGES}/passing.qcow2")

@@ -157,7 +157,7 @@ def cancel_save(lab, rpc):
     check("its memory is filled", fill.returncode == 0, fill.stderr)
     task, holder = held_save(lab, rpc)
     rpc.call("task.cancel", task=task)
-    check("libvirt is told", eventually(lambda: "give up saving" in str(rpc.call("task.log", task=task))))
+    check("libvirt is told", eventually(lambda: "asked libvirt to abort the save" in str(rpc.call("task.log", task=task))))
     holder.communicate(b"\n")
     same("the save is cancelled", "cancelled", rpc.call("task.wait", task=task)["state"])
     runs_on(lab, rpc)
@@ -165,11 +165,11 @@ def cancel_save(lab, rpc):
     task, holder = held_save(lab, rpc)
     lab.sh('read -r pid _ <"/var/lib/gantry/tasks/$1/lock"; kill -9 "$pid"', task)
     check("after kill -9 of the save's process libvirt is told, too",
-          eventually(lambda: "told to give up" in str(rpc.call("task.log", task=task))))
+          eventually(lambda: "aborting the save" in str(rpc.call("task.log", task=task))))
     holder.communicate(b"\n")
     ended = rpc.call("task.wait", task=task)
     check("it has failed, and says what became of the guest",
-          ended["state"] == "failed" and "runs on" in ended["error"], ended)
+          ended["state"] == "failed" and "is still running" in ended["error"], ended)
     runs_on(lab, rpc)
 
     done("it can be saved again", rpc, "guest.save", guest="v1")

@@ -27,7 +27,7 @@ def headers(lab, rpc):
     check("what a raw disk names is no part of it", "/srv/trap" not in str(removal["files"]), removal)
     done("nor is a pipe opened where the definition says that it is a header", rpc, "guest.delete", guest="layered",
          confirm="layered")
-    refused("an image that stands on another file is not copied", "failed", "stands on another file", rpc, "guest.create",
+    refused("an image that stands on another file is not copied", "failed", "depends on another file", rpc, "guest.create",
             type="vm", name="copy", image=f"{IMAGES}/evil.img", bridge="none")
 
 

@@ -40,10 +40,10 @@ head -c 64M /dev/zero | zstd -q >frame; for i in $(seq 24); do cat frame; done >
 """
 NO_DISKS = {
     "page.qcow2": "a web page", "text.img": "a text file", "empty.img": "is empty", "cd.iso": "a CD",
-    "app.ova": "an OVA archive", "root.tgz": "an archive", "twice.img.gz": "packed twice",
+    "app.ova": "an OVA archive", "root.tgz": "an archive", "twice.img.gz": "compressed twice",
     "tail.img.gz": "trailing garbage",
-    "bomb.raw.zst": "more than 1 GiB and 1000 times its size", "flat.vmdk": "one file of a VMDK",
-    **dict.fromkeys(("child.vmdk", "child.qcow2.zst", "split.qcow2", "hollow.vmdk"), "stands on another file"),
+    "bomb.raw.zst": "more than 1 GiB and 1000 times its size", "flat.vmdk": "one part of a multi-file VMDK",
+    **dict.fromkeys(("child.vmdk", "child.qcow2.zst", "split.qcow2", "hollow.vmdk"), "depends on another file"),
     **{f"cut-disk.{ending}": "cut short" for ending in ("raw", "qcow2", "vmdk", "vdi", "vhd", "vhdx", "qcow2.xz")},
 }
 NO_ROOTS = {"page.qcow2": "a web page", "cd.iso": "a CD", "disk.qcow2": "a disk", "app.ova": "not a root file system",

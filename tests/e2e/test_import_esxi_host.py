@@ -51,7 +51,7 @@ def flat(lab, rpc, host, wire):
     rows = other_host.listed(lab, "outsider@esx1")
     same("the host's VMs are listed", [("7", "web", False), ("12", ODD, True)],
          [(row["id"], row["name"], row["state"] == "running") for row in rows.values()][:2])
-    holds("a suspended one with the remedy", "resume it there first", rows["15"])
+    holds("a suspended one with the remedy", "resume it on the source host first", rows["15"])
     plan = run(lab, "outsider@esx1 12 --plan --shutdown").stdout
     holds("the plan of a running VM without a snapshot tells how to shorten its downtime",
           "vim-cmd vmsvc/snapshot.create 12", " ".join(plan.split()))
@@ -82,7 +82,7 @@ def snapshots(lab, rpc, host, wire):
     check("a VM with a snapshot runs and writes during the first copy", sums, sums)
     wire.cut()
     succeeds("the import outlasts a cut connection", finish(running))
-    holds("only the deltas are copied after the shutdown", "copying what has changed of virtio1", last_log(lab, rpc))
+    holds("only the deltas are copied after the shutdown", "copying the changes to virtio1", last_log(lab, rpc))
     same("its data disk, on another datastore, is what QEMU reads there",
          content(lab, f"{TWO}/web/web_1-000001.vmdk", node="node2"), content(lab, disk_of(rpc, "web", 1)))
     # The lab's system has drivers for VirtIO only.

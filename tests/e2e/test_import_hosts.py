@@ -168,7 +168,8 @@ def firewall(lab, rpc, host, wire):
 
     host.put("/etc/pve/firewall/cluster.fw", CLUSTER_RULES)
     ended = run(lab, "root@pve1 110 --yes")
-    holds("a firewall that its cluster had switched off", "its firewall is off here", " ".join(ended.stdout.split()))
+    holds("a firewall that its cluster had switched off", "its firewall is off, because",
+          " ".join(ended.stdout.split()))
     same("stays off", RULES.replace("enable: 1", "enable: 0").split(), rules().split())
     check("names that are here already are not brought again", "firewall gets" not in ended.stdout, ended)
     becomes("the host's list marks what is here", "vm/110",
@@ -184,7 +185,8 @@ def changes(lab, rpc, host, wire):
     disk = add_vm(host, 120, "name: still\n", size=8)
     task(1, "qmstart")
     ended = finish(interrupted(lab, wire, "root@pve1 120 --yes", lambda: task(2, "qmrollback")))
-    check("a rollback during the copy ends the import", ended.returncode and "rolled back there" in ended.stderr, ended)
+    check("a rollback during the copy ends the import",
+          ended.returncode and "rolled back on the source host" in ended.stderr, ended)
 
     def manage():
         task(3, "qmreboot")
@@ -285,12 +287,13 @@ def esxi(lab, rpc, host, _):
          [(rows[id].get("size"), bool(rows[id].get("present"))) for id in "78"])
 
     ended = finish(interrupted(lab, wire, "outsider@esx1 7 --yes", touch("snap-000001-delta.vmdk")))
-    check("a VM that has run during its copy is not taken", ended.returncode and "has run or" in ended.stderr, ended)
+    check("a VM that has run during its copy is not taken", ended.returncode and "it ran or" in ended.stderr, ended)
     host.sh("setpriv --reuid=outsider sleep 1000 </dev/null >/dev/null 2>&1 & echo $! >/run/guests/7.pid")
     lock(host, 7, f"{ONE}/snap/snap-000001-delta.vmdk")
     host.sh(f"chmod 0 {ONE}/snap/snap-flat.vmdk")
     tells("a running VM whose base is locked too is refused with the remedy",
-          plans(lab, "outsider@esx1 7 --shutdown")["7"]["obstacles"], "shut it down there first.*snap-flat")
+          plans(lab, "outsider@esx1 7 --shutdown")["7"]["obstacles"],
+          "shut it down on the source host first.*snap-flat")
     host.sh(f"chmod 600 {ONE}/snap/snap-flat.vmdk")
     for what, change in (("merged into its base", touch("snap-flat.vmdk")),
                          ("taken anew", lambda: host.put(f"{ONE}/snap/snap.vmsd", 'snapshot.lastUID = "2"\n'))):

@@ -44,7 +44,7 @@ def odd_container(site, lab):
     check("and no more than those", "subgid" not in found and "liblxc" not in found, found)
     lab.sh("mkdir -p /srv/local/own; : >/srv/local/own/part.conf;"
            "sed -i '1i lxc.include = /srv/local/own/part.conf' /var/lib/lxc/strange/config")
-    holds("a file that it includes and that is not there is one", "liblxc there", texts())
+    holds("a file that it includes and that is not there is one", "liblxc on the target node", texts())
     for node in NODES:
         lab.sh("rm -f /etc/subuid /etc/subgid; grep -q 'exit 1' /usr/bin/newuidmap && rm /usr/bin/new[ug]idmap; true",
                node=node)

@@ -160,7 +160,7 @@ def firmware(site):
     done("a vm with variables of its firmware is renamed", site.rpc["node1"], "guest.rename", guest="efi", name="uefi")
     same("they have its new name", "entries", site.lab.sh(f"cat {variables}/*"))
     check("and only that", site.there(f"{variables}/uefi_VARS.fd") and not site.there(f"{variables}/efi_VARS.fd"))
-    refused("a name of blanks", "params", "can be seen", site.rpc["node1"], "guest.rename", guest="uefi", name="  ")
+    refused("a name of blanks", "params", "begin or end with a space", site.rpc["node1"], "guest.rename", guest="uefi", name="  ")
     site.lab.sh(f"echo old >{variables}/uefi_VARS.fd", node="node2")
     done("it moves while it is off", site.rpc["node1"], "guest.migrate", guest="uefi", node="node2")
     same("they went along, and what was there is put aside", "entries",

@@ -99,7 +99,8 @@ def network(lab):
          (lab.run("cat", FILE), addresses(), lab.run("ls", FILE + ".d")))
     done = restore()
     succeeds("an edit by hand is undone", done)
-    for words in (f"-\taddress 192.0.2.9/24\n+\taddress {own[0]}", f"{FILE}.d/mine is removed", "The bridge br9 goes"):
+    for words in (f"-\taddress 192.0.2.9/24\n+\taddress {own[0]}", f"{FILE}.d/mine is removed",
+                  "The bridge br9 is removed"):
         holds("the difference is shown first", words, done.stdout)
     same("files and addresses are those of the boot", (booted, own, ""),
          (lab.run("cat", FILE), addresses(), lab.run("ls", FILE + ".d")))
@@ -107,7 +108,8 @@ def network(lab):
     lab.sh("ip link set eth1 down && ip link set eth1 name enp5s0")
     refuses("a card that has got another name is named", "does not have the link eth1 any more", restore())
     lab.sh("ip link set enp5s0 name eth1 && ip link set eth1 up && ip addr flush dev eth1")
-    holds("a network that only the kernel has lost is started again", "eth1 is not as its file says", restore().stdout)
+    holds("a network that only the kernel has lost is started again", "eth1 does not match its configuration",
+          restore().stdout)
     same("and has its address", own, addresses())
     lab.run("gantry", "network", "set", "eth1", "mtu=1400", "--yes")
     confirmed = lab.run("cat", FILE)

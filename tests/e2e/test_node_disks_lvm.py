@@ -73,7 +73,7 @@ def proxmox(lab, rpc):
     lab.sh("""lvcreate -T last/last -V 8M -n one && dd if=/dev/zero of=/dev/last/one bs=1M count=4 conv=fsync &&
         lvchange -an last/one && dmsetup message last-last-tpool 0 'create_snap 99 1' &&
         lvremove --yes last/one && lvchange -ay last/last""")
-    refused("it stays for a device that LVM does not list", "state", "in no volume of LVM's", rpc,
+    refused("it stays for a device that LVM does not list", "state", "outside any logical volume", rpc,
             "disk.remove_storage", name="last", kind="lvmthin")
     lab.sh("dmsetup message $(dmsetup ls --target thin-pool | grep -o '^last[^[:space:]]*') 0 'delete 99'")
     done("and removed without a wipe", rpc, "disk.remove_storage", name="last", kind="lvmthin")

@@ -190,7 +190,8 @@ def joined_paths(lab):
         pct start 210; pct exec 210 -- cat /data/one/file /data/two/file; pct stop 210
         pct set 210 -delete mp0 >/dev/null; pct config 210 | grep ^mp""")
     same("they are mounted, and keep their keys and words", ["one", "two", "mp1: /srv/two,mp=data//two/"], said)
-    holds("none leads upwards", "whole path", lab.try_run("pct", "set", "210", "-mp2", "/srv/one,mp=/a/../b").stderr)
+    holds("none leads upwards", "canonical absolute path",
+          lab.try_run("pct", "set", "210", "-mp2", "/srv/one,mp=/a/../b").stderr)
 
 
 def late_address(lab):

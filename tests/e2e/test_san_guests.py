@@ -178,9 +178,9 @@ def array(site):
 
     def shown():
         return next((one for one in rpc.call("storage.list")["storages"] if one["id"] == "sas"), {})
-    holds("a disk array is not taken for local", "a disk of a SAN", rpc.refusal("storage.add", **add))
+    holds("a disk array is not taken for local", "a SAN disk", rpc.refusal("storage.add", **add))
     rpc.call("storage.add", **add, unchecked=True)
-    becomes("nor if it is added unchecked", True, lambda: "a disk of a SAN" in str(shown()))
+    becomes("nor if it is added unchecked", True, lambda: "a SAN disk" in str(shown()))
     rpc.call("storage.add", **add, shared=True, unchecked=True)
     becomes("as a shared one it works", "available", lambda: shown().get("state"))
     same("and the node has turned its autoactivation off", ["gantry"],

@@ -45,7 +45,7 @@ def delete(rpc, name):
 
 
 def create(lab, rpc):
-    refused("a spec that libvirt refuses fails", "failed", "libvirt does not take", rpc, "guest.create", type="vm",
+    refused("a spec that libvirt refuses fails", "failed", "libvirt rejects", rpc, "guest.create", type="vm",
             name="web", spec={**VM, "disks": VM["disks"] + [{"size": MIB, "bus": "virtio", "ssd": True}]})
     becomes("and leaves none of its disks", set(), lambda: files(lab))
     refused("a file of the node is no disk", "params", "names no storage", rpc, "guest.create", type="vm", name="web",

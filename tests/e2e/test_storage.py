@@ -92,7 +92,7 @@ def matrix(lab, rpc):
             task = rpc.task("volume.create", storage=kind, name="cell", size=2 * MIB, format=form)
             check(f"{name}: make", (task["state"] == "done") == ("make" in can), task)
             if task["state"] != "done":
-                holds(f"{name}: the refusal says what would work", "it can with", task["error"])
+                holds(f"{name}: the refusal says what would work", "supported with", task["error"])
                 continue
             volume = task["result"]["volume"]
             for act, method, params in (
@@ -328,7 +328,7 @@ def images(lab, rpc):
     check("a download that was cut is finished", got.returncode == 0, got.stderr)
     same("and is what was published", lab.sh("sha256sum </srv/web/tiny.img"),
          lab.sh("sha256sum </srv/local/plain/import/tiny.img"))
-    refused("one that is not what it should be is refused", "failed", "not what its publisher made", rpc, "image.get",
+    refused("one that is not what it should be is refused", "failed", "checksum mismatch for", rpc, "image.get",
             image="other", url="http://127.0.0.1:8081/tiny.img", checksum="0" * 64, storage="dir")
     lab.sh("cp /srv/web/tiny.img /srv/mine.img && head -c 9000000 /srv/mine.img >/srv/local/plain/import/.mine.img.node1.part")
     put = lab.try_run("gantry", "-H", "node1", "image", "put", "/srv/mine.img", "dir")

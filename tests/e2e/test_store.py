@@ -255,7 +255,7 @@ def minority(lab, nodes):
 
 def resynced(lab, nodes):
     """A node whose file was damaged takes the others' documents."""
-    refused("nothing is to be taken where nothing differs", "state", "nothing is to be taken", nodes[2].rpc,
+    refused("nothing is to be taken where nothing differs", "state", "nothing to resync", nodes[2].rpc,
             "cluster.resync", confirm="node3")
 
     def damage():

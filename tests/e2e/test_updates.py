@@ -117,7 +117,7 @@ def release(lab, gantry, repository):
     repository.install(repository.add("base-files", "12.4"))
     repository.add("base-files", "13.8")
     for words in (["node1"], ["--all"]):
-        says("another release is refused", 1, ["they lead to another release, Debian 13", "say --force"],
+        says("another release is refused", 1, ["they lead to another release, Debian 13", "add --force"],
              gantry("node", "upgrade", *words, "--yes"))
     same("and not installed", "installed 12.4", repository.state("base-files"))
 

@@ -291,7 +291,8 @@ def move_with_snapshots(site, guest, row, what):
     if row.kind == "zfs":
         refused(f"{what}: and so would one out of ZFS", "state", "only to ZFS", rpc, "guest.disk_move", **move)
         return
-    refused(f"{what}: and so would one to a raw file", "state", "a raw file has none", rpc, "guest.disk_move",
+    refused(f"{what}: and so would one to a raw file", "state", "a raw file cannot have snapshots", rpc,
+            "guest.disk_move",
             **{**move, "format": "raw"})
     done(f"{what}: the disk moves with its snapshot", rpc, "guest.disk_move", **move)
     done(f"{what}: and back", rpc, "guest.disk_move", **{**move, "storage": row.kind, "format": row.format})

@@ -482,7 +482,7 @@ gboolean console_run(const ConsoleOptions *options, GError **error)
         (void)g_log_set_default_handler(before, NULL);
         say_warnings(warnings);
         if (unsaved)
-            g_printerr("gantry: the layout was not kept: %s\n", unsaved);
+            g_printerr("gantry: cannot save the layout: %s\n", unsaved);
     } else {
         console_clear(&console);
     }

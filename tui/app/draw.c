@@ -8,7 +8,7 @@ static void draw_too_small(Console *console)
     draw_printf(console->screen, 1, 0, columns, ROLE_TEXT, "needs %dx%d", SCREEN_COLUMNS_MIN,
                 SCREEN_ROWS_MIN);
     if (console->overlays->len)
-        draw_text(console->screen, 2, 0, columns, ROLE_TEXT, "a dialog is open: Esc leaves it");
+        draw_text(console->screen, 2, 0, columns, ROLE_TEXT, "a dialog is open: Esc closes it");
 }
 
 void console_draw(Console *console)

@@ -180,10 +180,11 @@ static void quit(Console *console)
         return;
     }
     g_autofree char *text =
-        open ? g_strdup_printf("%u console%s or shell%s will be closed; what runs in a shell "
-                               "gets a hang-up.",
-                               open, open == 1 ? "" : "s", open == 1 ? "" : "s")
-             : g_strdup("Some actions are not answered yet. They may still be done.");
+        open
+            ? g_strdup_printf(
+                  "%u console%s or shell%s will be closed; programs in a shell receive SIGHUP.",
+                  open, open == 1 ? "" : "s", open == 1 ? "" : "s")
+            : g_strdup("Some actions await a reply. They may still be carried out.");
     FormSetup form = {.title = "Leave",
                       .text = text,
                       .consent = "leave now",
@@ -298,7 +299,7 @@ static void run_command(Console *console, const Action *action)
         return;
     case DO_RETRY:
         cluster_retry(console_cluster(console));
-        console_say(console, ROLE_TEXT, "trying every lost node again");
+        console_say(console, ROLE_TEXT, "reconnecting to all lost nodes");
         return;
     case DO_MOUSE:
         console->mouse = !console->mouse;

@@ -72,7 +72,7 @@ static GPtrArray *column_items(const char *typed, gpointer user)
     for (int i = 0; fields[i].name; i++)
         if (!table_has_column(table, i))
             (void)picker_add(items, i, fields[i].title, fields[i].name);
-    (void)picker_add(items, USUAL_COLUMNS, "the usual columns", "again");
+    (void)picker_add(items, USUAL_COLUMNS, "default columns", "again");
     return items;
 }
 

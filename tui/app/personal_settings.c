@@ -75,11 +75,11 @@ void console_edit_settings(Console *console)
         said ? action_keys_new(said->bindings, said->binding_count, &error) : NULL;
     if (keys) {
         take(console, setup);
-        console_say(console, ROLE_TEXT, "Your settings are in force");
+        console_say(console, ROLE_TEXT, "Your settings are applied");
         console_warn_all(console, said->warnings);
         return;
     }
     console_setup_free(setup);
-    console_say(console, ROLE_ERROR, "Nothing changes here until this is mended: %s",
+    console_say(console, ROLE_ERROR, "Settings not applied; correct this error first: %s",
                 error->message);
 }

@@ -94,7 +94,7 @@ static void apply_columns(Console *console, const ConsoleConfig *config)
 
 static void refuse(Console *console, const GError *error)
 {
-    console_say(console, ROLE_WARNING, "what %s says for consoles is left out: %s",
+    console_say(console, ROLE_WARNING, "ignoring the console defaults of %s: %s",
                 cluster_name(console_cluster(console)), error->message);
 }
 

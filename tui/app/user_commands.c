@@ -183,7 +183,7 @@ static void own_describe(gpointer data, GString *out)
     const OwnView *view = data;
     g_string_append_printf(out, " %s   ", view->order->name);
     if (view->pid > 0)
-        g_string_append_printf(out, "%u of %u runs (Esc ends it)", view->next,
+        g_string_append_printf(out, "running %u of %u (Esc stops)", view->next,
                                view->order->argvs->len);
     else
         g_string_append(out, "has ended");

@@ -46,7 +46,7 @@ Ask *cluster_ask(Cluster *cluster, guint node, const char *method, json_t *param
     }
     json_decref(params);
     const ModelNode *target = model_node(cluster->model, node);
-    wire_error_set(&ask->error, WIRE_ERROR_UNREACHABLE, "%s is not reached",
+    wire_error_set(&ask->error, WIRE_ERROR_UNREACHABLE, "%s is unreachable",
                    target ? target->name : "the node");
     g_idle_add(on_unsent, ask);
     return ask;
@@ -148,7 +148,7 @@ static void on_connected(Member *member)
     WireRole role = WIRE_ROLE_NONE;
     if (peer && !members_met(member, peer)) {
         g_autofree char *why =
-            g_strdup_printf("%s answers there, not %s", peer->node, member->name);
+            g_strdup_printf("connected to %s instead of %s", peer->node, member->name);
         connection_drop(member->connection, why);
         return;
     }

@@ -270,13 +270,14 @@ static void on_knock(const json_t *result, const GError *error, gpointer user)
     Member *member = user;
     member->knock = NULL;
     if (error && is_up(member))
-        connection_drop(member->connection, "its cluster lost it, and it does not answer");
+        connection_drop(member->connection,
+                        "it dropped out of its cluster and does not answer");
 }
 
 static void tell_lost(Member *member, const char *losers, gint64 since)
 {
     g_autofree char *trouble =
-        g_strdup_printf("the cluster lost it: it is not seen by %s", losers);
+        g_strdup_printf("dropped out of the cluster: not seen by %s", losers);
     model_node_lost(member->cluster->model, member->index, trouble, since);
     /* Cut off from the others it may be, and still answer. */
     ask_drop(&member->knock);

@@ -266,7 +266,7 @@ static gboolean refuse_words(const Parser *parser, const WireParameter *missing,
     const WireParameter *node = wire_parameters_find(parser->command->parameters, "node");
     const gboolean by_option = node && !arguments_is_positional(node) &&
                                g_strcmp0(parser->command->optional, "node") != 0;
-    return wire_fail(error, WIRE_ERROR_PARAMS, "'%s' is one word too many: gantry %s%s%s%s",
+    return wire_fail(error, WIRE_ERROR_PARAMS, "unexpected argument '%s': gantry %s%s%s%s",
                      spare, name, *usage ? " " : "", usage, by_option ? " [--node NODE]" : "");
 }
 

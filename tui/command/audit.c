@@ -27,7 +27,7 @@ static json_t *ask_nodes(const Act *act, GError **error)
         return NULL;
     }
     for (guint i = 0; i < failures->len; i++)
-        act_remark("gantry: %s; of that node, only what the cluster keeps is listed",
+        act_remark("gantry: %s; for that node, only entries in the cluster store are listed",
                    ((const GError *)failures->pdata[i])->message);
     return g_steal_pointer(&logs);
 }

@@ -314,7 +314,7 @@ static void find_peers(Client *client, const ClientNode *teller, const char *onl
         g_ptr_array_add(client->nodes, node);
         if (json_is_false(json_object_get(peer, "member"))) {
             wire_error_set(&node->error, WIRE_ERROR_UNREACHABLE,
-                           "%s: the cluster lost it: it is not seen by %s", name, said->node);
+                           "%s: dropped out of the cluster: not seen by %s", name, said->node);
             continue;
         }
         Peer *wanted = g_new0(Peer, 1);
@@ -359,8 +359,9 @@ static gboolean is_done(const Peer *peer)
             g_clear_error(&node->error);
             return TRUE;
         }
-        wire_error_set(&failure, WIRE_ERROR_UNREACHABLE, "%s: another node, %s, answers there",
-                       peer->name, connection_name(node->connection));
+        wire_error_set(&failure, WIRE_ERROR_UNREACHABLE,
+                       "%s: connected to another node, %s, instead", peer->name,
+                       connection_name(node->connection));
         connection_drop(node->connection, failure->message);
     } else {
         failure = g_error_copy(connection_error(node->connection));
@@ -422,7 +423,7 @@ static gboolean refuse_node(Client *client, const char *name, GError **error)
     g_ptr_array_add(names, g_strdup(asked->node));
     if (!asked->peers)
         wire_error_set(error, WIRE_ERROR_NOT_FOUND,
-                       "%s is in no cluster with %s: connect to that node with -H %s",
+                       "%s is not in a cluster with %s: connect to that node with -H %s",
                        asked->node, name, name);
     else
         wire_error_set(error, WIRE_ERROR_NOT_FOUND, "the cluster of %s has no node %s",

@@ -84,7 +84,7 @@ static gboolean confirm_if_new(const WireParameter *row, const char *text, GErro
     g_autofree char *again = isatty(STDIN_FILENO) ? ask_secret("Once more") : g_strdup(text);
     return g_strcmp0(text, again) == 0 ||
            wire_fail_field(error, WIRE_ERROR_PARAMS, row->name,
-                           "the %s was not the same both times: try again", row->name);
+                           "the two %s entries do not match: try again", row->name);
 }
 
 static gboolean ask_for_secrets(const WireParameter *rows, json_t *params, GError **error)

@@ -125,7 +125,7 @@ Connection *act_find_connection(const Act *act, GError **error)
         return search(act, parameter, look_up, error);
     if (client_count(act->client) > 1)
         return wire_fail_null(error, WIRE_ERROR_PARAMS,
-                              "this command is for one node: give -H once");
+                              "this command works on one node: use -H only once");
     const ClientNode *node = client_node(act->client, 0);
     if (!node->error)
         return node->connection;

@@ -40,28 +40,19 @@ char *help_overview(void)
 char *help_options(void)
 {
     return g_strdup(
-        "usage: gantry [OPTIONS] NOUN VERB [ARGUMENTS]\n"
-        "       gantry [OPTIONS] [TARGET...]\n"
-        "\n"
-        "TARGET is node, user@host:port, ssh://user@host:port, unix:/path or local; for\n"
-        "the console also a cluster of clusters.yaml. Write one that looks like a command\n"
-        "after --.\n"
-        "\n"
-        "  -H, --host TARGET        the node, may be repeated; default: this machine\n"
-        "  -o, --output FORMAT      table, json or yaml; --json is short for -o json\n"
-        "  -F, --ssh-config FILE    read instead of ~/.ssh/config\n"
-        "      --version            print the version\n"
-        "The console:\n"
-        "      --view NAME          begin with guests, tasks, setup ...\n"
-        "      --idle MINUTES       end after so long without a key\n"
-        "      --readonly           change nothing\n"
-        "      --ascii              draw with ASCII only\n"
-        "      --mouse              take the mouse\n"
-        "      --plain              print the dashboard once, as text\n"
-        "      --own-screen         show the page of a machine's own screen\n"
-        "\n"
-        "Exit status: 0 done, 1 failed, 2 usage, 3 not allowed, 4 not reachable,\n"
-        "5 not found.\n");
+        "usage: gantry [OPTIONS] NOUN VERB [ARGUMENTS]\n       gantry [OPTIONS] "
+        "[TARGET...]\n\nTARGET is node, user@host:port, ssh://user@host:port, unix:/path or "
+        "local; for\nthe console also a cluster of clusters.yaml. Put a target that looks like "
+        "a\ncommand after --.\n\n  -H, --host TARGET        the node, may be repeated; "
+        "default: this machine\n  -o, --output FORMAT      table, json or yaml; --json is "
+        "short for -o json\n  -F, --ssh-config FILE    read instead of ~/.ssh/config\n      "
+        "--version            print the version\nThe console:\n      --view NAME          the "
+        "first view: guests, tasks, setup ...\n      --idle MINUTES       exit after this long "
+        "without input\n      --readonly           change nothing\n      --ascii              "
+        "draw with ASCII only\n      --mouse              enable the mouse\n      --plain      "
+        "        print the dashboard once, as text\n      --own-screen         show the status "
+        "page for a node's local console\n\nExit status: 0 done, 1 failed, 2 usage, 3 not "
+        "allowed, 4 not reachable,\n5 not found.\n");
 }
 
 /* The term, and its explanation from that column on. */
@@ -144,10 +135,9 @@ static void append_noun(GString *text, const Command *first)
     if (alone)
         append_verb(text, "METHOD", alone, shown);
     if (g_str_equal(noun, "image"))
-        g_string_append(
-            text, "\nAn image is what a guest is made from: a VM's disk (--image), an ISO "
-                  "(--iso) or\n"
-                  "a container's template (--template). rm takes a name of image stored.\n");
+        g_string_append(text, "\nAn image is what a guest is made from: a VM's disk (--image), "
+                              "an ISO (--iso) or\na container's template (--template). rm "
+                              "takes a name that 'image stored' lists.\n");
 }
 
 char *help_noun(const char *noun)
@@ -256,7 +246,7 @@ char *help_parameter(const Command *command, const WireParameter *p)
     const char *stated = strstr(p->help, "; default: ");
     GString *text = g_string_new_len(p->help, stated ? stated - p->help : -1);
     if (p->type == WIRE_TYPE_GUEST && p->required && command->several)
-        g_string_append(text, "; or tag:TAG or pool:POOL for all that have it");
+        g_string_append(text, "; or tag:TAG or pool:POOL for all matching guests");
     if (p->choices)
         append_words(text, p->type == WIRE_TYPE_STRINGS ? "; any of " : "; one of ", p->choices,
                      ", ");

@@ -63,9 +63,9 @@ WIRE_STRUCT(ExecArguments, exec_arguments, EXEC)
 WIRE_STRUCT(ExportArguments, export_arguments, EXPORT)
 
 #define IMPORT(X) \
-    X(BOOLEAN, plan, .help = "only show the plan: what each disk, card and setting becomes") \
+    X(BOOLEAN, plan, .help = "only show the plan: how each disk, NIC and setting is converted") \
     X(BOOLEAN, skip, .help = "import the other guests when some have obstacles") \
-    X(BOOLEAN, on_node, .help = "the path is the node's, though this machine has it too")
+    X(BOOLEAN, on_node, .help = "the path is on the node, even if it also exists on this machine")
 WIRE_STRUCT(ImportArguments, import_arguments, IMPORT)
 
 #define INSTALL(X) \
@@ -76,12 +76,12 @@ WIRE_STRUCT(ImportArguments, import_arguments, IMPORT)
               "~/.local/share/gantry/packages, or else each machine's package sources") \
     X(STRING, cluster, false, 1, 32, .help = "the name of a new cluster; default: gantry") \
     X(STRING, link0, false, 1, 64, \
-      .help = "the first machine's address in a new cluster; default: in a network that all share") \
+      .help = "the first machine's address in a new cluster; default: one in a network that all machines share") \
     X(STRING, link1, false, 1, 64, .help = "its address on a second link") \
     X(STRING, bridge, false, 1, 15, \
-      .help = "the NIC to make a bridge of, or none; default: that of the default route") \
+      .help = "the NIC to bridge, or none; default: the NIC of the default route") \
     X(STRING, admin, false, 1, 32, \
-      .help = "the user who gets the role admin, made if missing; default: the one who logs in") \
+      .help = "the user who gets the admin role, created if missing; default: the SSH login user") \
     X(STRING, sudo_password, false, 1, 1024, .secret = true, .label = "Password for sudo", \
       .help = "sudo's password on all machines; - reads it from standard input") \
     X(BOOLEAN, plan, .help = "only check the machines and show the plan")

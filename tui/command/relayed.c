@@ -64,8 +64,7 @@ Relayed *relayed_host(const Act *act, Connection *connection, const char *target
     if (!host)
         return NULL;
     if (!host->host)
-        return wire_fail_null(error, WIRE_ERROR_PARAMS, "\"%s\" is no machine to reach by SSH",
-                              target);
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "\"%s\" is not an SSH target", target);
     const RelaySource source = {NULL, host, act->options->ssh_config, !ask_is_possible()};
     return open_source(act, connection, &source, error);
 }
@@ -118,9 +117,9 @@ gboolean relayed_follow_task(Relayed *relayed, const char *task, json_t **ended,
     } while (wire_error_code(failure) == WIRE_ERROR_UNREACHABLE && connect_again(relayed));
     g_autofree char *aftermath = relay_server_aftermath(relayed->relay);
     if (!*ended)
-        act_remark(
-            "the node reads through this command: run it again within %d minutes to resume",
-            PATIENCE / 60);
+        act_remark("the node reads the source through this command: run it again within %d "
+                   "minutes to resume",
+                   PATIENCE / 60);
     if (aftermath)
         act_remark("%s", aftermath);
     return wire_pass(error, &failure);

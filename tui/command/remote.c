@@ -74,8 +74,7 @@ Remote *remote_open(Client *client, const char *target, const CommandOptions *op
     if (!parsed)
         return NULL;
     if (!parsed->host)
-        return wire_fail_null(error, WIRE_ERROR_PARAMS, "\"%s\" is no machine to reach by SSH",
-                              target);
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "\"%s\" is not an SSH target", target);
     g_autoptr(Remote) self = g_new0(Remote, 1);
     self->client = client;
     self->name = g_strdup(target);
@@ -132,10 +131,11 @@ static char *judge(Remote *self, GError **error)
     if (self->failure)
         g_propagate_prefixed_error(error, g_error_copy(self->failure), "%s: ", self->name);
     else if (self->output->len > REMOTE_OUTPUT_MAX)
-        wire_error_set(error, WIRE_ERROR_LIMIT, "%s: it says too much", self->name);
+        wire_error_set(error, WIRE_ERROR_LIMIT, "%s: the command's output is too large",
+                       self->name);
     else if (self->status != 0)
         wire_error_set(error, WIRE_ERROR_FAILED, "%s: %s", self->name,
-                       *g_strstrip(reason) ? reason : "the command has failed there");
+                       *g_strstrip(reason) ? reason : "the remote command failed");
     else
         return g_strdup(self->output->str);
     return NULL;

@@ -141,7 +141,7 @@ gboolean act_list_once(const Act *act, GError **error)
     if (filters &&
         (guest_list_params(act->params).given.fields || guest_list_params(act->params).rows))
         return wire_fail(error, WIRE_ERROR_PARAMS,
-                         "--fields and --rows are for guest ls without a tag or a pool");
+                         "--fields and --rows cannot be combined with a tag or a pool");
     if (!filters)
         ask_for_columns(act); /* only now is it known what all nodes speak */
     g_autoptr(json_t) rows = ask_all(act);
@@ -288,7 +288,7 @@ static json_t *read_parameters(const char *text, GError **error)
         return params;
     wire_error_set_field(error, WIRE_ERROR_PARAMS, "params",
                          "the parameters must be a JSON object: %s",
-                         params ? "this is another value" : where.text);
+                         params ? "got another JSON type" : where.text);
     json_decref(params);
     return NULL;
 }

@@ -94,7 +94,7 @@ gboolean steps_confirm(const Act *act, const char *done, GError **error)
         (g_ascii_strcasecmp(answer, "y") == 0 || g_ascii_strcasecmp(answer, "yes") == 0))
         return TRUE;
     return wire_fail(error, WIRE_ERROR_CANCELLED, "nothing was %s%s", done,
-                     answer ? "" : ": say --yes to go on without being asked");
+                     answer ? "" : ": use --yes to skip the confirmation");
 }
 
 /* By its name, or, where that leads nowhere any more, at the address. */
@@ -126,7 +126,7 @@ Connection *steps_member(const Act *act, const char *name, const char *address, 
     if (strcmp(connection_name(node->connection), name) == 0)
         return node->connection;
     return wire_fail_null(error, WIRE_ERROR_CONFLICT,
-                          "%s leads to the node %s: what does ~/.ssh/config say of it?", name,
+                          "%s connects to the node %s: check its entry in ~/.ssh/config", name,
                           connection_name(node->connection));
 }
 

@@ -118,7 +118,7 @@ static gboolean ask_interrupted(const Act *act, Connection *connection, const ch
     if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO) || !client_resume(act->client))
         return FALSE;
     g_autofree char *answer =
-        ask_line("The task goes on: Enter leaves it, c cancels it, w waits on: ");
+        ask_line("The task is still running. Enter detaches, c cancels, w keeps waiting: ");
     (void)client_resume(act->client);
     if (!answer || (*answer != 'c' && *answer != 'C'))
         return answer && (*answer == 'w' || *answer == 'W');
@@ -137,7 +137,7 @@ void act_tell_kept(const json_t *result)
                    wire_get_string(entry, "why", "it is needed"));
     if (!isatty(STDERR_FILENO)) /* on a terminal the outcome says it */
         remark_each(json_object_get(result, "pending"), "",
-                    " holds from the guest's next start on");
+                    " takes effect at the guest's next start");
     remark_each(json_object_get(result, "remarks"), "", "");
     const char *unrecorded = wire_get_string(result, "unrecorded", NULL);
     if (unrecorded)
@@ -189,7 +189,7 @@ static gboolean tell_removal(const Act *act, GError **error)
     JSON_EACH (entry, json_object_get(plan, "files")) {
         gint64 bytes = wire_get_integer(entry, "bytes", -1);
         g_autofree char *size =
-            bytes < 0 ? g_strdup("with all in it")
+            bytes < 0 ? g_strdup("with its contents")
                       : g_format_size_full((guint64)bytes, G_FORMAT_SIZE_IEC_UNITS);
         act_remark("goes: %s (%s)", wire_get_string(entry, "path", "?"),
                    wire_get_string(entry, "why", size));
@@ -363,5 +363,5 @@ gboolean act_events(const Act *act, GError **error)
     client_listen(act->client, NULL, NULL);
     if (*act->status == 0 || watching > 0)
         return TRUE;
-    return wire_fail(error, WIRE_ERROR_UNREACHABLE, "no node is left to hear from");
+    return wire_fail(error, WIRE_ERROR_UNREACHABLE, "lost the connection to all nodes");
 }

@@ -40,7 +40,7 @@ static char *read_sum(int file, const char *path, gint64 size, GError **error)
     for (gint64 at = 0; at < size;) {
         ssize_t got = pread(file, piece, PIECE, (off_t)at);
         if (got <= 0) {
-            (void)fail(error, path, got < 0 ? g_strerror(errno) : "it became shorter");
+            (void)fail(error, path, got < 0 ? g_strerror(errno) : "it shrank while being read");
             return NULL;
         }
         g_checksum_update(sum, piece, got);
@@ -119,7 +119,7 @@ gboolean act_image_put(const Act *act, GError **error)
     if (!good)
         (void)fail(error, path, g_strerror(errno));
     else if (!S_ISREG(status.st_mode) || status.st_size == 0)
-        good = fail(error, path, "it is no file with something in it");
+        good = fail(error, path, "it is empty or not a regular file");
     else
         good = send_image(act, file, path, status.st_size, error);
     if (file >= 0)

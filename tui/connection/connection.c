@@ -205,7 +205,7 @@ static void on_tunnel_ready(gpointer user)
         return;
     }
     GError *error = NULL;
-    wire_error_set(&error, WIRE_ERROR_FAILED, "%s: no more descriptors",
+    wire_error_set(&error, WIRE_ERROR_FAILED, "%s: out of file descriptors",
                    connection_name(connection));
     fail(connection, error);
 }
@@ -222,12 +222,11 @@ static GError *bridge_error(Connection *connection, int exit_status, const char 
     const char *greeting = connection->rpc ? rpc_client_greeting(connection->rpc) : NULL;
     g_autofree char *said = greeting ? g_utf8_make_valid(greeting, -1) : NULL;
     if (said && exit_status == 0)
-        wire_error_set(
-            &error, WIRE_ERROR_UNREACHABLE,
-            "%s: another program than the agent's answers there; it says \"%s\": has "
-            "your key a forced command (command= in authorized_keys), or does the "
-            "shell's profile end the session?",
-            name, said);
+        wire_error_set(&error, WIRE_ERROR_UNREACHABLE,
+                       "%s: a program other than the agent answered \"%s\": check whether your "
+                       "key has a forced command (command= in authorized_keys), or the shell's "
+                       "profile ends the session",
+                       name, said);
     else if (exit_status == 127)
         wire_error_set(&error, WIRE_ERROR_UNREACHABLE,
                        "%s: gantryd is not installed there (or not in the PATH): install it "
@@ -240,8 +239,8 @@ static GError *bridge_error(Connection *connection, int exit_status, const char 
         wire_error_set(&error, WIRE_ERROR_UNREACHABLE, "%s: %s", name, words);
     else if (exit_status >= 0)
         wire_error_set(&error, WIRE_ERROR_UNREACHABLE,
-                       "%s: the connection to the agent ended (status %d): is gantryd running, "
-                       "and has your key no forced command there?",
+                       "%s: the connection to the agent ended (status %d): check that gantryd "
+                       "is running and that your key has no forced command",
                        name, exit_status);
     else
         wire_error_set(&error, WIRE_ERROR_UNREACHABLE, "%s: the connection to the agent ended",

@@ -42,8 +42,8 @@ int local_connect(const char *path, const char *name, GError **error)
                        name, path);
     else if (reason == ECONNREFUSED)
         wire_error_set(error, WIRE_ERROR_UNREACHABLE,
-                       "%s: nobody listens at %s: gantryd has stopped; start it with systemctl "
-                       "start gantryd",
+                       "%s: connection refused at %s: gantryd has stopped; start it with "
+                       "systemctl start gantryd",
                        name, path);
     else if (reason == EACCES)
         wire_error_set(error, WIRE_ERROR_NOT_ALLOWED,
@@ -51,9 +51,10 @@ int local_connect(const char *path, const char *name, GError **error)
                        "in again",
                        name, path);
     else if (reason == EAGAIN)
-        wire_error_set(error, WIRE_ERROR_UNREACHABLE,
-                       "%s: gantryd does not accept connections at %s: it hangs or is flooded",
-                       name, path);
+        wire_error_set(
+            error, WIRE_ERROR_UNREACHABLE,
+            "%s: gantryd does not accept connections at %s: it is hung or overloaded", name,
+            path);
     else
         wire_error_set(error, WIRE_ERROR_UNREACHABLE, "%s: %s can't be reached: %s", name, path,
                        g_strerror(reason));

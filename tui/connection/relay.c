@@ -116,7 +116,8 @@ static void begin_work(Stream *stream, const guint8 *lines, size_t length)
     else if (g_strcmp0(words[0], "file") == 0)
         stream->work = relay_files_begin(relay->path, relay->writable, words + 1, &error);
     else
-        wire_error_set(&error, WIRE_ERROR_NOT_ALLOWED, "only a file is offered");
+        wire_error_set(&error, WIRE_ERROR_NOT_ALLOWED,
+                       "this relay serves only a file, not a host");
     if (!stream->work)
         send_end(stream, error);
 }
@@ -203,8 +204,8 @@ static void end_work(Stream *stream)
     RelayWork *work = stream->work;
     if (work->greets && !work->error)
         wire_error_set(&work->error, WIRE_ERROR_FAILED,
-                       "the host runs something else than it is told: has your key a forced "
-                       "command (command= in authorized_keys)?");
+                       "the host did not run the requested command: check whether your key has "
+                       "a forced command (command= in authorized_keys)");
     send_end(stream, work->error);
 }
 

@@ -69,7 +69,7 @@ static int open_file(const Task *task, const char *name, off_t *size, GError **e
         (void)fail_errno(name, error);
     } else if (fstat(file, &status) != 0 || !S_ISREG(status.st_mode)) {
         (void)close(file);
-        return wire_fail_negative(error, WIRE_ERROR_PARAMS, "%s is no regular file", name);
+        return wire_fail_negative(error, WIRE_ERROR_PARAMS, "%s is not a regular file", name);
     } else if (!vm_files_check_idle(file, name, error)) {
         (void)close(file);
         return -1;
@@ -85,7 +85,7 @@ static gboolean send_blocks(const Task *task, int file, GError **error)
     guint64 first, count;
     if (!g_ascii_string_to_unsigned(task->words[2], 10, 0, G_MAXINT32, &first, NULL) ||
         !g_ascii_string_to_unsigned(task->words[3], 10, 0, G_MAXINT32, &count, NULL))
-        return wire_fail(error, WIRE_ERROR_PARAMS, "the node asks for blocks that can't be");
+        return wire_fail(error, WIRE_ERROR_PARAMS, "the node requested an invalid block range");
     for (guint64 i = first; i < first + count; i++) {
         ssize_t got = io_read_up_to_at(file, block, RELAY_BLOCK, (off_t)(i * RELAY_BLOCK));
         if (got < 0)
@@ -134,7 +134,7 @@ static gboolean receive_bytes(const Task *task, GError **error)
     guint64 at, left;
     if (!g_ascii_string_to_unsigned(task->words[1], 10, 0, G_MAXINT64 / 2, &at, NULL) ||
         !g_ascii_string_to_unsigned(task->words[2], 10, 0, G_MAXINT32, &left, NULL))
-        return wire_fail(error, WIRE_ERROR_PARAMS, "the node sends bytes that can't be");
+        return wire_fail(error, WIRE_ERROR_PARAMS, "the node sent an invalid byte range");
     int file = open(task->path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
     gboolean good = file >= 0;
     for (size_t piece; good && left > 0; at += piece, left -= piece) {
@@ -216,7 +216,7 @@ RelayWork *relay_files_begin(const char *path, gboolean writable, char *const *w
     if (!is_offered(words, writable))
         wire_error_set(error, WIRE_ERROR_METHOD, "the node asks for an unknown operation");
     else if (!(work = relay_work_new(&output)))
-        wire_error_set(error, WIRE_ERROR_FAILED, "the client has no more descriptors");
+        wire_error_set(error, WIRE_ERROR_FAILED, "the client is out of file descriptors");
     if (!work) {
         g_strfreev(copy);
         return NULL;

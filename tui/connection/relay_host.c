@@ -94,7 +94,7 @@ static void on_channel_ended(guint channel, int status, const char *reason, gpoi
                        : status == EXIT_NOT_FOUND ? WIRE_ERROR_NOT_FOUND
                                                   : WIRE_ERROR_FAILED,
                        "%s: %s", host->target->name,
-                       *said ? said : "the command there has ended without a word");
+                       *said ? said : "the remote command failed without a message");
     relay_work_end(work, error);
     g_hash_table_remove(host->works, GUINT_TO_POINTER(channel));
     host->changed(host->user);
@@ -170,7 +170,7 @@ static gboolean note_shutdown(RelayHost *host, const char *guest, GError **error
 {
     if (!guest || !g_hash_table_contains(host->allowed, guest))
         return wire_fail(error, WIRE_ERROR_NOT_ALLOWED,
-                         "this guest is not shut down on %s without --shutdown",
+                         "shutting down this guest on %s requires --shutdown",
                          host->target->name);
     if (!g_ptr_array_find_with_equal_func(host->shut_down, guest, g_str_equal, NULL))
         g_ptr_array_add(host->shut_down, g_strdup(guest));
@@ -196,7 +196,8 @@ RelayWork *relay_host_begin(RelayHost *host, char *const *words, GError **error)
     dial(host);
     int descriptor = tunnel_open_command(host->tunnel, command, &channel);
     if (descriptor < 0)
-        return wire_fail_null(error, WIRE_ERROR_FAILED, "the client has no more descriptors");
+        return wire_fail_null(error, WIRE_ERROR_FAILED,
+                              "the client is out of file descriptors");
     /* The lines fit into the socket's buffer. */
     g_autofree char *joined = g_strjoinv("\n", (char **)(gintptr)(words + 1));
     g_autofree char *lines = g_strconcat(joined, "\n\n", NULL);
@@ -223,10 +224,10 @@ char *relay_host_aftermath(const RelayHost *host)
     if (!g_hash_table_size(host->allowed))
         return NULL;
     if (!host->shut_down->len || !host->start)
-        return g_strdup_printf("this command has shut no guest down on %s", host->target->name);
+        return g_strdup_printf("this command did not shut down any guest on %s",
+                               host->target->name);
     g_autofree char *guests = g_strjoinv(", ", (char **)host->shut_down->pdata);
-    return g_strdup_printf(
-        "told to shut down on %s: %s. Start what was not imported again there, "
-        "with %s",
-        host->target->name, guests, host->start);
+    return g_strdup_printf("told to shut down on %s: %s. Restart the guests that were not "
+                           "imported on that host, with %s",
+                           host->target->name, guests, host->start);
 }

@@ -137,7 +137,7 @@ static void take_greeting(RpcClient *client, const char *text, size_t length)
     if (client->greeted <= RPC_GREETING_MAX)
         return;
     wire_error_set(&error, WIRE_ERROR_PARSE,
-                   "no agent answers on %s, but something that says \"%s\" and much more",
+                   "no agent answers on %s: received unexpected output that begins with \"%s\"",
                    client->name, client->greeting);
     close_with(client, error);
 }

@@ -58,7 +58,7 @@ static gboolean parse_host(Target *target, const char *text, const char *rest, G
             return FALSE;
     }
     if (!is_plain(target->host))
-        return refuse(error, text, "the host's name is empty or has letters it can't have");
+        return refuse(error, text, "the host name is empty or has invalid characters");
     return TRUE;
 }
 
@@ -76,7 +76,7 @@ static gboolean parse_ssh(Target *target, const char *text, GError **error)
     if (at) {
         target->user = g_strndup(body, (gsize)(at - body));
         if (!is_plain(target->user))
-            return refuse(error, text, "the user's name is empty or has letters it can't have");
+            return refuse(error, text, "the user name is empty or has invalid characters");
     }
     return parse_host(target, text, at ? at + 1 : body, error);
 }

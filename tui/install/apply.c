@@ -130,7 +130,7 @@ static gboolean finish_packages(const Install *install, Machine *machine, GError
     return wire_fail(error, wire_error_code(failure), "%s%s", failure->message,
                      wire_error_code(failure) == WIRE_ERROR_FAILED
                          ? ""
-                         : "; if apt has begun, it goes on by itself");
+                         : "; if apt has started, it keeps running");
 }
 
 /* The next node's turn comes when this one is back in its cluster. */
@@ -300,5 +300,5 @@ gboolean install_apply(const Install *install, GError **error)
     for (PlanStep step = 0; step < STEP_COUNT && !failures->len; step++)
         apply_step(install, step, failures);
     return !failures->len || wire_fail(error, WIRE_ERROR_FAILED,
-                                       "%sThe same command goes on from here", failures->str);
+                                       "%sRun the same command again to resume", failures->str);
 }

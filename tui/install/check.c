@@ -46,8 +46,8 @@ static void resolve(const Install *install, Machine *machine)
     PlanMachine *plan = machine->plan;
     g_autoptr(GError) error = NULL;
     if (!facts_has(plan->facts, "probed"))
-        plan_obstacle(plan, "its shell ends without doing anything: has your key a forced "
-                            "command there, or does the shell's profile end the session?");
+        plan_obstacle(plan, "its shell exits without running anything: check whether your key "
+                            "has a forced command, or the shell's profile ends the session");
     if (!plan_takes_packages(plan))
         return;
     const Packages *packages = machine->packages =

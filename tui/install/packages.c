@@ -77,7 +77,7 @@ static gboolean add_file(Packages *packages, int which, const char *path, GStrin
         return wire_fail(error, WIRE_ERROR_PARAMS, "%s: a node needs both gantry and %s",
                          failure->message, names[1]);
     if (g_mapped_file_get_length(file) > PACKAGES_SIZE_MAX)
-        return wire_fail(error, WIRE_ERROR_LIMIT, "%s has more than %d MiB", path,
+        return wire_fail(error, WIRE_ERROR_LIMIT, "%s is larger than %d MiB", path,
                          PACKAGES_SIZE_MAX >> 20);
     /* Listing it reads all of it, so a download that was cut short shows here. */
     g_autofree char *listing =
@@ -89,12 +89,12 @@ static gboolean add_file(Packages *packages, int which, const char *path, GStrin
         return wire_pass(error, &failure);
     if (!control)
         return wire_fail(error, WIRE_ERROR_PARAMS,
-                         "%s is no whole Debian package: build or fetch it again", path);
+                         "%s is not a complete Debian package: build or fetch it again", path);
     g_autofree char *name = field_of(control, "Package");
     g_autofree char *version = field_of(control, "Version");
     if (!g_str_equal(name, names[which]) || (which && !g_str_equal(version, packages->version)))
         return wire_fail(error, WIRE_ERROR_PARAMS,
-                         "%s holds %s %s, which is not what its name says", path, name,
+                         "%s contains %s %s, which does not match its file name", path, name,
                          version);
     if (!which)
         packages->version = g_steal_pointer(&version);

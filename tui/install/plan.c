@@ -139,8 +139,8 @@ static void check_system(PlanMachine *machine)
         plan_warn(machine, "systemd does not run there: something else must start and restart "
                            "gantryd");
     if (lists(machine, "name", "localhost") || !*GET(machine, "name"))
-        plan_obstacle(machine, "it has no name of its own: give it one with hostnamectl "
-                               "set-hostname NAME");
+        plan_obstacle(machine,
+                      "it has no host name: set one with hostnamectl set-hostname NAME");
     if (HAS(machine, "unresolved"))
         plan_warn(machine,
                   "it can't resolve its own name %s, which slows sudo and libvirt: add "
@@ -193,20 +193,21 @@ static void check_apt(PlanMachine *machine)
             GET(machine, "locked"));
     if (HAS(machine, "broken"))
         plan_obstacle(machine,
-                      "its packages are in disorder (%s): run dpkg --configure -a and apt "
+                      "it has broken packages (%s): run dpkg --configure -a and apt "
                       "--fix-broken install there",
                       GET(machine, "broken"));
     if (*removed)
-        plan_obstacle(machine, "apt would remove %s for Gantry: if that is right, do it first",
+        plan_obstacle(machine,
+                      "apt would remove %s for Gantry: if that is intended, remove them first",
                       removed);
     if (HAS(machine, "mirror")) /* what apt does not find may well be there */
         return;
     if (HAS(machine, "unresolvable"))
-        plan_obstacle(
-            machine,
-            "apt can't install Gantry %s (%s): were the packages built for Debian %s, "
-            "and has the machine a source of Debian's packages?",
-            GET(machine, "version"), GET(machine, "unresolvable"), GET(machine, "release"));
+        plan_obstacle(machine,
+                      "apt cannot install Gantry %s (%s): check that the packages were built "
+                      "for Debian %s, and that the machine has a Debian package source",
+                      GET(machine, "version"), GET(machine, "unresolvable"),
+                      GET(machine, "release"));
     else if (*lacking)
         plan_obstacle(machine,
                       "no package source offers %s, which guests need: add a Debian mirror to "
@@ -240,7 +241,7 @@ static void plan_packages(PlanMachine *machine)
         plan_warn(machine, "%s is not from a package, and stays as it is",
                   GET(machine, "unpackaged"));
     if (HAS(machine, "keeps"))
-        plan_warn(machine, "it keeps Gantry %s, which is later than the packages",
+        plan_warn(machine, "it keeps Gantry %s, which is newer than the packages",
                   GET(machine, "keeps"));
     /* Or an upgrade that has broken one node would go on with the next. */
     if (HAS(machine, "current") && HAS(machine, "silent"))
@@ -287,7 +288,7 @@ static void plan_bridge(const Plan *plan, PlanMachine *machine)
     static const char way_out[] = "name another NIC with --bridge, or say --bridge none";
     const char *wanted = plan->wanted_bridge, *nic = GET(machine, "nic");
     if (HAS(machine, "trial"))
-        plan_obstacle(machine, "a change of its network is on trial: confirm it with gantry "
+        plan_obstacle(machine, "a network change awaits confirmation: confirm it with gantry "
                                "network confirm, or wait a minute until it is undone");
     if (g_strcmp0(wanted, "none") == 0 || HAS(machine, "bridged") ||
         (!wanted && has_bridge(machine)))
@@ -297,7 +298,7 @@ static void plan_bridge(const Plan *plan, PlanMachine *machine)
                       wanted ? "NIC " : "default route, and so no NIC", wanted ? wanted : "",
                       way_out);
     else if (HAS(machine, "not_ethernet"))
-        plan_obstacle(machine, "%s is no wired Ethernet, and can't be bridged: %s", nic,
+        plan_obstacle(machine, "%s is not wired Ethernet and cannot be bridged: %s", nic,
                       way_out);
     else if (!HAS(machine, "manager"))
         plan_obstacle(machine,
@@ -425,11 +426,10 @@ static void warn_of_dhcp(PlanMachine *machine, const char *address)
     g_autofree char *word = g_strdup_printf(" %s/", address);
     for (const char *const *line = facts_all(machine->facts, "address"); *line; line++)
         if (strstr(*line, word) && g_str_has_suffix(*line, " dynamic"))
-            plan_warn(
-                machine,
-                "its address %s is leased, and the cluster loses the node when it changes: "
-                "reserve it, or make it static",
-                address);
+            plan_warn(machine,
+                      "its address %s is from DHCP, and the node drops out of the cluster if "
+                      "it changes: reserve it, or make it static",
+                      address);
 }
 
 static void plan_new_cluster(Plan *plan, PlanMachine *first)
@@ -474,10 +474,10 @@ static void take_cluster(Plan *plan, PlanMachine *first)
             plan->links[count++] = g_strdup(*ring);
     for (int i = 0; i < PLAN_LINKS; i++)
         if (plan->wanted_links[i] && !lists(first, "ring", plan->wanted_links[i]))
-            plan_obstacle(first,
-                          "%s is no link of the cluster %s: leave out --link%d, or use gantry "
-                          "cluster link",
-                          plan->wanted_links[i], plan->cluster, i);
+            plan_obstacle(
+                first,
+                "%s is not a link of the cluster %s: omit --link%d, or use gantry cluster link",
+                plan->wanted_links[i], plan->cluster, i);
 }
 
 static void plan_join(const Plan *plan, PlanMachine *machine)
@@ -518,9 +518,9 @@ static void plan_join(const Plan *plan, PlanMachine *machine)
     }
     machine->steps[STEP_JOIN] = g_string_free(text, FALSE);
     if (HAS(machine, "storage"))
-        plan_warn(machine,
-                  "it keeps its guests, but takes the cluster's storages, roles and jobs "
-                  "in place of its own");
+        plan_warn(
+            machine,
+            "it keeps its guests, but the cluster's storages, roles and jobs replace its own");
 }
 
 static void check_can_be_joined(const Plan *plan, PlanMachine *first)
@@ -528,7 +528,7 @@ static void check_can_be_joined(const Plan *plan, PlanMachine *first)
     if (HAS(first, "cluster") && !HAS(first, "quorate"))
         plan_obstacle(first,
                       "its cluster %s is not quorate, so no node can join: see gantry cluster "
-                      "status; after a join that was cut, wait a minute",
+                      "status; after an interrupted join, wait a minute",
                       plan->cluster);
     if (HAS(first, "device"))
         plan_obstacle(first, "its cluster has a quorum device, so no node can join: remove it "

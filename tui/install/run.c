@@ -89,7 +89,7 @@ static gboolean check_arguments(const Install *install, GError **error)
     if (given->packages && !g_file_test(given->packages, G_FILE_TEST_IS_DIR))
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "packages",
-            "%s is no directory: --packages names the one with the .deb files",
+            "%s is not a directory: --packages takes the directory of the .deb files",
             given->packages);
     return check_form("cluster", given->cluster, "^[A-Za-z0-9][A-Za-z0-9._-]*$",
                       "letters, digits, dots, dashes and underscores, with a letter or digit "
@@ -111,7 +111,7 @@ static gboolean add_machines(const Install *install, GError **error)
             return FALSE;
         if (!target->host)
             return wire_fail(error, WIRE_ERROR_PARAMS,
-                             "%s is no SSH target: name this machine as USER@ADDRESS too",
+                             "%s is not an SSH target: name this machine as USER@ADDRESS too",
                              host);
         Machine *machine = g_new0(Machine, 1);
         machine->plan = plan_add(install->plan, host);

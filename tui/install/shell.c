@@ -127,7 +127,7 @@ static void run(Shell *shell, const char *command, GString *input, Ended *ended)
     shell->busy = shell->descriptor >= 0;
     if (!shell->busy) {
         stop_writing(shell);
-        wire_error_set(&shell->error, WIRE_ERROR_FAILED, "no more descriptors");
+        wire_error_set(&shell->error, WIRE_ERROR_FAILED, "out of file descriptors");
         return;
     }
     shell->reading = g_unix_fd_add(shell->descriptor, G_IO_IN, on_readable, shell);
@@ -152,7 +152,7 @@ static gboolean ask_password(Shell *shell)
 {
     g_autofree char *title = g_strdup_printf("%s: password for sudo", shell->name);
     g_autoptr(Prompt) prompt =
-        prompt_new(PROMPT_PASSWORD, title, shell->tries++ ? "That was not it; once more." : "");
+        prompt_new(PROMPT_PASSWORD, title, shell->tries++ ? "Incorrect, try again." : "");
     prompt_add(prompt, "Password", FALSE);
     char **answers = ask_on_terminal(prompt);
     if (!answers)
@@ -176,7 +176,7 @@ static void on_password_tried(Shell *shell)
     else if (shell->given_password || shell->tries == SUDO_TRIES || !ask_password(shell))
         wire_error_set(
             &shell->error, WIRE_ERROR_AUTH,
-            "sudo says that the password is wrong: give that of the user who logs in");
+            "sudo says that the password is wrong: use the password of the SSH login user");
 }
 
 static void on_way_found(Shell *shell)
@@ -190,11 +190,10 @@ static void on_way_found(Shell *shell)
                        "you are not root there, and it has no sudo: log in as root, or run "
                        "there, after su -: apt install sudo; adduser USER sudo");
     else if (shell->status != WAY_PASSWORD)
-        wire_error_set(
-            &shell->error, WIRE_ERROR_NOT_ALLOWED,
-            "it runs no shell commands for you (status %d%s%s): has your key a forced "
-            "command there?",
-            shell->status, *shell->complaint ? ", " : "", shell->complaint);
+        wire_error_set(&shell->error, WIRE_ERROR_NOT_ALLOWED,
+                       "cannot run shell commands (status %d%s%s): check whether your key has "
+                       "a forced command",
+                       shell->status, *shell->complaint ? ", " : "", shell->complaint);
     else if (known)
         try_password(shell, known);
     else if (!ask_password(shell))
@@ -283,7 +282,7 @@ void shell_free(Shell *shell)
 static void on_function_ended(Shell *shell)
 {
     if (shell->status < 0)
-        wire_error_set(&shell->error, WIRE_ERROR_UNREACHABLE, "the session was cut");
+        wire_error_set(&shell->error, WIRE_ERROR_UNREACHABLE, "the session was interrupted");
     else if (shell->status > 0 && *shell->complaint)
         wire_error_set(&shell->error, WIRE_ERROR_FAILED, "%s", shell->complaint);
     else if (shell->status > 0)

@@ -12,7 +12,7 @@ json_t *findings_of_failure(const char *node, const GError *error)
     } unchecked[] = {
         {WIRE_ERROR_METHOD, "upgrade Gantry there: its agent has no doctor yet"},
         {WIRE_ERROR_NOT_ALLOWED, "ask an administrator for a role there"},
-        {WIRE_ERROR_AUTH, "see that SSH lets you log in there"},
+        {WIRE_ERROR_AUTH, "check that you can log in there by SSH"},
     };
     const char *remedy = NULL;
     for (size_t i = 0; i < G_N_ELEMENTS(unchecked); i++)
@@ -26,7 +26,8 @@ json_t *findings_of_failure(const char *node, const GError *error)
         json_sprintf("%s %s (%s)", node, remedy ? "was not checked" : "does not answer",
                      error->message),
         "remedy",
-        remedy ? remedy : "see that the machine is on and reached, and that gantryd runs there",
+        remedy ? remedy
+               : "check that the machine is on and reachable, and that gantryd is running",
         "command", "run_on", "causes");
     return json_pack("{s:[o]}", "findings", finding);
 }

@@ -79,7 +79,7 @@ char *firewall_state_text(const json_t *listed)
                             ? "; a change to these rules awaits its confirmation"
                             : "";
     if (g_str_has_prefix(target, "group/"))
-        return g_strdup_printf("these rules hold wherever a rule says GROUP %s%s",
+        return g_strdup_printf("these rules apply wherever a rule says GROUP %s%s",
                                wire_get_string(listed, "name", ""), trial);
     if (g_str_equal(target, "cluster"))
         return g_strdup_printf("these rules are for nodes, whose firewall is %s by default%s",

@@ -407,15 +407,15 @@ void consoles_paste(Consoles *consoles, const char *text, size_t length)
 enum { FRAMED_ROWS = 8, TEXT_MAX = 512 };
 
 static const char *const menu[] = {
-    "Enter   go on in the program",
+    "Enter   back to the program",
     "Ctrl-]  leave it running",
     "f       full screen, and back",
     "n p     next, previous tab",
-    "1 - 9   that tab",
+    "1 - 9   go to tab",
     "s       scroll and search",
     "c       copy the screen",
     "k       close this tab",
-    "r       open again what has ended",
+    "r       reopen an ended tab",
     "]       send Ctrl-] to the program",
 };
 

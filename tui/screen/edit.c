@@ -76,11 +76,12 @@ char *edit_text(const char *text, const char *name, gsize max, GError **error)
     g_autofree char *directory = g_dir_make_tmp("gantry-edit-XXXXXX", &failure);
     char *edited = NULL;
     if (!directory)
-        return wire_fail_null(error, WIRE_ERROR_FAILED, "a file for the editor: %s",
-                              failure->message);
+        return wire_fail_null(error, WIRE_ERROR_FAILED,
+                              "cannot create a file for the editor: %s", failure->message);
     g_autofree char *path = g_build_filename(directory, name, NULL);
     if (!g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_NONE, 0600, &failure))
-        wire_error_set(error, WIRE_ERROR_FAILED, "a file for the editor: %s", failure->message);
+        wire_error_set(error, WIRE_ERROR_FAILED, "cannot write the file for the editor: %s",
+                       failure->message);
     else if (edit_file(path, error))
         edited = edit_read_file(path, max, error);
     (void)g_unlink(path);

@@ -77,7 +77,7 @@ static void add_part(Console *console, GArray *lines, Part part)
         if (*key && action->where & where && part_of(action) == part && !has_key(lines, key) &&
             !is_in_bar(action) && action->command != DO_HELP)
             add_line(lines, key, action->label,
-                     action->command == DO_FILTER ? "the next tab has its language"
+                     action->command == DO_FILTER ? "the next tab shows the syntax"
                                                   : action->help);
     }
 }
@@ -190,10 +190,10 @@ static void list_words(Pager *pager, const char *heading, const char *const *lin
 static gpointer help_open(Console *console, const Subject *subject)
 {
     static const char *const filter[] = {
-        "  web                     in any text, without regard to case",
-        "  state:running tag:web   the field has the text; all terms must hold",
+        "  web                     in any text field, ignoring case",
+        "  state:running tag:web   the field contains it; all terms must match",
         "  tag=web  name=db1       the whole word",
-        "  cpu>50 mem_used>=2G     numbers; K M G T are of 1024",
+        "  cpu>50 mem_used>=2G     numbers; K M G T are powers of 1024",
         "  up>2d                   times: s m h d",
         "  !node:node1  tag!=web   not",
         "  name:~^db[0-9]          a regular expression",

@@ -31,8 +31,7 @@ static void messages_draw(gpointer data, Screen *screen, Box box)
     int end = box.row + box.rows, row = box.row;
     list_settle(&view->list, view->console->messages->len, box.rows);
     if (!message_at(view, 0))
-        panel_say_empty(screen, box,
-                        "No messages yet. What the last line tells you is kept here.");
+        panel_say_empty(screen, box, "No messages yet. Status line messages are kept here.");
     for (guint i = view->list.top; row < end && message_at(view, i); i++) {
         const Message *message = message_at(view, i);
         char when[32];

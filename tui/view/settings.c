@@ -26,7 +26,7 @@ static char *value_of(const Console *console, const Setting *setting)
 {
     if (setting->view) {
         const char *columns = console_layout(console, setting->kind, "columns");
-        return g_strdup(columns ? columns : "as usual");
+        return g_strdup(columns ? columns : "default");
     }
     if (g_str_equal(setting->action, "skin"))
         return g_strdup(console->skin);

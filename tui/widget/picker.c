@@ -141,7 +141,7 @@ static void picker_draw(Overlay *overlay, Screen *screen)
                   picker->items->pdata[picker->top + i], picker->top + i == picker->at);
     if (picker->items->len == 0)
         draw_text(screen, inside.row + head, inside.column + 1, inside.columns - 2, ROLE_DIM,
-                  "nothing fits");
+                  "No matches");
     else
         picker_draw_note(screen,
                          (Box){inside.row + inside.rows - FOOT + 1, inside.column + 1, FOOT - 1,

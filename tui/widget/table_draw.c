@@ -209,7 +209,7 @@ static void draw_nothing(const Table *table, Screen *screen)
     ModelCounts counts;
     model_counts(table->model, &counts);
     if (table->all->len > 0)
-        g_snprintf(text, sizeof text, "no match; Esc clears the filter, which hides %u",
+        g_snprintf(text, sizeof text, "no match; Esc clears the filter (%u hidden)",
                    table->all->len);
     else
         g_snprintf(text, sizeof text, "nothing yet: %u of %u nodes answered",

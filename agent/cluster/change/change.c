@@ -120,7 +120,7 @@ static void on_members(guint group, const MembershipPeer *peers, guint count, gp
             there =
                 peers[p].node == voter->peer.node && peers[p].process == voter->peer.process;
         if (!there)
-            trouble(lead, "the agent of %s went away in the middle of the change",
+            trouble(lead, "the agent on %s disconnected during the change",
                     name_of(lead, voter));
     }
 }
@@ -259,7 +259,7 @@ static gboolean check_agents(const Lead *lead, GError **error)
 static gboolean gather(Lead *lead, GError **error)
 {
     g_autoptr(GError) late = NULL;
-    job_progress(lead->wait.job, 5, "asking all members");
+    job_progress(lead->wait.job, 5, "contacting all members");
     if (!cluster_wait(&lead->wait, is_quorate, UP_WITHIN,
                       "the cluster is not quorate here: see gantry cluster status", error))
         return FALSE;
@@ -296,9 +296,11 @@ static gboolean put_in_force(Lead *lead, GError **error)
     const char *missing = change->holds
                               ? change->missing
                               : "the cluster did not become quorate with the new corosync.conf";
-    job_log(job, "corosync reads version %" G_GUINT64_FORMAT " on all members", version);
+    job_log(job, "reloading corosync with version %" G_GUINT64_FORMAT " on all members",
+            version);
     membership_reload(lead->wait.membership, on_reloaded, lead);
-    if (!wait_for(lead, is_reloaded, STEP_WITHIN, "corosync did not read its file", error))
+    if (!wait_for(lead, is_reloaded, STEP_WITHIN, "corosync did not reload corosync.conf",
+                  error))
         return FALSE;
     job_progress(job, 60, change->holds ? change->waiting : "waiting for quorum");
     return wait_for(lead, is_settled,
@@ -312,15 +314,16 @@ static gboolean make(Lead *lead, GError **error)
     g_autofree char *text = corosync_text_dump(lead->change->target);
     g_autofree char *base = corosync_text_dump(lead->change->base);
     g_autofree char *hash = change_hash(base);
-    job_progress(job, 20, "all members check the new corosync.conf");
+    job_progress(job, 20, "validating the new corosync.conf on all members");
     if (!send(lead, (ChangeMessage){.kind = CHANGE_PROPOSE, .text = text, .hash = hash},
               error) ||
         !wait_for(lead, all_prepared, STEP_WITHIN, "not all members answered", error))
         return FALSE;
     if (lead->change->dry_run)
         return TRUE;
-    job_log(job, "all %u members have checked and written it", lead->voters->len);
-    job_progress(job, 40, "all members put it in force");
+    job_log(job, "all %u members have validated and written the new corosync.conf",
+            lead->voters->len);
+    job_progress(job, 40, "applying the change on all members");
     if (!send(lead, (ChangeMessage){.kind = CHANGE_COMMIT}, error) ||
         !wait_for(lead, all_committed, STEP_WITHIN, "not all members answered", error))
         return FALSE;
@@ -333,17 +336,17 @@ static void undo(Lead *lead, const char *reason)
     gboolean committed = FALSE;
     for (guint i = 0; i < lead->voters->len; i++)
         committed |= ((const Voter *)lead->voters->pdata[i])->committed;
-    job_log(job, "it is taken back: %s", reason);
-    job_progress(job, 80, "taking it back on all members");
+    job_log(job, "rolling back the change: %s", reason);
+    job_progress(job, 80, "rolling back on all members");
     lead->wait.deaf = TRUE; /* a wish to stop is fulfilled by this */
     if (!send(lead, (ChangeMessage){.kind = CHANGE_UNDO, .reason = (char *)(gintptr)reason},
               NULL) ||
         !cluster_wait(&lead->wait, all_undone, UNDONE_WITHIN, "", NULL))
-        job_log(job, "not all members have said that it is taken back");
+        job_log(job, "not all members confirmed the rollback");
     else if (committed && !cluster_wait(&lead->wait, is_back, CLUSTER_CHANGE_SETTLE, "", NULL))
-        job_log(job, "the cluster is not quorate yet with what was before");
+        job_log(job, "the cluster is not yet quorate with the previous corosync.conf");
     else
-        job_log(job, "all members have what was before");
+        job_log(job, "all members have the previous corosync.conf again");
 }
 
 static gboolean lead_on(Lead *lead, GError **error)
@@ -359,11 +362,11 @@ static gboolean lead_on(Lead *lead, GError **error)
     /* From here on it stays: what fails now is nobody's reason to go back. */
     lead->wait.deaf = TRUE;
     if (!dry_run)
-        job_progress(lead->wait.job, 90, "it stays");
-    gboolean kept =
-        send(lead, (ChangeMessage){.kind = CHANGE_KEEP}, failure ? NULL : error) &&
-        cluster_wait(&lead->wait, all_kept, STEP_WITHIN,
-                     "not all members have said that it stays", failure ? NULL : error);
+        job_progress(lead->wait.job, 90, "finalizing the change");
+    gboolean kept = send(lead, (ChangeMessage){.kind = CHANGE_KEEP}, failure ? NULL : error) &&
+                    cluster_wait(&lead->wait, all_kept, STEP_WITHIN,
+                                 "not all members confirmed that the change is final",
+                                 failure ? NULL : error);
     if (!failure)
         return kept;
     return wire_pass_prefix(error, &failure, "nothing was changed: ");

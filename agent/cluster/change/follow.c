@@ -139,9 +139,10 @@ static void take_propose(ClusterFollow *self, const MembershipPeer *from,
     g_autoptr(CorosyncText) fresh =
         corosync_conf_parse(message->text, strlen(message->text), NULL);
     if (self->change) {
-        refuse(self, message,
-               "%s is at another change of corosync.conf: try again when it is over",
-               self->agent->node);
+        refuse(
+            self, message,
+            "%s is busy with another change of corosync.conf: try again when that has finished",
+            self->agent->node);
         return;
     }
     if (!view || !view->quorate) {
@@ -184,7 +185,7 @@ static void take_keep(ClusterFollow *self)
 static void take_undo(ClusterFollow *self, const char *reason)
 {
     event_log_add(self->agent->events, EVENT_WARNING, NULL, NULL,
-                  "a change of corosync.conf is taken back: %s", reason);
+                  "a change of corosync.conf was rolled back: %s", reason);
     self->reload = self->committed;
     self->undone = 0;
     if (is_leaving(self))
@@ -329,7 +330,7 @@ void cluster_follow_members(ClusterFollow *self, const MembershipPeer *peers, gu
         if (!is_there(self, &((const Fellow *)self->fellows->pdata[i - 1])->peer))
             g_ptr_array_remove_index(self->fellows, i - 1);
     if (self->change && !is_there(self, &self->leader))
-        take_undo(self, "whoever made it has gone away before its end");
+        take_undo(self, "the agent that led the change disconnected before it finished");
     check_undone(self);
     say_here(self);
 }

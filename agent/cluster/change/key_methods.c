@@ -45,7 +45,7 @@ static void serve_accept(Request *request)
     guchar *bytes = g_base64_decode(cluster_key_accept_params(request->params).key, &size);
     g_autoptr(GBytes) key = g_bytes_new_take(bytes, size);
     if (size < COROSYNC_KEY_MIN || size > COROSYNC_KEY_MAX)
-        wire_error_set_field(&error, WIRE_ERROR_PARAMS, "key", "this is no key of corosync's");
+        wire_error_set_field(&error, WIRE_ERROR_PARAMS, "key", "not a valid corosync key");
     if (error || !cluster_needs_quorum(request, &error)) {
         request_fail(request, error);
         return;
@@ -67,11 +67,10 @@ static gboolean sees_all(const Request *request, GError **error)
     PTR_EACH (const MembershipNode, node, view->nodes) {
         if (node->member)
             continue;
-        return wire_fail(
-            error, WIRE_ERROR_STATE,
-            "%s is not seen in the cluster, and would not find it with the old key: "
-            "start it, or remove it from the cluster",
-            node->name);
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s is offline, and could not rejoin with the old key: start it, or "
+                         "remove it from the cluster",
+                         node->name);
     }
     return TRUE;
 }

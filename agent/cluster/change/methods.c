@@ -42,8 +42,8 @@ static gboolean others_carry(const Request *request, guint link, GError **error)
         if (up)
             continue;
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "%s is connected over link %u only: mend the others first, see gantry "
-                         "cluster status",
+                         "%s is connected over link %u only: repair the other links first, see "
+                         "gantry cluster status",
                          node->name, link);
     }
     return TRUE;
@@ -90,8 +90,8 @@ static gboolean connects_the_rest(const Request *request, const ClusterAddressPa
         return TRUE;
     return wire_fail_field(
         error, WIRE_ERROR_STATE, "also",
-        "link %u does not connect %s and %s either, so nothing was changed: mend "
-        "it, or give all new addresses on it at once, with --also NODE=ADDRESS,...",
+        "link %u does not connect %s and %s either, so nothing was changed: repair that link, "
+        "or give all its new addresses at once with --also NODE=ADDRESS,...",
         link, request->agent->node, missing->str);
 }
 
@@ -150,8 +150,8 @@ static void serve_address(Request *request)
             wire_error_set_field(&error, WIRE_ERROR_NOT_FOUND, "node",
                                  "the cluster has no node %s", name);
         else if (!corosync_address_is_valid(address))
-            wire_error_set_field(&error, WIRE_ERROR_PARAMS, "address", "\"%s\" is no address",
-                                 address);
+            wire_error_set_field(&error, WIRE_ERROR_PARAMS, "address",
+                                 "\"%s\" is not a valid address", address);
         else if (g_strcmp0(node->addresses[link], address) == 0)
             wire_error_set_field(&error, WIRE_ERROR_STATE, "address",
                                  "%s has the address %s already", name, address);
@@ -223,12 +223,14 @@ static void serve_rename(Request *request)
                                  "a cluster's name is 1 to 32 letters, digits, dots, dashes "
                                  "and underscores and begins with a letter or digit");
         else if (g_str_equal(corosync_conf_cluster(conf), name))
-            wire_error_set_field(&error, WIRE_ERROR_STATE, "name", "that is its name already");
+            wire_error_set_field(&error, WIRE_ERROR_STATE, "name",
+                                 "the cluster already has that name");
         else if (device)
-            wire_error_set(&error, WIRE_ERROR_STATE,
-                           "the quorum device %s knows the cluster by a certificate with its "
-                           "name: remove the device, rename, and add it again",
-                           device->host);
+            wire_error_set(
+                &error, WIRE_ERROR_STATE,
+                "the certificate for the quorum device %s contains the cluster's name: remove "
+                "the device, rename the cluster, and add the device again",
+                device->host);
     }
     cluster_submit(request, request->params, name, error);
 }

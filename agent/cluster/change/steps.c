@@ -103,8 +103,8 @@ static gboolean check_addresses(const Step *step, int directory, GError **error)
         gboolean is_name = !g_hostname_is_ip_address(address);
         if (!is_name && !cluster_addresses_have(links, address))
             return wire_fail(error, WIRE_ERROR_STATE,
-                             "%s is no address of %s: give it to the machine first, or name "
-                             "the address that it has on link %u as %s=ADDRESS",
+                             "%s is not an address of %s: configure it on that node first, or "
+                             "give the node's address on link %u as %s=ADDRESS",
                              address, step->node, i, step->node);
         if (is_name ? !check_host_name(links, step->node, address, error)
                     : !cluster_address_check(links, step->node, address, NULL, error))

@@ -55,8 +55,8 @@ static int connect_to(const Member *member, GError **error)
                                   member->host);
     if (!connection)
         return wire_fail_negative(error, WIRE_ERROR_UNREACHABLE,
-                                  "%s is not reached at TCP port %u (%s): check the address, "
-                                  "and that this machine is in a network of the cluster",
+                                  "cannot reach %s on TCP port %u (%s): check the address, and "
+                                  "that this machine is on one of the cluster's networks",
                                   member->host, member->port, failure->message);
     GSocket *socket = g_socket_connection_get_socket(connection);
     keep_talking(socket);
@@ -90,11 +90,11 @@ static json_t *ask_member(const Member *member, InvitationRequest request,
     if (wire_error_code(failure) != WIRE_ERROR_AUTH)
         return wire_fail_null(error, wire_error_code(failure), "asking %s: %s", member->host,
                               failure->message);
-    return wire_fail_field_null(error, WIRE_ERROR_AUTH, "code",
-                                "that is not the code of the invitation that is open at %s: it "
-                                "is mistyped, or of an earlier one. %d wrong codes close an "
-                                "invitation",
-                                member->host, INVITATION_TRIES);
+    return wire_fail_field_null(
+        error, WIRE_ERROR_AUTH, "code",
+        "wrong code for the open invitation at %s: it is mistyped, or belongs to an earlier "
+        "invitation. %d wrong codes close an invitation",
+        member->host, INVITATION_TRIES);
 }
 
 /* ---- cluster.invitation ---- */
@@ -127,7 +127,7 @@ static void serve_invitation(Request *request)
     Inquiry *inquiry = g_new(Inquiry, 1);
     *inquiry = (Inquiry){json_incref(request->params), g_strdup(request->agent->node),
                          INVITATION_PORT((guint)request->agent->config->cluster_port)};
-    worker_submit(request->agent->workers, &(WorkerJob){.key = "the member that invites",
+    worker_submit(request->agent->workers, &(WorkerJob){.key = "the inviting member",
                                                         .deadline = DEADLINE,
                                                         .run = inquire,
                                                         .data = inquiry,
@@ -162,11 +162,10 @@ static gboolean hear_last_word(InvitationChannel *channel, const char *node, GEr
     gboolean told = FALSE;
     (void)invitation_send(channel, json_object(), NULL);
     json_decref(invitation_receive(channel, LAST_WORD_SECONDS, &told, &failure));
-    return !told ||
-           wire_pass_prefix(error, &failure,
-                            "%s has the files of the cluster, but is no member (gantry "
-                            "cluster leave --alone makes it forget them): ",
-                            node);
+    return !told || wire_pass_prefix(error, &failure,
+                                     "%s has the cluster's files but is not a member (gantry "
+                                     "cluster leave --alone discards them): ",
+                                     node);
 }
 
 static gboolean run(const TaskRequest *request, const Job *job, json_t **result, GError **error)

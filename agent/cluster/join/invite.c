@@ -175,8 +175,8 @@ static gboolean serve_joiner(Invitation *self, InvitationChannel *channel,
     if (!invitation_request_check(&joiner, self->node, wire_now(), &failure)) {
         /* It is told below. */
     } else if (!joiner.link0) {
-        job_log(self->job, "%s at %s has the code, and asks about the cluster", joiner.node,
-                address);
+        job_log(self->job, "%s at %s presented the code and requested the cluster's details",
+                joiner.node, address);
         json_t *facts = describe_cluster(self, &failure);
         if (facts)
             (void)invitation_send(channel, facts, &failure);
@@ -211,7 +211,7 @@ static gboolean serve_caller(Invitation *self, int socket, const char *address, 
         return serve_joiner(self, channel, message, address, result, error);
     if (wire_error_code(failure) != WIRE_ERROR_AUTH) {
         if (self->noise++ < NOISE_MAX)
-            job_log(self->job, "a call from %s was dropped: %s", address, failure->message);
+            job_log(self->job, "dropped a connection from %s: %s", address, failure->message);
         return TRUE;
     }
     job_warn(self->job, "the machine at %s has tried a wrong code", address);
@@ -306,7 +306,7 @@ static void serve_invite(Request *request)
     const ClusterInviteParams asked = cluster_invite_params(request->params);
     if (asked.code)
         wire_error_set_field(&error, WIRE_ERROR_PARAMS, "code",
-                             "the agent draws the code, so that nobody can guess it");
+                             "a code cannot be chosen: the agent generates a random one");
     if (error || !cluster_needs_quorum(request, &error) ||
         !cluster_needs_no_quorum_device(request, &error) ||
         !invitation_code_new(&code, &error)) {

@@ -109,11 +109,10 @@ static gboolean needs_one_file(const Request *request, GError **error)
     g_autofree char *names = g_strjoinv(", ", strays);
     if (!*names)
         return TRUE;
-    return wire_fail(
-        error, WIRE_ERROR_STATE,
-        "corosync.conf is not the same on %s as on %s, so nobody can join: see gantry "
-        "cluster status for what to do",
-        names, request->agent->node);
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "corosync.conf is not the same on %s as on %s, so no node can join: see "
+                     "gantry cluster status for what to do",
+                     names, request->agent->node);
 }
 
 static gboolean is_at(const CorosyncNode *node, const char *address)
@@ -134,9 +133,9 @@ static gboolean needs_own_name(const Request *request, const ClusterAddParams *p
     if (g_str_equal(name, "localhost"))
         wire_error_set_field(
             error, WIRE_ERROR_PARAMS, "node",
-            "a machine that is called localhost can't join, as each node is that "
-            "to itself: name it with hostnamectl set-hostname NAME, of letters, digits and "
-            "dashes, and restart gantryd there");
+            "a machine named localhost cannot join, because every node resolves that name to "
+            "itself: rename it with hostnamectl set-hostname NAME (letters, digits and "
+            "dashes), and restart gantryd there");
     else if (!known || !address || is_at(known, address))
         return TRUE;
     else if (seen && seen->member)
@@ -147,11 +146,11 @@ static gboolean needs_own_name(const Request *request, const ClusterAddParams *p
             "restart gantryd there",
             name, address);
     else
-        wire_error_set_field(error, WIRE_ERROR_STATE, "node",
-                             "the cluster knows %s at another address, and does not see it: if "
-                             "the machine at %s takes its place, first let the old one go with "
-                             "gantry cluster remove %s",
-                             name, address, name);
+        wire_error_set_field(
+            error, WIRE_ERROR_STATE, "node",
+            "the cluster has an offline node %s at another address: if the machine at %s "
+            "replaces it, first remove the old node with gantry cluster remove %s",
+            name, address, name);
     return FALSE;
 }
 
@@ -270,7 +269,7 @@ static gboolean names_this_node(const Request *request, const CorosyncText *conf
         good = !own->addresses[i] || cluster_addresses_have(links, own->addresses[i]);
         if (!good)
             wire_error_set_field(error, WIRE_ERROR_PARAMS, "config",
-                                 "%s is no address of %s: join with --link%u ADDRESS",
+                                 "%s is not an address of %s: join with --link%u ADDRESS",
                                  own->addresses[i], request->agent->node, i);
         /* A member that comes back was reached at its addresses before. */
         else if (own->addresses[i] && !cluster_conf_of(request))
@@ -290,7 +289,7 @@ void cluster_serve_accept(Request *request)
     accepting->text = g_strdup(text);
     accepting->key = g_base64_decode(params.key, &accepting->size);
     if (!error && (accepting->size < COROSYNC_KEY_MIN || accepting->size > COROSYNC_KEY_MAX))
-        wire_error_set_field(&error, WIRE_ERROR_PARAMS, "key", "this is no key of corosync's");
+        wire_error_set_field(&error, WIRE_ERROR_PARAMS, "key", "not a valid corosync key");
     if (!error && fits_present(request, conf, &error))
         (void)names_this_node(request, conf, &error);
     if (error) {

@@ -60,7 +60,7 @@ static StoreTransaction *build_console(const Store *store, gpointer user, GError
     const char *text = WIRE_OR(cluster_console_set_params(request->params), text, "");
     size_t length = strlen(text);
     if (!document_check(store, CONSOLE_SETTINGS_PATH, request->params,
-                        "what is set for all consoles", error))
+                        "the shared console configuration", error))
         return NULL;
     StoreTransaction *transaction = store_transaction_new();
     document_require(store, transaction, CONSOLE_SETTINGS_PATH);

@@ -122,12 +122,13 @@ json_t *cluster_settings_change(const Store *store, const json_t *params, GError
 {
     g_autoptr(json_t) document = document_read(store, CLUSTER_SETTINGS_PATH, NULL);
     const ClusterSettingsSetParams set = cluster_settings_set_params(params);
-    if (!document_check(store, CLUSTER_SETTINGS_PATH, params, "what is set", error) ||
+    if (!document_check(store, CLUSTER_SETTINGS_PATH, params, "the cluster configuration",
+                        error) ||
         !unset(document, set.unset, error))
         return NULL;
     if (set.ha_lease > 0 && LEASE_S(set.ha_lease) < LEASE_SHORTEST)
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "ha_lease",
-                                    "a lease is 5 to 60 seconds");
+                                    "the lease must be 5 to 60 seconds");
     for (guint i = 0; i < G_N_ELEMENTS(defaults); i++) {
         json_t *value = json_object_get(params, defaults[i].name);
         if (value)

@@ -29,7 +29,7 @@ static const char *describe_change(const ClusterStore *part, const ReplicaChange
         return "is removed from the members";
     if (member && change->votes < member->votes)
         return "loses a vote";
-    return change->votes == 0 ? "is taken in" : "gets a vote";
+    return change->votes == 0 ? "is added to the members" : "gets a vote";
 }
 
 static void change_member(ClusterStore *part, const ReplicaChange *change)

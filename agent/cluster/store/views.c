@@ -92,7 +92,8 @@ static gboolean on_hello_timer(gpointer user)
     if (part->adopts)
         adopt(part);
     if (is_speaker(part) && is_any_astray(part)) {
-        g_message("store: a node is in another view: all begin a new one");
+        g_message(
+            "store: a node has a different membership view: starting a new view on all nodes");
         part->renewals++;
         cluster_store_say_hello(part, STORE_HELLO_RENEW);
     } else if (store_revision(part->agent->store) != part->said ||

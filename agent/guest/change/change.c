@@ -135,7 +135,7 @@ static gboolean check_limits(const GuestChange *change, GError **error)
     if (limits.protection && loses_disk(change))
         return guest_protection_refuse(request->object, "can't lose a disk", error);
     return !disks || !limits.disks_refusal ||
-           wire_fail(error, WIRE_ERROR_STATE, "%s %s can't be given other disks: it %s",
+           wire_fail(error, WIRE_ERROR_STATE, "cannot change the disks of %s %s: it %s",
                      request->object, request->name, limits.disks_refusal);
 }
 
@@ -249,7 +249,7 @@ static gboolean hotplug(const GuestChange *change, GError **error)
         return TRUE;
     if (guest_change_limits(task->request->params).transient)
         return wire_pass(error, &failure);
-    job_warn(task->job, "%s; the change holds from the next start on", failure->message);
+    job_warn(task->job, "%s; the change takes effect at the next start", failure->message);
     return TRUE;
 }
 
@@ -273,7 +273,7 @@ static gboolean part_with_volumes(const GuestChange *change, const GuestChangeVa
     const GuestDiskSpec *seed = guest_spec_seed(change->spec),
                         *old = guest_spec_seed(change->old);
     if (seed && (!old || g_strcmp0(old->source, seed->source) != 0))
-        job_log(task->job, "cloud-init sets the system up anew at its next boot");
+        job_log(task->job, "cloud-init reconfigures the guest at its next boot");
     return guest_volumes_release(task->request, seeds, task->job, error);
 }
 
@@ -324,8 +324,7 @@ static gboolean rename_guest(const GuestCreation *task, const char *name, GError
     if (task->driver->act(&task->settings, task->request->native, GUEST_ACT_RENAME, params,
                           task->job, &unused, error))
         return TRUE;
-    return wire_fail_prefix(error,
-                            "%s is changed, but keeps its name: ", task->request->object);
+    return wire_fail_prefix(error, "%s was changed, but not renamed: ", task->request->object);
 }
 
 /* What this change has added to all that waits. */
@@ -501,7 +500,8 @@ gboolean guest_change_recover(const TaskRequest *request, const json_t *note, co
         *outcome = g_strdup(refusal->message); /* another attempt would meet the same */
         return job_note(job, NULL, error);
     }
-    *outcome = g_strdup_printf(done ? "%s %s has the whole change" : "%s %s is as it was",
-                               request->object, request->name);
+    *outcome =
+        g_strdup_printf(done ? "%s %s: the change was fully applied" : "%s %s is unchanged",
+                        request->object, request->name);
     return job_note(job, NULL, error);
 }

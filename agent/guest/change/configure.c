@@ -114,8 +114,8 @@ gboolean guest_check_digest(const TaskStart *start, GError **error)
     g_autofree char *now = guest_digest(guest);
     return !digest || g_str_equal(digest, now) ||
            wire_fail_field(error, WIRE_ERROR_CONFLICT, "digest",
-                           "somebody has changed %s %s since you looked at it: look again, "
-                           "nothing of yours was done",
+                           "%s %s has changed since you read it: your change was not applied; "
+                           "reload and try again",
                            guest->id, guest->summary->name);
 }
 
@@ -167,7 +167,7 @@ static gboolean unset_field(json_t *changes, const char *name, GError **error)
     const WireParameter *row = field_row(base);
     if (!row || g_str_equal(base, "mac"))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "unset",
-                               "'%s' is no field that can be taken away", name);
+                               "'%s' is not a field that can be unset", name);
     gboolean usual = row->initial && !g_str_equal(base, "bridge");
     json_object_set_new(
         changes, name, usual ? wire_parameter_from_text(row, row->initial, NULL) : json_null());
@@ -217,8 +217,7 @@ static gboolean edit_named_nic(GuestChange *change, const char *bridge, GError *
     if (guest_nic_index(name) >= 0)
         return edit_flat(change, guest_field_of_nic(guest_nic_index(name), ""), bridge, error);
     return wire_fail_field(error, WIRE_ERROR_PARAMS, "nic",
-                           "'%s' is no network card: they are net0 to net%d", name,
-                           GUEST_NICS_MAX - 1);
+                           "'%s' is not a NIC: use net0 to net%d", name, GUEST_NICS_MAX - 1);
 }
 
 static gboolean edit_nic(GuestChange *change, GError **error)
@@ -239,7 +238,7 @@ static gboolean add_nic(GuestChange *change, GError **error)
     return index < GUEST_NICS_MAX
                ? edit_flat(change, guest_field_of_nic(index, ""), field_row("bridge")->initial,
                            error)
-               : wire_fail(error, WIRE_ERROR_LIMIT, "a guest has at most %d network cards",
+               : wire_fail(error, WIRE_ERROR_LIMIT, "a guest can have at most %d NICs",
                            GUEST_NICS_MAX);
 }
 
@@ -382,14 +381,15 @@ static gboolean change_medium(GuestChange *change, GError **error)
     GuestDiskSpec medium = {.cdrom = true, .volume = params.iso};
     const GuestDiskSpec *drive = running ? running : saved;
     if (!drive && !params.drive && params.iso) {
-        job_log(change->task.job, "it has no drive yet, and gets one");
+        job_log(change->task.job, "adding a CD drive, as the guest has none");
         return add_drive(change, error);
     }
     if (!has_drives(change, error))
         return FALSE;
     if (drive && drive->seed)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "drive",
-                               "%s is no CD drive: it holds cloud-init's seed", params.drive);
+                               "%s is not a usable CD drive: it holds the cloud-init seed",
+                               params.drive);
     if (!drive || !drive->cdrom)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "drive", "vm %s has no CD drive%s%s",
                                change->old->name, params.drive ? " " : "",
@@ -529,8 +529,9 @@ static gboolean check_configure(TaskStart *start, GError **error)
     if (json_object_size(start->params) >
         (guest_configure_params(start->params).digest ? 2U : 1U))
         return check_fields(start, error);
-    return wire_fail(error, WIRE_ERROR_PARAMS, "%s %s: say what is to change, as --memory=4G",
-                     guest->id, guest->summary->name);
+    return wire_fail(error, WIRE_ERROR_PARAMS,
+                     "%s %s: specify what to change, for example --memory=4G", guest->id,
+                     guest->summary->name);
 }
 
 static gboolean check_disk(TaskStart *start, GError **error)

@@ -91,7 +91,7 @@ gboolean guest_device_set(GuestChange *change, GError **error)
         GUEST_SET(disk, readonly, WIRE_OR(params, readonly, disk->readonly));
         return !(params.source || params.target || params.optional) ||
                wire_fail(error, WIRE_ERROR_PARAMS,
-                         "of %s only readonly can be changed: remove it, and add it again",
+                         "only readonly can be changed on %s: remove it, and add it again",
                          disk->name);
     }
     device->target = WIRE_OR(params, target, device->target);

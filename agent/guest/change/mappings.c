@@ -123,7 +123,8 @@ static void serve_add(Request *request)
     request->object = g_strdup(params.mapping);
     if (!request_is_root(request))
         request_refuse(request, WIRE_ERROR_NOT_ALLOWED, NULL,
-                       "only root may add a mapping, since it gives guests a part of the node");
+                       "only root may add a mapping, since it gives guests access to the "
+                       "node's resources");
     else if (!g_regex_match_simple("^[A-Za-z][A-Za-z0-9_-]*$", params.mapping, 0, 0))
         request_refuse(
             request, WIRE_ERROR_PARAMS, "mapping",

@@ -32,8 +32,8 @@ gboolean guest_tenant_check_medium(const TaskRequest *request, const json_t *cat
         pool && address->path ? guest_volumes_at(catalog, address->path) : NULL;
     return !pool || (volume && is_public(volume, content)) ||
            wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, field,
-                           "%s is no image or template for everybody, and %s is admin only on "
-                           "the pool %s: take one from a storage's import or template folder",
+                           "%s is not a public image or template, and %s is admin only on the "
+                           "pool %s: use one from a storage's import or template folder",
                            volume ? volume : "that", request->owner, pool);
 }
 
@@ -76,7 +76,7 @@ static const char *find_other_setting(const GuestSpec *then, const GuestSpec *no
             if (g_strcmp0(same->source, device->source) == 0 &&
                 ((same->readonly && !device->readonly) ||
                  g_strcmp0(same->mode, device->mode) != 0))
-                return "other rights to a device";
+                return "different permissions on a device";
     return NULL;
 }
 

@@ -146,12 +146,12 @@ static gboolean check_link(const StorageHandle *base, const char *storage,
     if (base->adhoc)
         why = "the template's disk is in no storage of this node";
     else if (storage && strcmp(storage, base->place.name) != 0)
-        why = "its disks can only be in the storage of the template";
+        why = "its disks must be in the same storage as the template";
     else if (!storage_link_check(base, format, &failure))
-        why = *format == STORAGE_TREE ? "containers have them on btrfs and zfs storages"
+        why = *format == STORAGE_TREE ? "for containers this needs a btrfs or zfs storage"
                                       : failure->message;
     return !why || wire_fail_field(error, WIRE_ERROR_PARAMS, "linked",
-                                   "no linked clone is made: %s", why);
+                                   "cannot create a linked clone: %s", why);
 }
 
 static gboolean copy_volume(Clone *clone, const GuestOrigin *origin, StorageAddress *copy,

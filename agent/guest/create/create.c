@@ -29,7 +29,7 @@ gboolean guest_creation_begin(GuestCreation *creation, const TaskRequest *reques
     GuestKind kind;
     int number;
     if (!guest_id_parse(request->object, &kind, &number))
-        return wire_fail(error, WIRE_ERROR_INTERNAL, "%s is no guest", request->object);
+        return wire_fail(error, WIRE_ERROR_INTERNAL, "%s is not a guest ID", request->object);
     creation->request = request;
     creation->job = job;
     creation->driver = guest_driver_of(kind);
@@ -213,14 +213,14 @@ gboolean guest_creation_end(const GuestCreation *creation, json_t **result, GErr
     const TaskRequest *request = creation->request;
     if (!finish(creation, error))
         return FALSE;
-    job_log(creation->job, "%s %s is made", request->object, request->name);
+    job_log(creation->job, "%s %s was created", request->object, request->name);
     *result = json_pack("{s:s}", "guest", request->object);
     if (!guest_create_params(request->params).start ||
         (guest_vnets_prepare_start(request, creation->driver, &creation->settings,
                                    creation->job, error) &&
          act(creation, GUEST_ACT_START, json_object(), error)))
         return TRUE;
-    return wire_fail_prefix(error, "%s %s is made, but not started: ", request->object,
+    return wire_fail_prefix(error, "%s %s was created, but not started: ", request->object,
                             request->name);
 }
 
@@ -271,13 +271,13 @@ gboolean guest_create_recover(const TaskRequest *request, const json_t *note, co
     g_autofree char *definition =
         creation.driver->definition(&creation.settings, request->native, TRUE, &failure);
     if (definition) {
-        *outcome = g_strdup_printf("%s %s is made", request->object, request->name);
+        *outcome = g_strdup_printf("%s %s was created", request->object, request->name);
         return finish(&creation, error);
     }
     if (!g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
         return wire_pass(error, &failure);
     if (!guest_volumes_release(request, note, job, error))
         return FALSE;
-    *outcome = g_strdup_printf("%s was not made, and nothing is left of it", request->name);
+    *outcome = g_strdup_printf("%s was not created, and nothing is left of it", request->name);
     return job_note(job, NULL, error);
 }

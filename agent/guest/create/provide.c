@@ -113,8 +113,8 @@ static gboolean find_volume(const GuestCreation *task, const GuestSpec *spec, co
     if ((address->format == STORAGE_TREE) != (task->driver->volume_format == STORAGE_TREE))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "volume", "%s is %s", text,
                                address->format == STORAGE_TREE
-                                   ? "a directory for containers: a VM is given a disk image"
-                                   : "a disk for VMs: a container is given a directory");
+                                   ? "a directory for containers: a VM needs a disk image"
+                                   : "a disk for VMs: a container needs a directory");
     g_autofree char *name = guest_volumes_at(
         guest.catalog,
         address->path ? address->path : wire_get_string(address->network, "name", ""));
@@ -155,7 +155,8 @@ static gboolean find_owner(const GuestCreation *task, const GuestSpec *spec,
     if (old && (!root || stat(root->source, &status) < 0))
         return wire_fail(
             error, WIRE_ERROR_STATE,
-            "container '%s' gets no new disk: its root file system is no directory", old->name);
+            "cannot add a disk to container '%s': its root file system is not a directory",
+            old->name);
     if (!old && spec->unprivileged &&
         !task->driver->root_user(task->job, &status.st_uid, error))
         return FALSE;
@@ -191,7 +192,8 @@ static gboolean import_disk(GuestCreation *task, const char *storage, VolumeSpec
     if (image && volume.size && volume.size < image->size) {
         g_autofree char *size = g_format_size_full(image->size, G_FORMAT_SIZE_IEC_UNITS);
         job_warn(task->job,
-                 "the disk has %s, more than was asked for, as its image is that large", size);
+                 "the disk is %s, larger than requested, because its image has that size",
+                 size);
         volume.size = 0;
     }
     return guest_volumes_make(&task->volumes, storage, "disk", volume,
@@ -242,13 +244,13 @@ void guest_provide_tidy(const json_t *journal)
     const char *directory = wire_get_string(journal, "temporary", "");
     g_autoptr(GError) error = NULL;
     if (strstr(directory, "/gantry-seed-") && !tree_remove(directory, &error))
-        g_warning("a cloud-init seed's files are left: %s", error->message);
+        g_warning("cannot remove the files of a cloud-init seed: %s", error->message);
 }
 
 static gboolean make_private(const char *directory, GError **error)
 {
     return g_mkdir(directory, 0700) == 0 ||
-           wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be made: %s", directory,
+           wire_fail(error, WIRE_ERROR_STORAGE, "cannot create %s: %s", directory,
                      g_strerror(errno));
 }
 
@@ -259,13 +261,13 @@ static json_t *read_snippet(const json_t *catalog, const char *volume, GError **
     StoragePlace place;
     /* A definition may come from anywhere. */
     if (g_strv_length(names) != 2 || strchr(names[1], '/'))
-        return wire_fail_null(error, WIRE_ERROR_PARAMS, "%s is no snippet", volume);
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "%s is not a snippet", volume);
     const StorageDriver *driver = storage_place_find(catalog, names[0], &place, error);
     if (!driver || !driver->activate(&place, error))
         return NULL;
     if (!(driver->contents & STORAGE_ISO))
         return wire_fail_null(error, WIRE_ERROR_PARAMS,
-                              "storage %s has no files, and so no snippets", names[0]);
+                              "storage %s is not file-based, so it has no snippets", names[0]);
     g_autofree char *root = storage_files_path(&place);
     g_autofree char *path = g_build_filename(root, "snippets", names[1], NULL);
     g_autoptr(GString) text = io_read_file(AT_FDCWD, path, SNIPPET_MAX);
@@ -355,7 +357,7 @@ gboolean guest_provide_volumes(GuestCreation *task, GuestSpec *spec, const Guest
         for (const GuestDiskSpec *other = disk->next; other; other = other->next)
             if (!disk->cdrom && disk->source && g_strcmp0(disk->source, other->source) == 0 &&
                 !guest_spec_disk_before(old, disk))
-                return wire_fail_field(error, WIRE_ERROR_PARAMS, "disks", "two disks are %s",
-                                       disk->volume);
+                return wire_fail_field(error, WIRE_ERROR_PARAMS, "disks",
+                                       "two disks use the same volume %s", disk->volume);
     return TRUE;
 }

@@ -50,8 +50,8 @@ gboolean guest_check_name(const char *name, GError **error)
                              0))
         return TRUE;
     return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
-                           "'%s' can't be a guest's name: it is its host name too, of letters, "
-                           "digits, '-' and '.', with a letter in it",
+                           "'%s' can't be a guest's name: it is also the host name, so use "
+                           "only letters, digits, '-' and '.', with at least one letter",
                            name);
 }
 
@@ -77,7 +77,7 @@ static gboolean take_pool(Beginning *beginning, GError **error)
     if (own && strcmp(own, pool) != 0)
         return wire_fail_field(
             error, WIRE_ERROR_NOT_ALLOWED, "pool",
-            "this guest goes into the pool %s, not %s: the pool is that of its network", own,
+            "this guest must be in the pool %s, not %s: its network belongs to that pool", own,
             pool);
     if (!pools_check(beginning->request->agent->store, pool, error))
         return FALSE;
@@ -107,7 +107,7 @@ static gboolean take_uuid(Beginning *beginning, const char *uuid, GError **error
     if (taken || !guest_driver_of(beginning->kind)->native_is_unique)
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "uuid", "uuid: %s; leave it out to get a new one",
-            taken ? "another guest has it" : "that of a container cannot be chosen");
+            taken ? "another guest has it" : "a container's UUID cannot be chosen");
     return TRUE;
 }
 
@@ -117,9 +117,9 @@ static gboolean prepare_spec(Beginning *beginning, GError **error)
                                          "storage", "password", "spec",   NULL};
     JSON_MEMBERS (key, unused, beginning->params)
         if (!g_strv_contains(beside, key))
-            return wire_fail_field(error, WIRE_ERROR_PARAMS, key,
-                                   "'%s' cannot be given beside a spec: put it into the spec",
-                                   key);
+            return wire_fail_field(
+                error, WIRE_ERROR_PARAMS, key,
+                "'%s' cannot be given together with a spec: put it into the spec", key);
     g_autoptr(GuestSpec) spec = guest_configure_prepare_spec(
         beginning->request->agent, NULL, beginning->kind, beginning->params, error);
     if (!spec)
@@ -219,7 +219,7 @@ static gboolean decide_as_said(Beginning *beginning, GError **error)
     if (!g_regex_match_simple("^\\w[\\w .+-]{0,127}$", beginning->name, G_REGEX_DOLLAR_ENDONLY,
                               0))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
-                               "'%s' can't be a guest's name: say another", beginning->name);
+                               "'%s' can't be a guest's name: choose another", beginning->name);
     const char *native = added(beginning->params).native;
     beginning->native = native ? g_strdup(native)
                                : choose_native(beginning->request->agent, beginning->kind,
@@ -246,13 +246,13 @@ static gboolean decide_clone(Beginning *beginning, GError **error)
     if (params.linked && !source->template)
         return wire_fail_field(
             error, WIRE_ERROR_STATE, "linked",
-            "%s %s is no template, and could write below a linked clone: make "
-            "it one with 'gantry guest template', or copy it whole",
+            "%s %s is not a template, so it could modify the base of a linked clone: convert "
+            "it with 'gantry guest template', or make a full clone",
             source->id, source->summary->name);
     if (params.linked && params.snapshot)
-        return wire_fail_field(
-            error, WIRE_ERROR_PARAMS, "linked",
-            "a linked clone is of the template as it is now: clone a snapshot whole");
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "linked",
+                               "a linked clone uses the template's current state: make a full "
+                               "clone of the snapshot instead");
     beginning->kind = source->summary->kind;
     json_object_set_new(
         beginning->params, "live",

@@ -145,7 +145,7 @@ gboolean guest_volumes_copy(GuestVolumes *volumes, const char *storage, const ch
     g_autofree char *volume = driver->name(&spec);
     if (!note_volume(volumes, &place, volume, name, origin, error))
         return FALSE;
-    job_log(volumes->job, "making %s:%s", place.name, volume);
+    job_log(volumes->job, "creating %s:%s", place.name, volume);
     g_autoptr(GError) failure = NULL;
     if (storage_make(driver, &place, &spec, origin, volumes->job, &failure)) {
         if (spec.format == STORAGE_TREE)
@@ -230,7 +230,7 @@ gboolean guest_volumes_release(const TaskRequest *request, const json_t *note, c
         if (is_used(request, driver, &place, volume, &user)) {
             if (!g_error_matches(user, WIRE_ERROR, WIRE_ERROR_BUSY))
                 return wire_pass(error, &user);
-            job_warn(job, "%s:%s stays: %s", place.name, volume, user->message);
+            job_warn(job, "%s:%s is kept: %s", place.name, volume, user->message);
             continue;
         }
         if ((entry.history && !release_history(driver, &place, volume, error)) ||

@@ -34,8 +34,8 @@ static gboolean resize(const Work *work, const GuestDisk *disk, guint64 size, GE
         return FALSE;
     if (volume.adhoc && tree)
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "%s has all the room of its file system: it is of no storage that "
-                         "could limit it",
+                         "%s can use all free space of its file system: it is not in a storage "
+                         "that could limit its size",
                          disk->address.path);
     gboolean by_qemu = open && (volume.adhoc || disk->address.kind != STORAGE_AT_BLOCK);
     if (!storage_driver_permits(volume.driver, disk->address.format, STORAGE_CAN_RESIZE,
@@ -76,11 +76,10 @@ static gboolean run_resize(Work *work, json_t **result, GError **error)
     }
     if (size < disk.size) {
         g_autofree char *now = g_format_size_full(disk.size, G_FORMAT_SIZE_IEC_UNITS);
-        return wire_fail_field(
-            error, WIRE_ERROR_PARAMS, "size",
-            "the disk %s has %s already, and can't be made smaller: what is at "
-            "its end would be lost",
-            disk.name, now);
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "size",
+                               "the disk %s is already %s, and cannot be shrunk: the data at "
+                               "its end would be lost",
+                               disk.name, now);
     }
     return resize(work, &disk, size, error);
 }
@@ -101,8 +100,8 @@ static gboolean plan_history(const Work *work, const GuestDiskMoveParams *params
         origin->history =
             needed && !volume->adhoc && storage_send_check(volume, options, &failure);
         if (needed && !origin->history)
-            job_warn(work->job, "the snapshots of the disk %s stay where they are: %s",
-                     disk->name, failure ? failure->message : "they are in no storage");
+            job_warn(work->job, "the snapshots of the disk %s are not moved: %s", disk->name,
+                     failure ? failure->message : "they are not in a storage");
         return TRUE;
     }
     g_autoptr(GPtrArray) snapshots = storage_history(volume, error);
@@ -114,7 +113,7 @@ static gboolean plan_history(const Work *work, const GuestDiskMoveParams *params
         return TRUE;
     return wire_fail(error, WIRE_ERROR_STATE, "the disk %s can't move: %s. %s", disk->name,
                      failure ? failure->message
-                             : "its snapshots come along only while the VM is shut down",
+                             : "its snapshots can be moved only while the VM is shut down",
                      needed ? "Delete them first: 'gantry guest snapshots' lists them"
                             : "Delete them first, or leave them in the old volume with --keep");
 }
@@ -236,9 +235,9 @@ static gboolean run_move(Work *work, json_t **result, GError **error)
         return FALSE;
     json_array_remove(list, 0); /* the new one, which is in use */
     g_autofree char *new = guest_volumes_name(work->volumes.catalog, &to, NULL);
-    job_log(work->job, "the disk %s is %s now, until now it was %s", disk.name, new, old);
+    job_log(work->job, "the disk %s is now %s (previously %s)", disk.name, new, old);
     if (!params.keep && !json_array_size(list))
-        job_log(work->job, "%s stays: it is not Gantry's to delete", old);
+        job_log(work->job, "%s is kept: Gantry does not own it", old);
     if (params.keep)
         guest_creation_keep_unused(work, old);
     *result = json_pack("{s:o}", "volume", wire_string(new));
@@ -283,7 +282,7 @@ static gboolean recover(const TaskRequest *request, const json_t *note, const Jo
                                              wire_get_string(note, "overlay", NULL), error)) ||
         !guest_volumes_release(request, note, job, error))
         return FALSE;
-    *outcome = g_strdup_printf("%s uses the disks that it has, and nothing else is left",
+    *outcome = g_strdup_printf("%s keeps its current disks, and any leftovers were removed",
                                request->object);
     return job_note(job, NULL, error);
 }

@@ -116,7 +116,7 @@ ClusterNeeds *cluster_needs_new(const Agent *agent, const char *person)
     if (agent->guests)
         look_at_stored(needs, agent);
     else if (!needs->unknown)
-        needs->unknown = g_strdup("the store is not read yet");
+        needs->unknown = g_strdup("the store has not been loaded yet");
     return needs;
 }
 
@@ -266,7 +266,8 @@ static gboolean ask_node(const ClusterNeeds *self, const PeerBook *book, const c
     if (!answer)
         return FALSE;
     if (json_array_size(theirs) != question->paths->len)
-        return wire_fail(error, WIRE_ERROR_PARSE, "%s does not answer what was asked", node);
+        return wire_fail(error, WIRE_ERROR_PARSE,
+                         "%s sent an answer that does not match the query", node);
     for (guint i = 0; i < question->paths->len; i++)
         add_users(users, i, json_string_value(json_array_get(theirs, i)));
     return TRUE;
@@ -308,8 +309,7 @@ static GPtrArray *ask_cluster(const GuestNeedsQuestion *question, gconstpointer 
         ask_members(self, question, users, &failure))
         return users;
     g_ptr_array_unref(users);
-    return wire_fail_null(
-        error, WIRE_ERROR_UNAVAILABLE,
-        "no file is removed while it is not known whether other guests need it: %s",
-        failure->message);
+    return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE,
+                          "no file is removed: cannot check whether other guests use it: %s",
+                          failure->message);
 }

@@ -47,15 +47,16 @@ static void ask(Request *request, const Guest *guest, WorkerFunction run)
     question->id = guest ? g_strdup(guest->id) : NULL;
     question->catalog = guest ? storage_catalog(request->agent) : NULL;
     /* Two nodes may ask each other at once: what others ask has threads of its own. */
-    worker_submit(request->agent->workers,
-                  &(WorkerJob){.key = request->peer ? "needs of other nodes" : "needs",
-                               .deadline = GUEST_NEEDS_DEADLINE,
-                               .run = run,
-                               .data = question,
-                               .free_data = question_free,
-                               .free_result = wire_json_free,
-                               .done = request_on_worked,
-                               .user = request});
+    worker_submit(
+        request->agent->workers,
+        &(WorkerJob){.key = request->peer ? "the file usage check for other nodes" : "needs",
+                     .deadline = GUEST_NEEDS_DEADLINE,
+                     .run = run,
+                     .data = question,
+                     .free_data = question_free,
+                     .free_result = wire_json_free,
+                     .done = request_on_worked,
+                     .user = request});
 }
 
 static json_t *users_json(const char *whom)
@@ -114,7 +115,7 @@ static gpointer run_here(gpointer data, GError **error)
     if (params.paths.count != params.directories.count ||
         params.paths.count != params.probes.count)
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "probes",
-                                    "there is not one for each");
+                                    "paths, directories and probes must have the same length");
     g_autoptr(GuestNeeds) here = guest_needs_here(cluster_needs_settings(question->needs),
                                                   question->node, kind, params.native, error);
     if (!here)

@@ -74,10 +74,11 @@ static char *why_not_own(const Plan *plan, const json_t *disk)
     if (wire_get_boolean(disk, "owned", FALSE) || is_named(plan, disk) || is_kind(disk, "cd"))
         return NULL;
     if (owner)
-        return g_strdup_printf("it belongs to guest %d; it goes only if named, with --disks %s",
-                               owner, text_of(disk, "disk"));
+        return g_strdup_printf(
+            "it belongs to guest %d; it is deleted only if named with --disks %s", owner,
+            text_of(disk, "disk"));
     return plan->params.owned_only && is_kind(disk, "disk") && !is_tree(disk)
-               ? g_strdup("it is no volume of this guest")
+               ? g_strdup("it is not a volume of this guest")
                : NULL;
 }
 
@@ -194,7 +195,7 @@ static gboolean plan_disk(const Plan *plan, const json_t *disk, GError **error)
     else if (is_volume(disk) && (named || (all && wire_get_boolean(disk, "owned", FALSE))))
         plan_release(plan, disk);
     else if (unused)
-        put(plan, plan->kept, disk, "it is unused; it goes only with --unused");
+        put(plan, plan->kept, disk, "it is unused; it is deleted only with --unused");
     else if (is_volume(disk) && kept < 0 && find_entry(plan, plan->files, disk) < 0)
         put(plan, plan->kept, disk, "it was not named");
     else if (named && is_tree(disk) && strcmp(text_of(disk, "disk"), "/") != 0) {

@@ -122,10 +122,9 @@ gboolean guest_copies_permit(const GuestCopies *copies, const Guest *guest, GErr
         g_hash_table_contains(cluster_part_lost(copies->table->agent->cluster), node);
     return wire_fail(
         error, WIRE_ERROR_STATE,
-        "%s %s runs on %s already, as %s%s: two at once would destroy what is on its "
-        "disks. %s",
+        "%s %s runs on %s already, as %s%s: running both would corrupt its disks. %s",
         guest->id, guest->summary->name, node, id,
-        lost ? ", as far as is known while that node is not seen" : "",
+        lost ? " (last known state; that node is offline)" : "",
         lost ? "If that node is off for good, remove it from the cluster first"
              : "Delete the one that is not needed");
 }
@@ -159,11 +158,10 @@ static void judge(GuestCopies *copies, const char *native)
             "stop one of them at once",
             name, own, guest->id, node, id);
     else
-        alarms_raise(
-            alarms, EVENT_WARNING, key, guest->id,
-            "%s is there twice, here on %s as %s and on %s as %s: delete the one that is "
-            "not needed, without disks that both use",
-            name, own, guest->id, node, id);
+        alarms_raise(alarms, EVENT_WARNING, key, guest->id,
+                     "%s is defined twice, here on %s as %s and on %s as %s: delete the one "
+                     "that is not needed, but keep the disks that both use",
+                     name, own, guest->id, node, id);
 }
 
 /* The store gave its number to another node while this one was off, and it is still here: it

@@ -86,9 +86,10 @@ static void on_renumbered(const char *native, int from, int to, gpointer user)
     guest->id = g_strdup_printf("%s/%d", guest_kind_name(guest->summary->kind), to);
     memset(&guest->history, 0, sizeof guest->history);
     g_hash_table_insert(table->by_id, guest->id, guest);
-    event_log_add(table->agent->events, EVENT_INFO, guest->id, NULL,
-                  "%s, until now %s, is %s: its number is another guest's in the cluster",
-                  guest->summary->name, before, guest->id);
+    event_log_add(
+        table->agent->events, EVENT_INFO, guest->id, NULL,
+        "%s was renumbered from %s to %s: another guest in the cluster has its old number",
+        guest->summary->name, before, guest->id);
     guest_definitions_note(table->definitions, guest->driver, guest->summary, to, NULL);
     guest_publish(table, guest);
 }
@@ -346,7 +347,7 @@ Guest *guest_table_resolve(const GuestTable *table, const char *text, GError **e
     if (found && other)
         return wire_fail_field_null(
             error, WIRE_ERROR_AMBIGUOUS, "guest",
-            "%s is the name or number of %s and of %s: say which as here", text, found->id,
+            "%s is the name or number of both %s and %s: use one of these IDs", text, found->id,
             other->id);
     if (!found)
         set_not_found(table, text, error);

@@ -40,7 +40,7 @@ static json_t *edit_marks(const json_t *document, gpointer marks, GError **error
 static void on_saved(const GError *error, gpointer marks)
 {
     if (error)
-        g_warning("what is to be kept of a guest could not be written: %s", error->message);
+        g_warning("cannot save a guest's metadata: %s", error->message);
     json_decref(marks);
 }
 
@@ -178,7 +178,7 @@ static gboolean check_marks(const Guest *guest, const GuestSpec *spec, const Gue
         return FALSE;
     if (!spec->onboot && (spec->given.start_order || spec->given.start_delay))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "start_order",
-                               "start_order and start_delay are for a guest with onboot");
+                               "start_order and start_delay require onboot");
     if (guest && guest->template && !spec->is_template)
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "is_template",
@@ -375,7 +375,7 @@ gboolean guest_turn_check(TaskStart *start, GError **error)
         return TRUE;
     if (!params.enable)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "order",
-                               "%s %s has no turn when it does not start with the node",
+                               "%s %s cannot have a boot order unless it starts with the node",
                                guest_of_task(start)->id, guest_of_task(start)->summary->name);
     json_object_set_new(start->params, "startup",
                         json_pack("{s:I,s:I}", "order", (json_int_t)params.order, "delay",

@@ -24,8 +24,8 @@ void guest_owner_free(gpointer data)
     if (owner->claimed) {
         g_autoptr(GError) gone = NULL;
         wire_error_set(&gone, WIRE_ERROR_CANCELLED,
-                       "the number %d was not given to %s: the agent stops, or another guest "
-                       "has it",
+                       "the number %d was not assigned to %s: the agent is stopping, or "
+                       "another guest has it",
                        owner->number, owner->name);
         tell_claimed(owner, gone);
     }

@@ -36,8 +36,8 @@ static void review_disk(const GuestTable *table, const Guest *guest)
     g_autofree char *key = g_strdup_printf("guest/%s/disk", guest->id);
     if (now->state == GUEST_STATE_PAUSED && g_strcmp0(now->reason, "disk error") == 0)
         alarms_raise(table->agent->alarms, EVENT_ERROR, key, guest->id,
-                     "%s stands still: it could not write to its disk, most often because the "
-                     "storage is full; make room, then resume it",
+                     "%s is paused: it could not write to its disk, usually because the "
+                     "storage is full; free some space, then resume it",
                      now->name);
     else
         alarms_clear(table->agent->alarms, key);
@@ -256,8 +256,8 @@ static void check_driver(const GuestTable *table, const GuestTableDriver *driver
         alarms_clear(table->agent->alarms, key);
     else if (health == GUEST_DRIVER_STALE || driver->health == GUEST_DRIVER_OK)
         alarms_raise(table->agent->alarms, EVENT_ERROR, key, driver->driver->name,
-                     "the %s of %s are shown as they last were: %s", kind, table->agent->node,
-                     reason ? reason : "their driver does not answer");
+                     "the %s of %s are shown in their last known state: %s", kind,
+                     table->agent->node, reason ? reason : "their driver does not answer");
 }
 
 static void on_health(GuestDriverHealth health, gint64 since, const char *reason,
@@ -268,7 +268,7 @@ static void on_health(GuestDriverHealth health, gint64 since, const char *reason
         const char *text;
     } words[] = {[GUEST_DRIVER_OK] = {EVENT_INFO, "answers"},
                  [GUEST_DRIVER_STALE] = {EVENT_WARNING, "does not answer"},
-                 [GUEST_DRIVER_ABSENT] = {EVENT_WARNING, "is not there"}};
+                 [GUEST_DRIVER_ABSENT] = {EVENT_WARNING, "is not available"}};
     GuestTableDriver *driver = user;
     GuestTable *table = driver->table;
     gboolean changed = driver->health != health;

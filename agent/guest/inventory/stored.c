@@ -129,8 +129,8 @@ gboolean guest_table_claim(GuestTable *table, GuestKind kind, int number, const 
     }
     if (guest_documents_claim(table->documents, kind, number, native, name, claimed, user))
         return TRUE;
-    return wire_fail_field(error, WIRE_ERROR_BUSY, "name", "another guest %s is being made",
-                           name);
+    return wire_fail_field(error, WIRE_ERROR_BUSY, "name",
+                           "another guest named %s is being created", name);
 }
 
 char *guest_table_files(const GuestTable *table, int number)

@@ -18,7 +18,7 @@ gboolean guest_documents_check(const GuestDocuments *documents, int number,
                                const json_t *params, GError **error)
 {
     g_autofree char *path = guest_path(number, "/gantry");
-    g_autofree char *what = g_strdup_printf("what is said of guest %d", number);
+    g_autofree char *what = g_strdup_printf("the metadata of guest %d", number);
     return document_check(documents->store, path, params, what, error);
 }
 
@@ -62,7 +62,8 @@ static gboolean is_its_number(const Change *change, GError **error)
     if (!*change->native || g_str_equal(native, change->native))
         return TRUE;
     return wire_fail(error, WIRE_ERROR_CONFLICT,
-                     "the number %d became another guest's at the same moment", change->number);
+                     "the number %d was assigned to another guest at the same time",
+                     change->number);
 }
 
 static StoreTransaction *replace(const Change *change, const char *text)

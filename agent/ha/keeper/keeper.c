@@ -147,7 +147,8 @@ static void step(Keeper *keeper, LeaseEvent event)
                                lease->is_sole ? lease->voters.version : 0,
                                lease->hold};
     if (before != keeper->lease.phase && keeper->lease.phase == LEASE_ENDING)
-        (void)fprintf(stderr, "the lease ran out: the guests under high availability end\n");
+        (void)fprintf(stderr,
+                      "the lease expired: stopping the guests under high availability\n");
     else if (before != keeper->lease.phase && keeper->lease.phase == LEASE_HELD)
         (void)fprintf(stderr, "this node holds a lease\n");
 }
@@ -254,7 +255,7 @@ static void take_members(Keeper *keeper, const json_t *members)
         names[i] = g_strdup(keeper->net.peers[i].name);
     gint64 now = clock_now();
     if (!keeper_net_open(&keeper->net, members))
-        (void)fprintf(stderr, "the list of the cluster's nodes is not understood\n");
+        (void)fprintf(stderr, "cannot parse the list of the cluster's nodes\n");
     const LeaseVoters voters = {
         (guint64)wire_get_integer(members, "version", 0), MAX(keeper->net.count, 1),
         keeper->net.own, keeper->net.count == 2 && wire_get_boolean(members, "pair", FALSE)};
@@ -559,7 +560,7 @@ static void take_precedence(void)
     const struct sched_param priority = {.sched_priority = PRIORITY};
     keeper_memory_lock();
     if (sched_setscheduler(0, SCHED_RR, &priority) < 0)
-        (void)fprintf(stderr, "there is no real-time priority: %s\n", g_strerror(errno));
+        (void)fprintf(stderr, "cannot set real-time priority: %s\n", g_strerror(errno));
 }
 
 static void on_end(int number)
@@ -590,13 +591,13 @@ int main(void)
     for (guint i = 0; i < CLIENTS; i++)
         keeper.clients[i] = -1;
     if (mkdir(KEEPER_DIRECTORY, 0700) < 0 && errno != EEXIST) {
-        (void)fprintf(stderr, "making %s: %s\n", KEEPER_DIRECTORY, g_strerror(errno));
+        (void)fprintf(stderr, "cannot create %s: %s\n", KEEPER_DIRECTORY, g_strerror(errno));
         return 1;
     }
     keeper.record = map_record();
     keeper.listener = listen_at(KEEPER_SOCKET);
     if (!keeper.record || keeper.listener < 0) {
-        (void)fprintf(stderr, "making what is in %s: %s\n", KEEPER_DIRECTORY,
+        (void)fprintf(stderr, "cannot create the files in %s: %s\n", KEEPER_DIRECTORY,
                       g_strerror(errno));
         return 1;
     }

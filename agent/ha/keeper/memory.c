@@ -10,7 +10,7 @@
 void keeper_memory_lock(void)
 {
     if (mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) < 0)
-        (void)fprintf(stderr, "the memory is not locked: %s\n", g_strerror(errno));
+        (void)fprintf(stderr, "cannot lock memory: %s\n", g_strerror(errno));
 }
 
 /* What nobody writes to is the same as in its file. */

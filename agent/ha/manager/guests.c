@@ -85,8 +85,8 @@ void ha_manager_let_move(HaManager *manager, Request *request, const Guest *gues
     }
     if (entry)
         wire_error_set(&error, WIRE_ERROR_BUSY,
-                       "%s %s is not settled yet under high availability: try again", guest->id,
-                       guest->summary->name);
+                       "%s %s is still changing state under high availability: try again",
+                       guest->id, guest->summary->name);
     request_finish(request, error ? NULL : json_object(), error);
 }
 
@@ -146,7 +146,7 @@ static char *make_warning(const HaEntry *entry)
         is_local |= guest.gaps[i].disks && *guest.gaps[i].disks == '/';
     if (!placement.suitable)
         return g_strdup_printf(
-            "%s could start on no other node: %s. When %s is lost it waits for it%s",
+            "%s could start on no other node: %s. If %s fails, the guest waits for that node%s",
             document->name, refusals, document->node,
             is_local ? ". Local disks need a replica: see 'gantry replica add'" : "");
     return *refusals
@@ -170,7 +170,7 @@ static void on_reach(const json_t *answers, gpointer user)
     const Guest *guest = guest_table_find(manager->agent->guests, id);
     if (!guest || ha_manager_has(manager, guest)) {
         request_refuse(adding->request, WIRE_ERROR_STATE, NULL, "%s %s meanwhile", id,
-                       guest ? "was put under high availability" : "has gone");
+                       guest ? "was put under high availability" : "was removed");
         return;
     }
     HaGuestDocument *document =
@@ -186,12 +186,10 @@ static void on_reach(const json_t *answers, gpointer user)
     ha_manager_take(manager, guest->number, document);
     HaEntry *entry = g_hash_table_lookup(manager->entries, GINT_TO_POINTER(guest->number));
     entry->adding = adding->request;
-    entry->warning =
-        lacks
-            ? make_warning(entry)
-            : g_strdup_printf(
-                  "no other node has said whether it could start %s: see gantry cluster status",
-                  document->name);
+    entry->warning = lacks ? make_warning(entry)
+                           : g_strdup_printf("no other node has reported whether it could "
+                                             "start %s: see gantry cluster status",
+                                             document->name);
     entry->deadline = ha_clock_now() + HA_PATIENCE * G_TIME_SPAN_SECOND;
     ha_manager_ask_soon(manager);
 }
@@ -251,8 +249,9 @@ static gboolean resolve(const HaManager *manager, Request *request, GError **err
         if (!is_named(document, text))
             continue;
         if (id)
-            return wire_fail(error, WIRE_ERROR_AMBIGUOUS, "%s may be %s or %s: say which", text,
-                             id, document->id);
+            return wire_fail(error, WIRE_ERROR_AMBIGUOUS,
+                             "%s matches both %s and %s: use one of these IDs", text, id,
+                             document->id);
         id = document->id;
     }
     if (guest || id) {

@@ -271,7 +271,7 @@ static void hand_over(HaEntry *entry, const HaView *view, const HaAct *act)
     StoreTransaction *transaction = ha_guest_write(&wish);
     put_owner(entry, node, transaction);
     event_log_add(entry->manager->agent->events, EVENT_WARNING, entry->document->id, "ha",
-                  "%s is given to %s, as %s %s; %s", entry->document->name, node,
+                  "%s is reassigned to %s, as %s %s; %s", entry->document->name, node,
                   entry->document->node, why_given(entry), reason);
     commit(entry, transaction);
 }

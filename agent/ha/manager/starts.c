@@ -192,9 +192,8 @@ void ha_starts_report(HaEntry *entry, const HaView *view)
         json_array_clear(tried);
     }
     if (entry->starts.crashes >= CRASHES_TOLD)
-        next.failure =
-            (char *)(gintptr) "it keeps ending soon after its start, and is restarted "
-                              "after longer and longer pauses";
+        next.failure = (char *)(gintptr) "it keeps stopping soon after it starts, and is "
+                                         "restarted with increasing delays";
     if (entry->starts.error)
         next.failure = entry->starts.error;
     if (ha_guest_has_failed(view, &guest))

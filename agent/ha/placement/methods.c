@@ -18,7 +18,7 @@ gboolean ha_placement_is_ready(const Agent *agent, GError **error)
 {
     if (!cluster_part_conf(agent->cluster))
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "%s is in no cluster, so there is no node to choose", agent->node);
+                         "%s is not in a cluster, so there is no node to choose", agent->node);
     return (agent->ha && agent->ha->members) ||
            wire_fail(error, WIRE_ERROR_BUSY,
                      "%s has not read its cluster's members yet: try again", agent->node);
@@ -72,7 +72,7 @@ static gboolean add_named(const HaManager *manager, const char *node, const char
     guint index = ha_manager_place(manager, node);
     if (index == PLACEMENT_NONE)
         return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, field,
-                               "%s is no member of the cluster", node);
+                               "%s is not a member of the cluster", node);
     *nodes |= 1U << index;
     return TRUE;
 }
@@ -123,7 +123,7 @@ static gboolean read_guest(const Agent *agent, const GuestPlaceParams *params,
     int number;
     if (!guest_id_parse(id, &kind, &number))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "guests",
-                               "%s is no guest's id, such as vm/100", id);
+                               "%s is not a guest ID such as vm/100", id);
     gboolean is_up = !g_hash_table_contains(cluster_part_lost(agent->cluster), params->from) &&
                      !cluster_part_has_left(agent->cluster, params->from);
     PlacementGuest *guest = &item->guest;

@@ -195,7 +195,7 @@ static GArray *plan_group(Planning *planning, GError **error)
                               "rule ls'",
                               WIRE_OR(*params, name, "of that name"));
     if (node == PLACEMENT_NONE)
-        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "%s is no member of the cluster",
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "%s is not a member of the cluster",
                               WIRE_OR(*params, node, "the node"));
     const PlacementMember *first =
         rules->members->pdata[g_array_index(rule->members, guint, 0)];
@@ -257,7 +257,7 @@ static void on_answers(const json_t *answers, gpointer user)
     gather_cluster(planning, agent->ha, answers);
     gather_guests(planning, agent->ha, answers);
     gather_load(planning, agent->store, answers);
-    worker_submit(agent->workers, &(WorkerJob){.key = "the search for a plan",
+    worker_submit(agent->workers, &(WorkerJob){.key = "the placement planner",
                                                .deadline = PLAN_MS,
                                                .run = make_plan,
                                                .data = planning,

@@ -143,7 +143,7 @@ void ha_preview_serve(Request *request)
     if (ha_placement_is_ready(request->agent, &error) && only &&
         ha_manager_place(manager, only) == PLACEMENT_NONE)
         wire_error_set_field(&error, WIRE_ERROR_NOT_FOUND, "node",
-                             "%s is no member of the cluster", only);
+                             "%s is not a member of the cluster", only);
     if (error) {
         request_fail(request, error);
         return;

@@ -58,8 +58,9 @@ static const char *resolve_guest(const HaManager *manager, const char *text, GEr
             !g_str_equal(text, owner->name))
             continue;
         if (found)
-            return wire_fail_null(error, WIRE_ERROR_AMBIGUOUS, "%s may be %s or %s: say which",
-                                  text, found->id, owner->id);
+            return wire_fail_null(error, WIRE_ERROR_AMBIGUOUS,
+                                  "%s matches both %s and %s: use one of these IDs", text,
+                                  found->id, owner->id);
         found = owner;
     }
     if (!found)
@@ -101,7 +102,7 @@ static gboolean set_nodes(const HaManager *manager, WireStrings nodes, json_t *r
                                    text, PLACEMENT_PRIORITY_MAX);
         if (node == PLACEMENT_NONE)
             return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "nodes",
-                                   "%s is no member of the cluster", name);
+                                   "%s is not a member of the cluster", name);
         if (seen & 1U << node)
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "nodes", "%s is named twice",
                                    name);
@@ -117,9 +118,10 @@ static gboolean fill_rule(const HaManager *manager, const RuleSetParams *params,
 {
     PlacementRuleKind kind;
     if (!placement_rule_kind_from_name(ha_rule(rule).kind, &kind))
-        return wire_fail(error, WIRE_ERROR_STATE,
-                         "the rule %s is of a later version: change it on a node that has that",
-                         params->name);
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "the rule %s was written by a newer Gantry: change it on a node with that version",
+            params->name);
     gboolean has_nodes = placement_rule_has_nodes(kind);
     if (params->kind && placement_rule_kind_from_name(params->kind, &kind) &&
         placement_rule_has_nodes(kind) != has_nodes)
@@ -143,7 +145,7 @@ static gboolean fill_rule(const HaManager *manager, const RuleSetParams *params,
         json_object_set_new(rule, "failback", json_boolean(WIRE_OR(*params, failback, true)));
     if (has_nodes && ha_rule(rule).nodes.count == 0)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "nodes",
-                               "say which nodes the rule is to %s, as in --nodes node1:2,node2",
+                               "specify the nodes to %s, as in --nodes node1:2,node2",
                                placement_rule_kind_name(kind));
     if (!has_nodes && ha_rule(rule).guests.count < 2)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "guests",
@@ -235,9 +237,9 @@ static gboolean may_change(const Request *request, GError **error)
                                "a rule's name has letters, digits, dots, dashes and "
                                "underscores, and begins with a letter or a digit");
     if (older)
-        return wire_fail(error, WIRE_ERROR_STATE,
-                         "%s runs version 0.1.0, which would not keep rules: upgrade it first",
-                         older);
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "%s runs version 0.1.0, which would not enforce rules: upgrade it first", older);
     return ha_placement_is_ready(request->agent, error);
 }
 

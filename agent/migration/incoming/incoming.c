@@ -72,7 +72,7 @@ static gboolean await(const Incoming *incoming, int descriptor, int seconds, con
 static int accept_one(const Incoming *incoming, int listening, int seconds, GError **error)
 {
     g_autofree char *what =
-        g_strdup_printf("%s did not come within %d s", incoming->offer->from, seconds);
+        g_strdup_printf("%s did not connect within %d s", incoming->offer->from, seconds);
     int made = await(incoming, listening, seconds, what, error)
                    ? accept4(listening, NULL, NULL, SOCK_CLOEXEC)
                    : -1;
@@ -123,7 +123,7 @@ static json_t *take_line(Incoming *incoming, GError **error)
     if (json_is_object(line))
         return line;
     json_decref(line);
-    return wire_fail_null(error, WIRE_ERROR_PARSE, "%s sent a line that is no JSON",
+    return wire_fail_null(error, WIRE_ERROR_PARSE, "%s sent a line that is not valid JSON",
                           incoming->offer->from);
 }
 
@@ -206,7 +206,7 @@ static gboolean is_agreed(const Incoming *incoming, GError **error)
 {
     if (incoming->verdict)
         return migration_verdict_allows(incoming->verdict, incoming->offer->name, error);
-    return wire_fail(error, WIRE_ERROR_STATE, "the verdict was not asked for");
+    return wire_fail(error, WIRE_ERROR_STATE, "the migration check was not requested first");
 }
 
 static json_t *do_images(Incoming *incoming, const MigrationCommand *command, GError **error)
@@ -333,10 +333,10 @@ static json_t *do_commit(Incoming *incoming, const MigrationCommand *command, GE
     if (!run_guest(incoming, run, &job, error)) {
         /* One that can't be started here is given back before the source hears of it. */
         if (!live && !remove_guest(incoming, NULL))
-            job_log(incoming->job, "it could not be removed either");
+            job_log(incoming->job, "the guest could not be removed either");
         return NULL;
     }
-    job_log(incoming->job, "%s is this node's%s", incoming->offer->name,
+    job_log(incoming->job, "%s now belongs to this node%s", incoming->offer->name,
             run ? ", and runs here" : "");
     /* A refusal now would make the source start it too. Without the step, recovery asks. */
     if (!live)
@@ -477,13 +477,15 @@ static gboolean ask_source(Incoming *incoming, SourceAnswer *source, GError **er
         }
         if (!told)
             job_log(incoming->job, "asking %s whether %s is there: %s", offer->from,
-                    offer->name, failure ? failure->message : "its task is still at work");
+                    offer->name, failure ? failure->message : "its task is still running");
         told = TRUE;
-        job_progress(incoming->job, -1, "waiting for the other node to say where it is");
+        job_progress(incoming->job, -1,
+                     "waiting for the other node to report where the guest is");
         if (!wait_pause(incoming->job, ASK_AGAIN_US, error)) {
-            g_prefix_error(error,
-                           "%s waits here, stopped, until %s says whether it has it still; ",
-                           offer->name, offer->from);
+            g_prefix_error(
+                error,
+                "%s stays stopped here until %s reports whether it still has the guest; ",
+                offer->name, offer->from);
             return FALSE;
         }
     }
@@ -494,7 +496,7 @@ static gboolean ask_source(Incoming *incoming, SourceAnswer *source, GError **er
 static gboolean shut_door(Incoming *incoming, GError **error)
 {
     while (!move_place_shut(incoming->offer->id)) {
-        job_progress(incoming->job, -1, "waiting for libvirt to end what was coming in");
+        job_progress(incoming->job, -1, "waiting for libvirt to end the incoming migration");
         if (!wait_pause(incoming->job, SHUT_US, error))
             return FALSE;
     }
@@ -535,8 +537,8 @@ static gboolean remove_all(Incoming *incoming, GError **error)
         if (remove_guest(incoming, &failure) && incoming_release(incoming, &failure))
             return TRUE;
         if (!told)
-            job_log(incoming->job, "not all of it could be removed yet: %s",
-                    failure ? failure->message : "it is not said why");
+            job_log(incoming->job, "the clean-up is not complete yet: %s",
+                    failure ? failure->message : "reason unknown");
         if (!wait_next(&waiter))
             return wire_pass(error, &failure);
     }
@@ -572,7 +574,8 @@ static gboolean discard_memory(const Incoming *incoming, GError **error)
         return FALSE;
     if (!here.paused)
         return TRUE;
-    job_warn(incoming->job, "%s boots anew: it may have run on before %s was lost",
+    job_warn(incoming->job,
+             "%s boots without its saved memory: it may have kept running before %s was lost",
              incoming->offer->name, incoming->offer->from);
     return incoming->driver->act(incoming->settings, native, GUEST_ACT_STOP, none,
                                  incoming->job, &result, error);

@@ -127,7 +127,7 @@ static void refuse(const Planner *planner, const MigrationDisk *disk, const char
 
 static void refuse_taken(const Planner *planner, const MigrationDisk *disk, const char *path)
 {
-    g_autofree char *why = g_strdup_printf("%s is there already", path);
+    g_autofree char *why = g_strdup_printf("%s already exists", path);
     refuse(planner, disk, "choose a storage with --storage, or delete it if nobody needs it",
            why);
 }
@@ -353,7 +353,8 @@ static void place_copy(const Planner *planner, const MigrationDisk *disk,
         place_in_storage(planner, disk, disk->storage, NULL, to);
     else
         migration_verdict_add(planner->verdict, CHOOSE,
-                              "%s is in no storage that is there, too", disk->path);
+                              "%s is not in a storage that the target node also has",
+                              disk->path);
 }
 
 static void check_medium(const Planner *planner, const MigrationDisk *disk)
@@ -362,9 +363,10 @@ static void check_medium(const Planner *planner, const MigrationDisk *disk)
     gboolean there = stat(disk->path, &status) == 0;
     if (!there ||
         (S_ISREG(status.st_mode) && disk->size && (guint64)status.st_size != disk->size))
-        migration_verdict_add(planner->verdict, "eject it, or put the same file there",
-                              "the medium in %s, %s, is %s there", disk->target, disk->path,
-                              there ? "another one" : "not");
+        migration_verdict_add(planner->verdict,
+                              "eject it, or put the same file on the target node",
+                              "the medium in %s, %s, is %s on the target node", disk->target,
+                              disk->path, there ? "a different file" : "not");
 }
 
 /* The source may have a volume group of its own by the name of a shared one. */
@@ -418,8 +420,8 @@ MigrationVerdict *incoming_plan(const GuestSettings *settings, const MigrationOf
     const Planner planner = {settings->storages, offer, verdict, spaces};
     verdict->streams = TRUE;
     if (offer->storage && !json_object_get(settings->storages, offer->storage))
-        migration_verdict_add(verdict, "see gantry storage ls for those it has",
-                              "there is no storage %s there", offer->storage);
+        migration_verdict_add(verdict, "gantry storage ls lists that node's storages",
+                              "the target node has no storage %s", offer->storage);
     else
         for (guint i = 0; i < offer->disks->len; i++)
             plan_disk(&planner, offer->disks->pdata[i]);

@@ -41,7 +41,7 @@ gboolean incoming_open_replica(const Incoming *incoming, GError **error)
 {
     g_auto(ReplicaSite) site = replica_task_site(incoming->route.request, NULL, incoming->job);
     if (!incoming->replica || !replica_record(site.record).whole)
-        return wire_fail(error, WIRE_ERROR_STATE, "it has no whole replica of %s",
+        return wire_fail(error, WIRE_ERROR_STATE, "it has no complete replica of %s",
                          incoming->offer->name);
     replica_set_open(site.number, TRUE);
     return replica_roll_back(&site, error);
@@ -60,6 +60,7 @@ void incoming_end_replica(const Incoming *incoming, gboolean stays)
     }
     g_autoptr(json_t) document = note(incoming, "arrive", &error);
     if (!document || !replica_arrive(&site, TRUE, &error))
-        job_warn(incoming->job, "its replication has not turned round yet: %s",
+        job_warn(incoming->job,
+                 "the direction of its replication has not been reversed yet: %s",
                  error ? error->message : "there is no answer");
 }

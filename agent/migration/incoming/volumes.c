@@ -48,12 +48,12 @@ static gboolean put_aside(const Incoming *incoming, const char *path, GError **e
         return FALSE;
     g_autofree char *whom = guest_needs_find(here, path);
     if (whom)
-        return wire_fail(error, WIRE_ERROR_BUSY, "%s is there already, and used by %s", path,
+        return wire_fail(error, WIRE_ERROR_BUSY, "%s already exists, and is used by %s", path,
                          whom);
     if (rename(path, aside) < 0)
-        return wire_fail(error, WIRE_ERROR_STORAGE, "%s is there already: %s", path,
+        return wire_fail(error, WIRE_ERROR_STORAGE, "%s already exists: %s", path,
                          g_strerror(errno));
-    job_log(incoming->job, "%s was there already: it is %s now", path, aside);
+    job_log(incoming->job, "%s already existed: renamed it to %s", path, aside);
     return TRUE;
 }
 
@@ -75,7 +75,7 @@ static gboolean find_at_path(Copy *copy, GError **error)
     if (storage && !activate(incoming, storage, &(StoragePlace){0}, error))
         return FALSE;
     if (!guest_directories_make(directory))
-        return wire_fail(error, WIRE_ERROR_STORAGE, "the directory %s can't be made: %s",
+        return wire_fail(error, WIRE_ERROR_STORAGE, "cannot create the directory %s: %s",
                          directory, g_strerror(errno));
     storage_handle_adhoc(&(StorageAddress){.path = path}, &copy->handle);
     copy->spec.name = copy->spec.volume = copy->handle.volume;
@@ -126,7 +126,7 @@ static gboolean copy_begin(Copy *copy, Incoming *incoming, const MigrationDisk *
         !(to->storage ? find_in_storage(copy, error) : find_at_path(copy, error)) ||
         !storage_name_is_free(handle->driver, &handle->place, handle->volume, error))
         return FALSE;
-    job_log(incoming->job, "making %s for %s", to->path, disk->target);
+    job_log(incoming->job, "creating %s for %s", to->path, disk->target);
     return write_entry(copy, FALSE, error);
 }
 
@@ -194,7 +194,7 @@ static gboolean fill_file(const Copy *copy, const StorageHandle *part, int strea
     const MoveFile what = {
         .path = copy->to->path, .what = copy->disk->target, .job = copy->incoming->job};
     if (part->address.kind != STORAGE_AT_FILE || part->address.format == STORAGE_TREE)
-        return wire_fail(error, WIRE_ERROR_PARAMS, "%s is no file", what.path);
+        return wire_fail(error, WIRE_ERROR_PARAMS, "%s is not a file", what.path);
     int file = open(part->address.path, O_RDWR | O_TRUNC | O_NOFOLLOW | O_CLOEXEC);
     gboolean good = file >= 0 && fchmod(file, 0600) == 0
                         ? move_file_receive(&what, stream, file, error)
@@ -259,7 +259,7 @@ static gboolean is_unused(const Incoming *incoming, GError **error)
                                      : incoming->journal.directory;
         g_autofree char *whom = path ? guest_needs_find(here, path) : NULL;
         if (whom)
-            return wire_fail(error, WIRE_ERROR_BUSY, "%s is used by %s by now", path, whom);
+            return wire_fail(error, WIRE_ERROR_BUSY, "%s is now used by %s", path, whom);
     }
     return here != NULL;
 }

@@ -69,7 +69,7 @@ static gboolean outgoing_open(Outgoing *outgoing, const TaskRequest *request,
     outgoing->journal.files = outgoing->volumes;
     outgoing->journal.probes = outgoing->probes;
     if (!guest_id_parse(request->object, &kind, &outgoing->number))
-        return wire_fail(error, WIRE_ERROR_INTERNAL, "%s is no guest", request->object);
+        return wire_fail(error, WIRE_ERROR_INTERNAL, "%s is not a guest ID", request->object);
     outgoing->driver = guest_driver_of(kind);
     return move_route_open(&outgoing->route, request, job,
                            WIRE_OR(outgoing->journal, node, outgoing->params.node), error);
@@ -120,9 +120,9 @@ static gboolean look_here(const Outgoing *outgoing, GuestPresence *found, GError
             outgoing->driver->mover->abort(outgoing->settings, outgoing->request->native);
         job_progress(outgoing->job, -1, "waiting for libvirt");
         if (!wait_next(&waiter))
-            return wait_fail(&waiter, error, "it is not known whether %s is here: %s",
+            return wait_fail(&waiter, error, "cannot determine whether %s is on this node: %s",
                              outgoing->request->name,
-                             failure ? failure->message : "libvirt still works on it");
+                             failure ? failure->message : "libvirt is still busy with it");
     }
 }
 
@@ -304,10 +304,11 @@ static gboolean begin_at_target(Outgoing *outgoing, GError **error)
     const MigrationReceipt receipt = migration_receipt(answer);
     int number = (int)WIRE_OR(receipt, number, outgoing->number);
     if (number != outgoing->number)
-        job_log(outgoing->job, "its number %d is another guest's on %s: it will be %d there",
+        job_log(outgoing->job,
+                "its number %d is used by another guest on %s: it will be %d there",
                 outgoing->number, outgoing->route.node, number);
     outgoing->number = number;
-    job_log(outgoing->job, "%s receives it by its task %s", outgoing->route.node,
+    job_log(outgoing->job, "%s receives the guest in task %s", outgoing->route.node,
             WIRE_OR(receipt, task, "?"));
     outgoing->control = move_route_control(&outgoing->route, outgoing->id, TRUE, error);
     if (!outgoing->control || !outgoing_ask_verdict(outgoing, "verdict", error))
@@ -347,7 +348,7 @@ static gboolean hand_over(Outgoing *outgoing, GError **error)
         return TRUE;
     }
     if (refused && outgoing->mode != MIGRATION_LIVE && !take_back(outgoing, NULL))
-        job_log(outgoing->job, "it could not be taken back at once");
+        job_log(outgoing->job, "the handover could not be undone immediately");
     return FALSE;
 }
 
@@ -433,8 +434,8 @@ static gboolean push_through(const Outgoing *outgoing, gboolean *refused, GError
         if (!wait_next(&waiter))
             return job_continue(outgoing->job, error) &&
                    wire_fail(error, WIRE_ERROR_UNREACHABLE,
-                             "%s has been given to %s, which does not answer: %s; it will run "
-                             "there when the nodes reach each other",
+                             "%s was handed over to %s, which does not answer: %s; it will run "
+                             "there when the nodes reconnect",
                              outgoing->request->name, route->node,
                              failure ? failure->message : "no answer");
     }
@@ -475,7 +476,7 @@ gboolean outgoing_recover(const TaskRequest *request, const json_t *note, const 
     GuestPresence here = {0};
     outgoing_remove_probes(journal.probes);
     if (g_strcmp0(journal.step, "move") != 0) {
-        *outcome = g_strdup("nothing was begun");
+        *outcome = g_strdup("the migration had not started");
         return TRUE;
     }
     if (!outgoing_open(&outgoing, request, note, job, error))

@@ -13,7 +13,7 @@
 
 enum { ANSWER_SECONDS = 3600, RUNS_MAX = 3, FEW_BYTES = 16 << 20 };
 
-#define WHOLE "'gantry replica rm' first, and it is copied whole"
+#define WHOLE "'gantry replica rm' first, and the guest is copied in full"
 
 gboolean outgoing_check_replica(Outgoing *outgoing, GError **error)
 {
@@ -26,14 +26,17 @@ gboolean outgoing_check_replica(Outgoing *outgoing, GError **error)
     g_auto(ReplicaSite) site = replica_task_site(outgoing->request, document, outgoing->job);
     if (!replica_survey(&site, offer->kind, offer->native, &survey, error))
         return FALSE;
-    g_autofree char *drop = g_strdup_printf("when nobody needs that: gantry replica drop %s %s",
-                                            outgoing->request->object, node);
+    g_autofree char *drop =
+        g_strdup_printf("if that data is not needed: gantry replica drop %s %s",
+                        outgoing->request->object, node);
     if (replica_copy_is(replica_document_copy(document, node), REPLICA_KEPT))
-        migration_verdict_add(outgoing->verdict, drop,
-                              "%s keeps what it wrote there after its last run", node);
+        migration_verdict_add(
+            outgoing->verdict, drop,
+            "%s still holds data that the guest wrote there after its last replication", node);
     if (offer->storage)
         migration_verdict_add(outgoing->verdict, "leave out --storage, or run " WHOLE,
-                              "it has a replica on %s, in the storages that it has here", node);
+                              "it has a replica on %s, which uses the same storages as here",
+                              node);
     if (survey.has_snapshots && !survey.streams)
         migration_verdict_add(outgoing->verdict, "delete them, or run " WHOLE,
                               "its replica on %s does not have its snapshots", node);

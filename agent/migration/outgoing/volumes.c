@@ -90,15 +90,18 @@ static void check_volume(const Outgoing *outgoing, const MigrationDisk *disk,
                               "disk %s (%s) is a device of this node that is in no storage",
                               disk->target, disk->path);
     else if (count && options.in_use && (!verdict->streams || !volume->driver->snapshot_locate))
-        migration_verdict_add(verdict, "migrate it with --restart or shut down, or delete them",
-                              "disk %s has %u snapshot%s, which a live migration would lose",
-                              disk->target, count, count == 1 ? "" : "s");
+        migration_verdict_add(
+            verdict,
+            "migrate it with --restart or while it is shut down, or delete the snapshots",
+            "disk %s has %u snapshot%s, which a live migration would lose", disk->target, count,
+            count == 1 ? "" : "s");
     else if (count && disk->linked)
-        migration_verdict_add(verdict, "delete them first",
+        migration_verdict_add(verdict, "delete the snapshots first",
                               "disk %s is a linked clone, whose snapshots a copy would lose",
                               disk->target);
     else if (count && to->kind && to->format && !storage_send_check(volume, &options, &failure))
-        migration_verdict_add(verdict, "choose another storage with --storage, or delete them",
+        migration_verdict_add(verdict,
+                              "choose another storage with --storage, or delete the snapshots",
                               "%s", failure->message);
 }
 

@@ -196,7 +196,7 @@ static gboolean read_head(ApiConnection *connection)
     struct evbuffer_ptr mark = evbuffer_search(input, "\r\n\r\n", 4, NULL);
     size_t length = mark.pos < 0 ? evbuffer_get_length(input) : (size_t)mark.pos;
     if (length > API_HEAD_MAX) {
-        refuse(connection, 431, "the head of the request is too large");
+        refuse(connection, 431, "the request header is too large");
         return FALSE;
     }
     if (mark.pos < 0)
@@ -260,7 +260,7 @@ static void on_read(struct bufferevent *channel, void *user)
     } else if (connection->begun && connection->stage <= BODY &&
                connection->begun + (gint64)WHOLE_SECONDS * G_USEC_PER_SEC <
                    g_get_monotonic_time()) {
-        refuse(connection, 408, "the request took too long to come");
+        refuse(connection, 408, "timed out reading the request");
     }
 }
 

@@ -126,7 +126,7 @@ static void on_looked(gpointer data)
         end(console);
     else if (console->is_unwelcome)
         say_goodbye(console, API_CLOSE_REFUSED,
-                    "the account, its token or its role is good no more");
+                    "the account, its token or its role is no longer valid");
     else if (console->guest)
         look(console, FALSE);
 }
@@ -139,7 +139,7 @@ static void on_tick(evutil_socket_t unused, short what, void *user)
             end(console);
     } else if (!console->talk.is_open && g_get_monotonic_time() - console->begun >
                                              (gint64)LOGIN_SECONDS * G_USEC_PER_SEC) {
-        say_goodbye(console, API_CLOSE_REFUSED, "the ticket was not shown in time");
+        say_goodbye(console, API_CLOSE_REFUSED, "the ticket was not sent in time");
     } else {
         api_websocket_ping(console->socket);
         look(console, TRUE);

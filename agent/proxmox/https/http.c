@@ -28,7 +28,7 @@ static char *decode(const char *text, gboolean form)
 static json_t *refuse_line_break(GError **error)
 {
     return wire_fail_field_null(error, WIRE_ERROR_PARAMS, ENV,
-                                "env has a line break: a NUL stands between two variables");
+                                "env contains a line break: separate variables with NUL");
 }
 
 static json_t *read_form(const char *text, GError **error)
@@ -51,7 +51,7 @@ static json_t *read_form(const char *text, GError **error)
         g_autofree char *value = decode(encoded->str, TRUE);
         if (!name || !value || pair - pairs >= API_PARAMS_MAX)
             return wire_fail_null(error, WIRE_ERROR_PARAMS,
-                                  "the parameters are no form in UTF-8");
+                                  "the parameters are not a valid UTF-8 form");
         proxmox_params_add(params, name, value);
     }
     return g_steal_pointer(&params);
@@ -75,7 +75,7 @@ static json_t *read_json(const char *body, gsize length, GError **error)
     if (json_is_object(params) && json_object_size(params) <= API_PARAMS_MAX)
         return params;
     json_decref(params);
-    return wire_fail_null(error, WIRE_ERROR_PARAMS, "the body is no JSON object");
+    return wire_fail_null(error, WIRE_ERROR_PARAMS, "the body is not a JSON object");
 }
 
 json_t *api_http_params(const char *query, const char *type, const char *body, gsize length,
@@ -85,8 +85,7 @@ json_t *api_http_params(const char *query, const char *type, const char *body, g
     gboolean json = type && g_ascii_strncasecmp(type, "application/json", 16) == 0;
     if (type && length > 0 && !json &&
         g_ascii_strncasecmp(type, "application/x-www-form-urlencoded", 33) != 0)
-        return wire_fail_null(error, WIRE_ERROR_PARAMS,
-                              "a body of type %.64s is not understood here", type);
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "unsupported content type %.64s", type);
     json_t *params = json ? read_json(text, length, error) : read_form(text, error);
     g_autoptr(json_t) more = params ? read_form(query ? query : "", error) : NULL;
     if (more) {

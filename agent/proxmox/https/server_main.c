@@ -16,8 +16,9 @@ int main(int argc, char **argv)
     g_autofree char *directory = NULL, *address = NULL, *socket = NULL;
     int port = 8006;
     const GOptionEntry entries[] = {
-        {"address", 0, 0, G_OPTION_ARG_STRING, &address, "listen there only", "ADDRESS"},
-        {"port", 0, 0, G_OPTION_ARG_INT, &port, "on this port instead of 8006", "PORT"},
+        {"address", 0, 0, G_OPTION_ARG_STRING, &address, "listen only on this address",
+         "ADDRESS"},
+        {"port", 0, 0, G_OPTION_ARG_INT, &port, "listen on this port instead of 8006", "PORT"},
         {"directory", 0, 0, G_OPTION_ARG_FILENAME, &directory,
          "where api.pem and api.key are, instead of /var/lib/gantry-api", "DIRECTORY"},
         {"socket", 0, 0, G_OPTION_ARG_FILENAME, &socket, "the agent's socket", "PATH"},

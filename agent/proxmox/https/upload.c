@@ -98,7 +98,7 @@ static gboolean send_file(const ProxmoxFile *file, const char *node, const char 
     (void)close(stream);
     if (!whole)
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "filename",
-                             "the upload was cut, or the file is not its last part");
+                             "the upload is truncated, or the file is not its last part");
     return whole;
 }
 

@@ -18,7 +18,7 @@ static char *corosync_text(const char *socket, GError **error)
 {
     GString *text = io_read_file(AT_FDCWD, COROSYNC_CONF, PVEFS_FILE_MAX);
     return text ? g_string_free(text, FALSE)
-                : wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "this node is in no cluster");
+                : wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "this node is not in a cluster");
 }
 
 /* etckeeper leaves it all out, so apt does not depend on the agent. */

@@ -546,7 +546,7 @@ static GStrv list(const Place *place, GError **error)
     case SPARE:
         return g_new0(char *, 1);
     default:
-        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "it is no folder");
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "it is not a directory");
     }
 }
 

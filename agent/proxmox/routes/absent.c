@@ -52,8 +52,7 @@ const char *proxmox_absence(const char *path)
          "node in the console"},
         {"^/?cluster/sdn/vnets/[^/]+/firewall(/|$)",
          "a virtual network has no firewall of its own; put the rules into a security group, "
-         "and "
-         "give that to its guests"},
+         "and assign the group to its guests"},
         {"^/?nodes/[^/]+/(qemu|lxc)/[^/]+/spiceproxy/?$",
          "consoles are served by VNC and as text; use vncproxy or termproxy"},
     };

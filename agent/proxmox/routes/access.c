@@ -48,8 +48,7 @@ static json_t *permissions(const ProxmoxCall *call, GError **error)
     if (who && g_strcmp0(who, own) != 0)
         return wire_fail_field_null(
             error, WIRE_ERROR_NOT_ALLOWED, "userid",
-            "only what you may yourself is told here; gantry role list has "
-            "the others");
+            "only your own permissions can be shown; gantry role list shows those of others");
     json_t *made = json_object();
     for (size_t i = 0; !wanted && i < G_N_ELEMENTS(paths); i++)
         json_object_set_new(made, paths[i], privileges_of(role));
@@ -128,11 +127,11 @@ static const ProxmoxParameter users_parameters[] = {
 
 const ProxmoxRow proxmox_rows_access[] = {
     {"GET", "/access/permissions", permissions_parameters, .answer = permissions,
-     .help = "what you may do"},
-    {"GET", "/access/domains", .answer = domains, .help = "where users are known"},
+     .help = "your permissions"},
+    {"GET", "/access/domains", .answer = domains, .help = "the authentication realms"},
     {"GET", "/access/users", users_parameters, .answer = users,
-     .help = "you, and who has a role in the whole cluster"},
-    {"GET", "/access/users/{userid}", .answer = user, .help = "one of these users"},
+     .help = "you, and the users with a cluster-wide role"},
+    {"GET", "/access/users/{userid}", .answer = user, .help = "a user"},
     {"GET", "/access/roles", .answer = roles, .help = "the roles and their privileges"},
     {"GET", "/access/roles/{roleid}", .answer = one_role, .help = "the privileges of a role"},
     {.verb = NULL},

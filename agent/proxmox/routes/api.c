@@ -98,7 +98,7 @@ gboolean proxmox_pass_bandwidth(json_t *params, const ProxmoxCall *call, GError 
         json_object_set_new(params, "bandwidth", json_integer(kib / KIB_IN_MIB));
     return kib == 0 || kib >= KIB_IN_MIB ||
            wire_fail_field(error, WIRE_ERROR_PARAMS, "bwlimit",
-                           "the lowest limit is %d KiB/s, and 0 is none", KIB_IN_MIB);
+                           "the lowest limit is %d KiB/s; 0 means no limit", KIB_IN_MIB);
 }
 
 gboolean proxmox_guest_is(const char *id, const char *sid)

@@ -20,7 +20,7 @@ static gboolean add_retention(json_t *params, const char *text, GError **error)
             continue;
         if (!equals || count < 0 || count > 1000 || !g_str_has_prefix(*part, "keep-"))
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "prune-backups",
-                                   "'%s' is no rule like keep-last=3", *part);
+                                   "'%s' is not a rule like keep-last=3", *part);
         *equals = '\0';
         g_strdelimit(*part, "-", '_');
         json_object_set_new(params, *part, json_integer(count));
@@ -93,7 +93,7 @@ static json_t *choice(const ProxmoxCall *call, GError **error)
         !json_array_size(json_object_get(params, "except")) &&
         !g_str_equal(call->row->verb, "PUT") && !wire_get_boolean(call->params, "all", FALSE))
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "vmid",
-                             "say which guests, or all=1 for all of them");
+                             "specify the guests, or all=1 for all of them");
     else if (proxmox_pass_bandwidth(params, call, error) &&
              add_directory(params, call, error) &&
              add_hook(params, wire_get_string(call->params, "script", NULL), error) &&
@@ -148,10 +148,10 @@ static json_t *extract_config(const ProxmoxCall *call, GError **error)
     } else {
         g_auto(GStrv) halves = g_strsplit(volume, ":backup/", 2);
         if (g_strv_length(halves) != 2)
-            return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "volume",
-                                        "'%s' is no backup: 'pvesm list STORAGE --content "
-                                        "backup' has their names",
-                                        volume);
+            return wire_fail_field_null(
+                error, WIRE_ERROR_PARAMS, "volume",
+                "'%s' is not a backup: 'pvesm list STORAGE --content backup' lists them",
+                volume);
         wire_set_text(params, "storage", halves[0]);
         wire_set_text(params, "backup", halves[1]);
     }
@@ -446,22 +446,22 @@ static const ProxmoxParameter remove_parameters[] = {{"id", PROXMOX_STRING, .giv
 
 const ProxmoxRow proxmox_rows_backup[] = {
     {"POST", "/nodes/{node}/vzdump", vzdump_parameters, .answer = vzdump,
-     .help = "saves guests of a node"},
+     .help = "backs up guests of a node"},
     {"GET", "/nodes/{node}/vzdump/extractconfig", extract_parameters, .answer = extract_config,
      .help = "the configuration of the guest in a backup"},
-    {"GET", "/cluster/backup", .answer = jobs, .help = "the jobs that save guests"},
+    {"GET", "/cluster/backup", .answer = jobs, .help = "the backup jobs"},
     {"POST", "/cluster/backup", job_parameters, .answer = put_job,
-     .help = "has guests saved at certain times"},
-    {"GET", "/cluster/backup/{id}", .answer = job, .help = "a job that saves guests"},
+     .help = "creates a backup job"},
+    {"GET", "/cluster/backup/{id}", .answer = job, .help = "a backup job"},
     {"PUT", "/cluster/backup/{id}", change_parameters, .answer = put_job,
-     .help = "changes a job that saves guests"},
+     .help = "changes a backup job"},
     {"DELETE", "/cluster/backup/{id}", remove_parameters, "schedule.remove",
-     .help = "removes a job that saves guests"},
+     .help = "removes a backup job"},
     {"GET", "/nodes/{node}/storage/{storage}/prunebackups", prune_parameters, .answer = prune,
      .help = "which backups these rules would keep"},
     {"DELETE", "/nodes/{node}/storage/{storage}/prunebackups", prune_parameters,
      .answer = prune, .help = "deletes the backups that these rules do not keep"},
     {"GET", "/cluster/backup-info/not-backed-up", .answer = not_backed_up,
-     .help = "guests that no job saves"},
+     .help = "guests that no job backs up"},
     {.verb = NULL},
 };

@@ -163,7 +163,7 @@ static gboolean check_settings(const ProxmoxCall *call, GError **error)
     if (!wire_get_boolean(call->params, "failback", TRUE))
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "failback",
-            "here that is a setting of the rule: give its group nofailback=1");
+            "in Gantry, failback is a setting of the rule: give its group nofailback=1");
     return TRUE;
 }
 
@@ -294,13 +294,13 @@ const ProxmoxRow proxmox_rows_ha[] = {
     {"GET", "/cluster/ha/resources/{sid}", .answer = show,
      .help = "a guest under high availability"},
     {"PUT", "/cluster/ha/resources/{sid}", set_parameters, .answer = change,
-     .help = "changes how a guest is started again"},
+     .help = "changes a guest's HA settings"},
     {"DELETE", "/cluster/ha/resources/{sid}", remove_parameters, .answer = take_out,
      .help = "takes a guest out of high availability"},
     {"POST", "/cluster/ha/resources/{sid}/migrate", move_parameters, .answer = move,
-     .help = "migrates such a guest to another node"},
+     .help = "migrates an HA guest to another node"},
     {"POST", "/cluster/ha/resources/{sid}/relocate", move_parameters, .answer = move,
-     .help = "stops such a guest, and starts it on another node"},
+     .help = "stops an HA guest, and starts it on another node"},
     {"GET", "/cluster/ha/status/current", .answer = status,
      .help = "the quorum, and the guests under high availability"},
     {.verb = NULL},

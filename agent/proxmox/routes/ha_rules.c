@@ -264,11 +264,12 @@ static const ProxmoxParameter group_changed[] = {NAME("group"), NODES(FALSE), CH
 #define GROUPS "/cluster/ha/groups"
 
 const ProxmoxRow proxmox_rows_ha_rules[] = {
-    {"GET", RULES, list_parameters, .answer = list, .help = "the rules for where guests run"},
-    {"POST", RULES, rule_new, .answer = add, .help = "adds such a rule"},
-    {"GET", RULES "/{rule}", .answer = show, .help = "such a rule"},
-    {"PUT", RULES "/{rule}", rule_changed, .answer = change, .help = "changes such a rule"},
-    {"DELETE", RULES "/{rule}", .answer = take_out, .help = "removes such a rule"},
+    {"GET", RULES, list_parameters, .answer = list, .help = "the placement rules"},
+    {"POST", RULES, rule_new, .answer = add, .help = "adds a placement rule"},
+    {"GET", RULES "/{rule}", .answer = show, .help = "a placement rule"},
+    {"PUT", RULES "/{rule}", rule_changed, .answer = change,
+     .help = "changes a placement rule"},
+    {"DELETE", RULES "/{rule}", .answer = take_out, .help = "removes a placement rule"},
     {"GET", GROUPS, list_parameters, .answer = list,
      .help = "the groups of nodes that resources can name"},
     {"POST", GROUPS, group_new, .answer = add, .help = "adds a group of nodes"},

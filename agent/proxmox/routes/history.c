@@ -97,7 +97,7 @@ static json_t *figures(const ProxmoxCall *call, GError **error)
     if (peaks && g_str_equal(frames[frame].span, "month"))
         return wire_fail_field_null(
             error, WIRE_ERROR_PARAMS, "cf",
-            "peaks are known for an hour and a day; of a %s only averages are kept", wanted);
+            "peaks are kept for an hour and a day; for a %s only averages are kept", wanted);
     json_t *params = json_pack(
         "{s:s,s:i,s:I}", "span", frames[frame].span, "step", peaks ? 1 : frames[frame].step,
         "since", (json_int_t)(g_get_real_time() / G_USEC_PER_SEC - frames[frame].length));
@@ -124,8 +124,8 @@ static const ProxmoxParameter parameters[] = {
 
 const ProxmoxRow proxmox_rows_history[] = {
     {"GET", "/nodes/{node}/rrddata", parameters, .answer = figures,
-     .help = "figures of a node's past"},
+     .help = "a node's metrics history"},
     {"GET", GUEST_PATH "/rrddata", parameters, .answer = figures,
-     .help = "figures of a guest's past"},
+     .help = "a guest's metrics history"},
     {.verb = NULL},
 };

@@ -204,7 +204,7 @@ static const ProxmoxParameter template_parameters[] = {
 
 const ProxmoxRow proxmox_rows_image[] = {
     {"POST", "/nodes/{node}/storage/{storage}/upload", upload_parameters, .answer = upload,
-     .help = "takes an image"},
+     .help = "uploads an image"},
     {"POST", "/nodes/{node}/storage/{storage}/download-url", download_parameters,
      .answer = download, .help = "downloads an image"},
     {"GET", "/nodes/{node}/query-url-metadata", probe_parameters, .answer = probe,
@@ -212,6 +212,6 @@ const ProxmoxRow proxmox_rows_image[] = {
     {"GET", "/nodes/{node}/aplinfo", section_parameters, .answer = templates,
      .help = "the templates that can be downloaded"},
     {"POST", "/nodes/{node}/aplinfo", template_parameters, .answer = get_template,
-     .help = "downloads one of them"},
+     .help = "downloads a template"},
     {.verb = NULL},
 };

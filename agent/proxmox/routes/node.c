@@ -242,16 +242,16 @@ static const ProxmoxParameter time_parameters[] = {
     {"timezone", PROXMOX_STRING, TRUE, .min = 1, .max = 64, .gives = "zone"}, PROXMOX_END};
 
 const ProxmoxRow proxmox_rows_node[] = {
-    {"GET", "/version", .answer = version, .help = "which API this is"},
+    {"GET", "/version", .answer = version, .help = "the API version"},
     {"GET", "/nodes", .answer = list, .help = "the nodes of the cluster"},
-    {"GET", "/nodes/{node}", .answer = proxmox_children, .help = "what there is of a node"},
-    {"GET", "/nodes/{node}/status", .answer = status, .help = "how a node is"},
+    {"GET", "/nodes/{node}", .answer = proxmox_children, .help = "a node's directory index"},
+    {"GET", "/nodes/{node}/status", .answer = status, .help = "a node's status"},
     {"GET", "/nodes/{node}/network", network_parameters, .answer = network,
      .help = "the network interfaces of a node"},
     {"GET", "/nodes/{node}/time", .answer = clock_of,
      .help = "a node's time zone, and the time there"},
     {"PUT", "/nodes/{node}/time", time_parameters, "node.time",
      .help = "sets a node's time zone"},
-    {"GET", "/nodes/{node}/version", .answer = version, .help = "which API this is"},
+    {"GET", "/nodes/{node}/version", .answer = version, .help = "the API version"},
     {.verb = NULL},
 };

@@ -303,14 +303,15 @@ static const ProxmoxParameter thin_cleanup_parameters[] = {
     CLEANUP, {"volume-group", PROXMOX_STRING, TRUE, 1, 128}, PROXMOX_END};
 
 const ProxmoxRow proxmox_rows_node_disks[] = {
-    {"GET", DISKS_PATH, .answer = proxmox_children, .help = "what there is of a node's disks"},
+    {"GET", DISKS_PATH, .answer = proxmox_children,
+     .help = "the directory index of a node's disks"},
     {"GET", DISKS_PATH "/list", list_parameters, .answer = list, .help = "the disks of a node"},
     {"GET", DISKS_PATH "/smart", smart_parameters, .answer = smart,
      .help = "a disk's SMART values"},
     {"PUT", DISKS_PATH "/wipedisk", wipe_parameters, .answer = wipe,
      .help = "wipes a disk or a partition that nobody uses"},
     {"GET", DISKS_PATH "/directory", .answer = list_directories,
-     .help = "the directories that were made of disks"},
+     .help = "the directories that were created on disks"},
     {"POST", DISKS_PATH "/directory", directory_parameters, .answer = create,
      .help = "makes a file system on an unused disk, and mounts it"},
     {"GET", DISKS_PATH "/lvm", .answer = list_groups, .help = "the volume groups of a node"},
@@ -326,7 +327,7 @@ const ProxmoxRow proxmox_rows_node_disks[] = {
     {"POST", DISKS_PATH "/initgpt", gpt_parameters, .answer = init_gpt,
      .help = "writes an empty partition table on an unused disk"},
     {"DELETE", DISKS_PATH "/directory/{name}", cleanup_parameters, .answer = take_down,
-     .help = "unmounts an empty directory for good"},
+     .help = "permanently unmounts an empty directory"},
     {"DELETE", DISKS_PATH "/lvm/{name}", cleanup_parameters, .answer = take_down,
      .help = "removes an empty volume group"},
     {"DELETE", DISKS_PATH "/lvmthin/{name}", thin_cleanup_parameters, .answer = take_down,

@@ -229,7 +229,7 @@ static void check_one(const ProxmoxRow *row, const char *name, const json_t *val
     if (!typed)
         refuse(errors, name, expectation(parameter));
     else if (of_path && !json_equal(of_path, typed))
-        refuse(errors, name, g_strdup("the path says something else"));
+        refuse(errors, name, g_strdup("it conflicts with the value in the path"));
     else if (!of_path && !has_effect(row, parameter) && !asks_nothing(typed))
         refuse(errors, name, g_strdup("Gantry has nothing like it"));
     if (typed && !of_path)

@@ -50,7 +50,7 @@ static gint64 interval_of(const char *schedule, GError **error)
     }
     wire_error_set_field(
         error, WIRE_ERROR_PARAMS, "schedule",
-        "replicas are made at intervals: say */15 for minutes, or */2:00 for hours");
+        "replication runs at intervals: use */15 for minutes, or */2:00 for hours");
     return 0;
 }
 
@@ -311,20 +311,20 @@ static const ProxmoxParameter log_parameters[] = {{"start", PROXMOX_INTEGER, .ma
 
 const ProxmoxRow proxmox_rows_replication[] = {
     {"GET", JOBS, list_parameters, .answer = list, .help = "the replication jobs"},
-    {"POST", JOBS, add_parameters, .answer = add, .help = "has a guest replicated to a node"},
+    {"POST", JOBS, add_parameters, .answer = add, .help = "creates a replication job"},
     {"GET", JOBS "/{id}", .answer = show, .help = "a replication job"},
     {"PUT", JOBS "/{id}", change_parameters, .answer = change,
      .help = "changes a replication job"},
     {"DELETE", JOBS "/{id}", remove_parameters, .answer = take_out,
      .help = "removes a replication job and its replica"},
     {"GET", OF_NODE, list_parameters, .answer = list,
-     .help = "how the replication of a node's guests is"},
+     .help = "the replication status of a node's guests"},
     {"GET", OF_NODE "/{id}", .answer = proxmox_children,
-     .help = "what there is of a replication job"},
-    {"GET", OF_NODE "/{id}/status", .answer = show, .help = "how a replication job is"},
+     .help = "a replication job's directory index"},
+    {"GET", OF_NODE "/{id}/status", .answer = show, .help = "a replication job's status"},
     {"GET", OF_NODE "/{id}/log", log_parameters, .answer = log_lines,
-     .help = "what came of its last run"},
+     .help = "the result of a replication job's last run"},
     {"POST", OF_NODE "/{id}/schedule_now", .answer = run_now,
-     .help = "brings its replica up to date now"},
+     .help = "runs a replication job now"},
     {.verb = NULL},
 };

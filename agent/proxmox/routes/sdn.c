@@ -111,11 +111,10 @@ static gboolean check_peers(const ProxmoxCall *call, GError **error)
             is_member |=
                 wire_array_has(json_object_get(node, "addresses"), json_string_value(peer));
         if (!is_member)
-            return wire_fail_field(
-                error, WIRE_ERROR_PARAMS, "peers",
-                "%s is no node's address in the cluster: the peers of a VXLAN "
-                "are always the cluster's nodes",
-                json_string_value(peer));
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "peers",
+                                   "%s is not the address of a cluster node: the peers of a "
+                                   "VXLAN are always the cluster's nodes",
+                                   json_string_value(peer));
     }
     return TRUE;
 }
@@ -434,7 +433,7 @@ static const ProxmoxParameter subnet_changed[] = {SUBNET_SETTINGS, CHANGING, PRO
 #define SUBNETS SDN "/vnets/{vnet}/subnets"
 
 const ProxmoxRow proxmox_rows_sdn[] = {
-    {"GET", SDN, .answer = proxmox_children, .help = "what there is of virtual networks"},
+    {"GET", SDN, .answer = proxmox_children, .help = "the SDN directory index"},
     {"PUT", SDN, applying, "vnet.apply",
      .help = "checks that all nodes have the virtual networks"},
     {"GET", SDN "/zones", zones_reading, .answer = list_zones, .help = "the zones"},
@@ -456,7 +455,8 @@ const ProxmoxRow proxmox_rows_sdn[] = {
      .help = "changes a subnet"},
     {"DELETE", SUBNETS "/{subnet}", locking, .answer = remove_subnet,
      .help = "removes a subnet"},
-    {"GET", SDN "/ipams", ipams_reading, .answer = list_ipams, .help = "who manages addresses"},
+    {"GET", SDN "/ipams", ipams_reading, .answer = list_ipams,
+     .help = "the IP address managers (IPAM)"},
     {"GET", SDN "/ipams/pve/status", .answer = list_addresses, .help = "the guests' addresses"},
     {"GET", "/nodes/{node}/sdn/zones", .answer = proxmox_zones_at,
      .help = "whether a node has the zones"},

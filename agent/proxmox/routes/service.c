@@ -137,7 +137,7 @@ static const ProxmoxParameter syslog_parameters[] = {
 
 const ProxmoxRow proxmox_rows_service[] = {
     {"GET", "/nodes/{node}/services", .answer = list, .help = "the services of a node"},
-    {"GET", SERVICE_PATH, .answer = proxmox_children, .help = "what there is of a service"},
+    {"GET", SERVICE_PATH, .answer = proxmox_children, .help = "a service's directory index"},
     {"GET", SERVICE_PATH "/state", .answer = state, .help = "the state of a service"},
     {"POST", SERVICE_PATH "/start", .answer = act, .help = "starts a service"},
     {"POST", SERVICE_PATH "/stop", .answer = act, .help = "stops a service"},

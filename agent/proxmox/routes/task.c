@@ -223,9 +223,9 @@ static const ProxmoxParameter log_parameters[] = {
 const ProxmoxRow proxmox_rows_task[] = {
     {"GET", "/nodes/{node}/tasks", list_parameters, .answer = list,
      .help = "the newest tasks of a node"},
-    {"GET", "/nodes/{node}/tasks/{upid}/status", .answer = status, .help = "how a task is"},
+    {"GET", "/nodes/{node}/tasks/{upid}/status", .answer = status, .help = "a task's status"},
     {"GET", "/nodes/{node}/tasks/{upid}/log", log_parameters, .answer = log_lines,
-     .help = "what a task has said"},
+     .help = "a task's log"},
     {"DELETE", "/nodes/{node}/tasks/{upid}", .answer = stop, .help = "cancels a task"},
     {.verb = NULL},
 };

@@ -71,13 +71,12 @@ static const ProxmoxParameter refresh_parameters[] = {
 const ProxmoxRow proxmox_rows_updates[] = {
     {"POST", "/nodes/{node}/status", power_parameters, .answer = power,
      .help = "reboots a node, or shuts it down"},
-    {"GET", "/nodes/{node}/apt", .answer = proxmox_children,
-     .help = "what there is of a node's packages"},
+    {"GET", "/nodes/{node}/apt", .answer = proxmox_children, .help = "the apt directory index"},
     {"GET", "/nodes/{node}/apt/update", .answer = list_updates,
-     .help = "the updates that wait on a node"},
+     .help = "the updates available for a node"},
     {"POST", "/nodes/{node}/apt/update", refresh_parameters, "node.refresh",
      .help = "fetches a node's package lists"},
     {"GET", "/nodes/{node}/apt/versions", .answer = list_versions,
-     .help = "the versions of the packages that a node is made of"},
+     .help = "the versions of a node's main packages"},
     {.verb = NULL},
 };

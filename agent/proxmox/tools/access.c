@@ -177,13 +177,14 @@ static int modify_rights(Tool *tool)
             "set' also has operator",
             theirs);
     if ((!pool && g_strcmp0(path, "/") != 0) || !tool_switch(tool, "propagate", TRUE))
-        return tool_fail("a role holds for all below / or " POOL "NAME, and for no other path");
+        return tool_fail("a role can be granted only on / or " POOL
+                         "NAME, and applies to everything below that path");
     if (pool && *tool_option(tool, "tokens", ""))
-        return tool_fail("a token's role holds wherever its user's does: give the path /");
+        return tool_fail("a token's role applies wherever its user's does: give the path /");
     if (read_grantees(tool, "users", grants) || read_grantees(tool, "tokens", grants))
         return TOOL_FAILED;
     if (json_array_size(grants) == 0)
-        return tool_fail("say whose role it is, with --users or --tokens");
+        return tool_fail("specify who gets the role, with --users or --tokens");
     JSON_EACH (grant, grants)
         if (give_role(tool, grant, role, pool))
             return TOOL_FAILED;

@@ -285,7 +285,7 @@ static int deliver(const Dump *dump, const char *archive, const char *vmid)
         g_strdup_printf("%s%.*s%s", dump->directory ? dump->directory : folder,
                         (int)(strlen(base) - strlen(ZSTD)), base, packer->ending);
     if (!g_str_equal(archive, target) && g_file_test(target, G_FILE_TEST_EXISTS))
-        return tool_fail("%s is there already: the archive stays in %s", target, archive);
+        return tool_fail("%s already exists: the archive stays in %s", target, archive);
     if (move_archive(packer, archive, target))
         return TOOL_FAILED;
     if (!dump->tool->command.quiet)

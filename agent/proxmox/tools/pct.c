@@ -340,7 +340,8 @@ static int mount_volumes(const char *top, const json_t *volumes)
         const char *path = wire_get_string(volume, "path", "");
         const char *where = wire_get_string(volume, "where", "");
         if (g_file_test(where, G_FILE_TEST_EXISTS) && !g_file_test(where, G_FILE_TEST_IS_DIR))
-            (void)fprintf(stderr, "WARN: %s is not mounted: %s is no directory\n", path, where);
+            (void)fprintf(stderr, "WARN: %s is not mounted: %s is not a directory\n", path,
+                          where);
         else if (!mount_below(top, path, where, MS_BIND) ||
                  !mount_below(top, path, NULL, MS_PRIVATE) ||
                  (wire_get_boolean(volume, "ro", FALSE) &&
@@ -371,7 +372,7 @@ static int mount_root(Tool *tool)
     if (!volumes || release_mounts(tool))
         return TOOL_FAILED;
     if (!g_file_test(where, G_FILE_TEST_IS_DIR))
-        return tool_fail("the root of CT %s, '%s', is no directory that you can open", vmid,
+        return tool_fail("the root of CT %s, '%s', is not a directory that you can open", vmid,
                          where);
     g_autofree char *folder = mount_file(tool, NULL), *path = mount_file(tool, "rootfs");
     if (g_file_test(path, G_FILE_TEST_IS_SYMLINK) && !g_str_equal(path, where))
@@ -428,7 +429,8 @@ static int set_keys(Tool *tool)
         const char *key = wire_get_string(entry, "key", "");
         if (g_str_has_prefix(key, "net") && json_object_get(tool->options, key) &&
             json_object_get(entry, "pending"))
-            (void)fprintf(stderr, "WARN: the container runs: %s holds from its next start on\n",
+            (void)fprintf(stderr,
+                          "WARN: the container is running: %s takes effect at its next start\n",
                           key);
     }
     return status;

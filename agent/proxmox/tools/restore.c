@@ -47,7 +47,7 @@ static int restore_through_local(Tool *tool, const char *operand)
         return TOOL_FAILED;
     if (!g_ascii_string_to_unsigned(tool_option(tool, "vmid", ""), 10, 1, G_MAXINT, &vmid,
                                     NULL))
-        return tool_fail("vmid: '%s' is no number of a guest", tool_option(tool, "vmid", ""));
+        return tool_fail("vmid: '%s' is not a guest number", tool_option(tool, "vmid", ""));
     g_autofree char *staged = g_strdup_printf(
         "%s/vzdump-%s-%d-2000_01_01-%02d_%02d_%02d.%s", dumps, is_vm(tool) ? "qemu" : "lxc",
         (int)vmid, g_random_int_range(0, 24), g_random_int_range(0, 60),

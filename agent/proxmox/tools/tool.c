@@ -141,7 +141,8 @@ int tool_spawn(json_t *argv, int input, int output)
         return tool_fail("%s", error->message);
     while (waitpid(child, &status, 0) < 0)
         if (errno != EINTR)
-            return tool_fail("how %s ended is not known: %s", strings[0], g_strerror(errno));
+            return tool_fail("cannot get the exit status of %s: %s", strings[0],
+                             g_strerror(errno));
     return WIFEXITED(status) ? WEXITSTATUS(status) : SIGNALLED + WTERMSIG(status);
 }
 
@@ -225,7 +226,7 @@ char *tool_dumps_of(Tool *tool, const char *storage)
     g_autoptr(json_t) found = tool_call(tool, "GET", path, NULL);
     const char *top = wire_get_string(found, "path", "");
     if (found && *top != '/')
-        (void)tool_fail("storage '%s' is no directory of this node", storage);
+        (void)tool_fail("storage '%s' is not a directory of this node", storage);
     return *top == '/' ? g_build_filename(top, "dump", NULL) : NULL;
 }
 
@@ -256,7 +257,7 @@ int tool_add_disk(Tool *tool, const char *key, const char *value)
     for (size_t i = 0; !place && i < G_N_ELEMENTS(spare); i++)
         place = json_object_get(config, spare[i]) ? NULL : spare[i];
     if (!place || json_object_get(config, place))
-        return tool_fail("%s is in use: name a free place with --target-disk",
+        return tool_fail("%s is in use: name a free slot with --target-disk",
                          key ? key : "every SATA port");
     int status = tool_do(tool, "POST", TOOL_GUEST "/config",
                          json_pack("{s:o}", place, wire_string(value)));

@@ -164,8 +164,8 @@ gboolean datastore_remove(BackupStore *store, const char *name, GError **error)
         return FALSE;
     gboolean good = is_protected(directory)
                         ? wire_fail(error, WIRE_ERROR_STATE,
-                                    "the backup %s is protected: end that with 'gantry backup "
-                                    "set --protected=no'",
+                                    "the backup %s is protected: unprotect it with 'gantry "
+                                    "backup set --protected=no'",
                                     name)
                         : (empty_directory(directory) &&
                            unlinkat(datastore_of(store)->directory, name, AT_REMOVEDIR) == 0) ||

@@ -70,9 +70,7 @@ static gboolean mark_directory(const Collect *collect, const char *path, guint d
     DIR *stream = directory < 0 ? NULL : fdopendir(directory);
     if (!stream || depth > DEPTH_MAX) {
         wire_error_set(error, WIRE_ERROR_STORAGE,
-                       "%s can't be looked into, so nothing is "
-                       "cleaned up: %s",
-                       path, g_strerror(errno));
+                       "cannot read %s, so nothing is cleaned up: %s", path, g_strerror(errno));
         if (stream)
             (void)closedir(stream);
         return FALSE;
@@ -171,8 +169,7 @@ static gboolean sweep(Collect *collect, GError **error)
         return FALSE;
     for (guint i = 0; i < names->len; i++) {
         if (i % 256 == 0) {
-            job_progress(collect->job, 10 + 90.0 * i / names->len,
-                         "deleting what nobody needs");
+            job_progress(collect->job, 10 + 90.0 * i / names->len, "deleting unused chunks");
             if (!job_continue(collect->job, error))
                 return FALSE;
         }
@@ -217,7 +214,7 @@ gboolean datastore_collect(BackupStore *base, CollectOptions options, const Job 
         return FALSE;
     g_autofree guint8 *bits = g_malloc0((1u << BITS) / 8);
     Collect collect = {store, job, bits, (guint)g_random_int_range(0, PLACES + 1)};
-    job_progress(job, 0, "finding out what backups need");
+    job_progress(job, 0, "finding the chunks in use");
     collect.stats.unfinished = remove_unfinished(base);
     gboolean good = (!options.complete || make_folders(store, error)) &&
                     mark_directory(&collect, ".", 0, error) && sweep(&collect, error);

@@ -254,6 +254,6 @@ gboolean datastore_verify(BackupStore *store, const char *node, const Job *job,
     if (good)
         *stats = verify.stats;
     else
-        g_prefix_error(error, "%s was not verified to its end: ", store->label);
+        g_prefix_error(error, "the verification of %s did not finish: ", store->label);
     return good;
 }

@@ -253,7 +253,7 @@ static gboolean change(BackupStore *store, const char *name, const char *method,
     if (wire_error_code(failure) == WIRE_ERROR_STATE)
         return wire_fail(
             error, WIRE_ERROR_STATE,
-            "the backup %s is protected: end that with 'gantry backup set --protected=no'",
+            "the backup %s is protected: unprotect it with 'gantry backup set --protected=no'",
             name);
     return wire_pass(error, &failure);
 }

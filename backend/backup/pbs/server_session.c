@@ -217,7 +217,7 @@ static GBytes *read_spooled(Session *session, const ChunkDigest *digest, GError 
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&session->mutex);
     const Spooled *spooled = g_hash_table_lookup(session->spooled, digest);
     if (!spooled)
-        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "it was not kept");
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "it has no local copy");
     g_autofree guint8 *blob = g_malloc(spooled->length);
     if (lseek(session->spool, spooled->offset, SEEK_SET) < 0 ||
         !io_read_all(session->spool, blob, spooled->length))

@@ -104,8 +104,7 @@ gboolean server_verify(BackupStore *store, const char *node, const Job *job, Ver
         found.hurt += hurt;
         if (hurt)
             job_log(job, "backup %s is damaged: %s", backup->name,
-                    backup->problem ? backup->problem
-                                    : "the log of the server's task says how");
+                    backup->problem ? backup->problem : "see the log of the server's task");
     }
     if (!all || (found.hurt == 0 && !check_outcome(client, outcome, job, error)))
         return FALSE;

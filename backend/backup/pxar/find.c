@@ -20,7 +20,7 @@ static gpointer damaged(ArchiveSpan directory, GError **error)
 {
     return wire_fail_null(error, WIRE_ERROR_PARSE,
                           "the archive is damaged before byte %" G_GUINT64_FORMAT
-                          " of its metadata: a directory's table makes no sense",
+                          " of its metadata: a directory's table is invalid",
                           directory.end);
 }
 

@@ -72,7 +72,7 @@ static gboolean peek(ArchiveReader *reader, Item *item, GError **error)
     item->type = archive_number(head);
     guint64 size = archive_number(head + 8);
     if (size < ITEM_HEAD || size > chunk_reader_size(reader->metadata) - reader->position)
-        return damaged(reader, "an item's size makes no sense", error);
+        return damaged(reader, "an item's size is invalid", error);
     item->size = size - ITEM_HEAD;
     return TRUE;
 }
@@ -124,7 +124,7 @@ static gboolean take_name(ArchiveReader *reader, const Item *item, GError **erro
     char *name = reader->entry.name = text_in(reader, 0, item->size);
     if (!name || strlen(name) > 255 || strchr(name, '/') || g_str_equal(name, ".") ||
         g_str_equal(name, ".."))
-        return damaged(reader, "a file has a name that can't be", error);
+        return damaged(reader, "a file name is invalid", error);
     return TRUE;
 }
 
@@ -132,7 +132,7 @@ static gboolean take_status(ArchiveReader *reader, const Item *item, GError **er
 {
     gboolean old = item->type == ITEM_ENTRY_OLD;
     if (item->size != (old ? ENTRY_SIZE - 8 : ENTRY_SIZE))
-        return damaged(reader, "an entry is cut", error);
+        return damaged(reader, "an entry has the wrong size", error);
     if (!take(reader, item, error))
         return FALSE;
     const guint8 *at = reader->content->data;
@@ -146,7 +146,7 @@ static gboolean take_status(ArchiveReader *reader, const Item *item, GError **er
     entry->modified.tv_nsec =
         old ? (long)(time % 1000000000) : (long)(archive_number(at + 32) & G_MAXUINT32);
     if (entry->modified.tv_nsec >= 1000000000 || (entry->mode & S_IFMT) == 0)
-        return damaged(reader, "a file's type or time makes no sense", error);
+        return damaged(reader, "a file's type or time is invalid", error);
     return TRUE;
 }
 
@@ -170,11 +170,11 @@ static gboolean find_content(ArchiveReader *reader, const Item *item, GError **e
         entry->content = reader->position + ITEM_HEAD;
         entry->size = item->size;
         skip(reader, item);
-        return !reader->payload || damaged(reader, "content is where none may be", error);
+        return !reader->payload || damaged(reader, "inline content in a split archive", error);
     }
     guint8 head[ITEM_HEAD];
     if (!reader->payload || item->size != 16)
-        return damaged(reader, "content is said to be elsewhere, and is not", error);
+        return damaged(reader, "a payload reference is invalid", error);
     if (!take(reader, item, error))
         return FALSE;
     guint64 offset = archive_number(reader->content->data);
@@ -189,7 +189,7 @@ static gboolean find_content(ArchiveReader *reader, const Item *item, GError **e
         return FALSE;
     if (archive_number(head) != ITEM_PAYLOAD ||
         archive_number(head + 8) != entry->size + ITEM_HEAD)
-        return damaged(reader, "a file's content is not where it should be", error);
+        return damaged(reader, "a file's payload header is invalid", error);
     return TRUE;
 }
 
@@ -218,8 +218,9 @@ static gboolean take_detail(ArchiveReader *reader, const Item *item, gboolean *l
         return TRUE;
     case ITEM_SYMLINK:
         *last = TRUE;
-        return take(reader, item, error) && ((entry->target = text_in(reader, 0, item->size)) ||
-                                             damaged(reader, "a link leads nowhere", error));
+        return take(reader, item, error) &&
+               ((entry->target = text_in(reader, 0, item->size)) ||
+                damaged(reader, "a link's target is invalid", error));
     case ITEM_DEVICE:
         *last = TRUE;
         if (item->size != 16)
@@ -269,7 +270,7 @@ static gboolean take_link(ArchiveReader *reader, const Item *link, GError **erro
         return FALSE;
     g_autofree char *target = text_in(reader, 8, link->size);
     if (!target)
-        return damaged(reader, "a link leads nowhere", error);
+        return damaged(reader, "a link's target is invalid", error);
     if (!reader->top || g_str_has_prefix(target, reader->top)) {
         entry->target = g_strdup(target + (reader->top ? strlen(reader->top) : 0));
         return TRUE;
@@ -283,7 +284,7 @@ static gboolean take_link(ArchiveReader *reader, const Item *link, GError **erro
     if (!peek(reader, &item, error))
         return FALSE;
     if (!named || item.type == ITEM_HARDLINK)
-        return damaged(reader, "a link leads nowhere", error);
+        return damaged(reader, "a link's target is invalid", error);
     if (!take_entry(reader, error))
         return FALSE;
     reader->position = next;

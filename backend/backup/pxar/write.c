@@ -173,7 +173,7 @@ static void tell_progress(const Writer *writer)
                       ? MIN(1, (double)writer->stats->bytes / (double)source->expected)
                       : 0;
     job_progress(source->job, source->from + (source->to - source->from) * part,
-                 "saving files");
+                 "backing up files");
 }
 
 static gint64 change_time(const struct stat *status)
@@ -350,7 +350,7 @@ static gboolean open_way(const Writer *writer, Node *node, const ArchiveVolume *
         return there;
     g_autoptr(GPtrArray) covered = directory ? tree_names(node->file) : NULL;
     if (there && (!covered || covered->len > 0))
-        note_omitted(writer, "a volume hides it, and is saved in its place");
+        note_omitted(writer, "a volume is mounted over it, and is backed up instead");
     if (node->file >= 0)
         (void)close(node->file);
     if (volume)

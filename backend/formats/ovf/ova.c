@@ -126,7 +126,7 @@ static gboolean read_extension(const Ova *ova, char type, const Member *member, 
                                GError **error)
 {
     if (member->size > EXTENSION_MAX)
-        return wire_fail(error, WIRE_ERROR_LIMIT, "%s has a member's head of more than %d KiB",
+        return wire_fail(error, WIRE_ERROR_LIMIT, "%s has a tar header of more than %d KiB",
                          ova->base.name, EXTENSION_MAX >> 10);
     g_autofree char *text = g_malloc0(member->size + 1);
     if (!import_file_read(ova->archive, member->begin, text, member->size, error))

@@ -85,11 +85,13 @@ static gboolean envelope_open_any(Envelope *envelope, ImportFile *file, GError *
     if (!ova_is_tar(head, sizeof head))
         return file->origin
                    ? envelope_open(envelope, file->origin, file->name, NULL, error)
-                   : wire_fail(error, WIRE_ERROR_PARAMS, "%s is in no folder", file->name);
+                   : wire_fail(error, WIRE_ERROR_PARAMS,
+                               "%s has no folder from which to read its files", file->name);
     g_autoptr(ImportOrigin) ova = ova_open(file, error);
     if (ova && !ova_find(ova, ".ovf"))
         return wire_fail(error, WIRE_ERROR_PARSE,
-                         "%s is a tar archive without an .ovf file, and so no OVA", file->name);
+                         "%s is not an OVA: it is a tar archive without an .ovf file",
+                         file->name);
     return ova &&
            envelope_open(envelope, ova, ova_find(ova, ".ovf"), ova_find(ova, ".mf"), error);
 }
@@ -111,7 +113,8 @@ static GuestSource *open_system(const Envelope *envelope, guint place, const cha
     vm->package = import_origin_ref(envelope->package);
     source->spec->name = guest_spec_take(source->spec, name_of(envelope, place));
     if (envelope->is_signed)
-        guest_source_warn(source, "its maker's signature is not checked, only the checksums");
+        guest_source_warn(source,
+                          "its publisher's signature is not checked, only the checksums");
     return ovf_system_read(vm, envelope->systems->pdata[place], envelope->descriptor, job,
                            error)
                ? g_steal_pointer(&source)

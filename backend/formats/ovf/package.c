@@ -253,7 +253,7 @@ static gboolean read_manifest(Package *package, ImportFile *file, GError **error
     for (char **line = lines; *line; line++)
         if (!read_line(package, form, g_strstrip(*line)))
             return wire_fail(error, WIRE_ERROR_PARSE,
-                             "the manifest %s has a line that is no SHA checksum: %.80s",
+                             "the manifest %s has a line that is not a SHA checksum: %.80s",
                              file->name, *line);
     return TRUE;
 }

@@ -439,7 +439,7 @@ static void read_other(const Reader *reader, const Item *item, guint *serial_por
     if (item->type == OVF_OTHER_STORAGE && !item_text(item, "HostResource")) {
         vm->has_sata |= controller_of(item) == FOREIGN_SATA;
     } else if (item->type == OVF_SERIAL && (*serial_ports)++ == 0) {
-        guest_source_change(&vm->base, "its serial port leads to Gantry's console");
+        guest_source_change(&vm->base, "its serial port is connected to Gantry's console");
     } else if (matches("tpm", model)) {
         foreign_vm_add_tpm(vm);
     } else if (item->type == OVF_VBOX_NVRAM && !vm->nvram) {
@@ -605,11 +605,11 @@ static void drop_sections(const Reader *reader)
                                      "gets the first, and the others are left out");
     if (has_properties)
         guest_source_warn(&vm->base,
-                          "it is not told its OVF properties, by which an appliance "
-                          "may set its address and password: do that on its console");
+                          "its OVF properties, from which an appliance may take its address "
+                          "and password, are not passed to it: set those on its console");
     if (has_license)
         guest_source_change(&vm->base,
-                            "its maker's license terms are in the .ovf file: read them");
+                            "its publisher's license terms are in the .ovf file: read them");
 }
 
 /* ---- Gantry's own section ---- */
@@ -672,8 +672,8 @@ gboolean ovf_system_read(ForeignVm *vm, const xmlNode *system, const ImportFile 
         spec, either(ovf_xml_text(ovf_xml_child(system, "AnnotationSection"), "Annotation"),
                      ovf_xml_text(machine, "Description")));
     if (!spec->memory || !spec->sockets)
-        guest_source_change(&vm->base, "it gets the default for what its file does not say of "
-                                       "CPUs and memory: change that with --set");
+        guest_source_change(&vm->base, "defaults are used for the CPU and memory settings that "
+                                       "its file omits: change them with --set");
     if (reader.vbox)
         read_vbox(&reader);
     read_firmware(&reader);

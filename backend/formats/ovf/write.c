@@ -372,7 +372,7 @@ static void warn_of_settings(const GuestSpec *spec, const Job *job)
     static const char *const names[] = {"affinity", "hostnodes", "hugepages", NULL};
     g_autoptr(json_t) fields = get_fields(&guest_spec_part_guest, names, spec);
     JSON_MEMBERS (name, value, fields)
-        job_warn(job, "the OVA does not have its setting %s=%s, which is about this node", name,
+        job_warn(job, "the OVA omits the setting %s=%s, which is specific to this node", name,
                  json_string_value(value));
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         if (disk->readonly && !disk->cdrom && !disk->seed)
@@ -397,7 +397,7 @@ void ovf_write_warn(const GuestSpec *spec, OvfExtras extras, const Job *job)
                      (int)nic->index, (int)nic->vlan);
     }
     for (const GuestDeviceSpec *device = spec->devices; device; device = device->next)
-        job_warn(job, "the OVA does not have %s, which is the node's", device->name);
+        job_warn(job, "the OVA omits %s, which is a device of the node", device->name);
     if (to_sata || to_e1000)
         job_warn(job, "on another hypervisor it gets %s%s%s, and its system needs the drivers",
                  to_sata ? "SATA disks" : "", to_sata && to_e1000 ? " and " : "",

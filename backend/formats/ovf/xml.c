@@ -38,7 +38,7 @@ static OvfXml *parse(const char *name, const char *bytes, size_t length, const c
             "of this node",
             name);
     if (!xml)
-        return wire_fail_null(error, WIRE_ERROR_PARSE, "%s is no valid XML, in line %d: %s",
+        return wire_fail_null(error, WIRE_ERROR_PARSE, "%s is not valid XML, in line %d: %s",
                               name, line, g_strchomp(why));
     return g_steal_pointer(&xml);
 }

@@ -521,11 +521,12 @@ static char *place_disk(const Reader *reader, const ProxmoxKey *key, const char 
     gboolean stays = disk && ((disk->volume && volume_name_means(volume, disk->volume)) ||
                               (is_seed && disk == seed && is_in_storage(seed, file)));
     if (!settle_size(options, stays ? wire_get_string(reader->old.config, name, "") : ""))
-        return g_strdup("size must be as 32G");
+        return g_strdup("size must be like 32G");
     if (stays)
         return NULL;
     if (strcmp(file, "cdrom") == 0)
-        return g_strdup("the node's own drive is not passed on: give an ISO image, or none");
+        return g_strdup(
+            "the node's own drive cannot be passed through: give an ISO image, or none");
     if (!empty && !proxmox_volume_is_new(file, &gib) &&
         (*file == '/' ? reader->skipped != NULL : !strchr(file, ':')))
         return g_strdup_printf("'%s' is not a volume such as local:32", file);
@@ -566,7 +567,7 @@ static char *place_device(const Reader *reader, const char *name)
     static const char *const kinds[] = {"pci", "usb", "directory", "device"};
     GuestSpec *spec = reader->guest.spec;
     if (reader->skipped)
-        return g_strdup("a device of the node is not taken over");
+        return g_strdup("host devices are not imported");
     for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++)
         if (g_str_has_prefix(name, guest_device_stem(kinds[i])) &&
             !guest_spec_device(spec, name))
@@ -581,7 +582,8 @@ static gboolean take_key(const Reader *reader, const char *name, const char *tex
 {
     const ProxmoxKey *key = find_key(reader->guest.spec->kind, name);
     if (reader->skipped && first_row(key)->flags & PROXMOX_KEY_LOCAL)
-        return refuse(reader, name, g_strdup("what reaches into the node is not taken over"),
+        return refuse(reader, name,
+                      g_strdup("settings that give access to the node are not imported"),
                       error);
     if (strcmp(name, "memory") == 0 && g_str_has_prefix(text, "current="))
         text += strlen("current=");

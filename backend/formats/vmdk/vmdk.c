@@ -87,7 +87,7 @@ static gboolean read_extent(Layer *layer, const GRegex *form, const char *line, 
         extent.type = SPARSE;
     } else if (g_ascii_strcasecmp(type, "ZERO") != 0) {
         return wire_fail(error, WIRE_ERROR_PARSE,
-                         "%s stands for a device (%s) and has no data: copy the disk with "
+                         "%s refers to a device (%s) and has no data: copy the disk with "
                          "'vmkfstools -i', or remove it from the VM",
                          layer->file->name, type);
     }
@@ -162,11 +162,10 @@ static ImportFile *open_named(const ImportFile *descriptor, const char *name, gb
     g_autofree char *clean = import_name_clean(name);
     if (!clean || (beside && strchr(clean, '/')) ||
         !g_regex_match_simple("\\.vmdk\\z", clean, G_REGEX_CASELESS | G_REGEX_RAW, 0))
-        return wire_fail_null(
-            error, WIRE_ERROR_PARAMS,
-            "%s is not read, since it is no .vmdk file in the same folder: if "
-            "it is a whole disk, import that file itself",
-            name);
+        return wire_fail_null(error, WIRE_ERROR_PARAMS,
+                              "%s is not read, since it is not a .vmdk file in the same "
+                              "folder: if it is a whole disk, import that file itself",
+                              name);
     return g_steal_pointer(&file);
 }
 
@@ -217,11 +216,10 @@ static gboolean check_parent(const Layer *child, const Layer *parent, GError **e
                *found = vmx_text_get(parent->descriptor, NULL, "CID");
     return (wanted && found &&
             g_ascii_strtoull(wanted, NULL, 16) == g_ascii_strtoull(found, NULL, 16)) ||
-           wire_fail(
-               error, WIRE_ERROR_PARSE,
-               "%s was changed after its snapshot %s was taken, so the two no longer make "
-               "a disk: copy both again, or repair the snapshots in VMware",
-               parent->file->name, child->file->name);
+           wire_fail(error, WIRE_ERROR_PARSE,
+                     "%s was changed after its snapshot %s was taken, so the two no longer "
+                     "match: copy both again, or repair the snapshots in VMware",
+                     parent->file->name, child->file->name);
 }
 
 /* Of a layer that names no parent. VirtualBox knows one only by its UUID. */
@@ -237,8 +235,7 @@ static gboolean check_whole(const Layer *layer, GError **error)
     return !vmx_text_get(layer->descriptor, NULL, "parentCID") ||
            vmx_text_is(layer->descriptor, NULL, "parentCID", "ffffffff") ||
            wire_fail(error, WIRE_ERROR_PARSE,
-                     "%s is a snapshot, and does not name the disk that it stands on",
-                     layer->file->name);
+                     "%s is a snapshot, but does not name its parent disk", layer->file->name);
 }
 
 static gboolean add_layers(Vmdk *vmdk, ImportFile *file, const Layer *child, GError **error)
@@ -260,7 +257,7 @@ static gboolean add_layers(Vmdk *vmdk, ImportFile *file, const Layer *child, GEr
         return check_whole(layer, error);
     g_autoptr(ImportFile) parent = open_named(file, name, FALSE, error);
     return parent ? add_layers(vmdk, parent, layer, error)
-                  : wire_fail_prefix(error, "%s stands on another disk: ", file->name);
+                  : wire_fail_prefix(error, "%s depends on a parent disk: ", file->name);
 }
 
 Vmdk *vmdk_open(ImportFile *file, GError **error)

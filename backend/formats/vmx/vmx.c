@@ -131,11 +131,12 @@ static gboolean read_disk(const Reader *reader, Device *drive, GError **error)
         return wire_fail_prefix(error, "the disk %s of %s: ", drive->name, source->name);
     drive->item = disk;
     if (matches("nonpersistent", vmx_text_get(reader->text, drive->name, "mode")))
-        guest_source_warn(source, "its disk %s keeps what is written to it, which it did not",
+        guest_source_warn(source, "its disk %s was nonpersistent, and becomes persistent",
                           drive->name);
     if (matches("multi-writer", vmx_text_get(reader->text, drive->name, "sharing")))
-        guest_source_warn(source, "its disk %s becomes its own copy, which no other VM shares",
-                          drive->name);
+        guest_source_warn(
+            source, "its multi-writer disk %s becomes a private copy, which no other VM shares",
+            drive->name);
     return TRUE;
 }
 
@@ -169,7 +170,8 @@ static void read_other(const Reader *reader, Device *device)
     else if (g_str_equal(name, "vtpm"))
         foreign_vm_add_tpm(reader->vm);
     else if (g_str_equal(name, "serial0"))
-        guest_source_change(&reader->vm->base, "its serial port leads to Gantry's console");
+        guest_source_change(&reader->vm->base,
+                            "its serial port is connected to Gantry's console");
     else if (!matches(
                  "^((scsi|nvme|ide|pcibridge|hpet)\\d+|svga|ehci(:.*)?|usb(_xhci)?(:.*)?)$",
                  name))
@@ -291,7 +293,7 @@ GuestSource *vmx_source_open(ImportFile *file, const Job *job, GError **error)
         return NULL;
     g_autoptr(VmxText) text = vmx_text_parse(g_bytes_get_data(bytes, NULL), file->size);
     if (!text)
-        return wire_fail_null(error, WIRE_ERROR_PARSE, "%s is no text, as a .vmx file is",
+        return wire_fail_null(error, WIRE_ERROR_PARSE, "%s is not a .vmx file: it is not text",
                               file->name);
     if (vmx_text_get(text, "encryption", "data") && !vmx_text_get(text, NULL, "memSize"))
         return wire_fail_null(error, WIRE_ERROR_PARSE,
@@ -300,7 +302,7 @@ GuestSource *vmx_source_open(ImportFile *file, const Job *job, GError **error)
     const Reader reader = {foreign_vm_new(file->name), file, text, devices, job};
     g_autoptr(GuestSource) source = &reader.vm->base;
     if (text->lines->len)
-        guest_source_warn(source, "%u lines of its file are no settings, and are left out",
+        guest_source_warn(source, "%u lines of its file are not settings, and are left out",
                           text->lines->len);
     if (!read_machine(&reader, error) || !read_devices(&reader, error))
         return NULL;

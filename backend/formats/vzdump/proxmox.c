@@ -63,18 +63,18 @@ static gboolean find_drives(GuestSource *source, const char *config, const Proxm
 static gboolean add_stray_drive(GuestSource *source, const ProxmoxDrive *drive, GError **error)
 {
     if (!g_regex_match_simple("^drive-(scsi|virtio|sata|ide)\\d{1,2}$", drive->name, 0, 0))
-        return wire_fail(error, WIRE_ERROR_PARSE, "it has %s, which is no disk of a VM",
+        return wire_fail(error, WIRE_ERROR_PARSE, "it contains %s, which is not a VM disk",
                          drive->name);
     const char *key = drive->name + strlen("drive-");
     GuestDiskSpec *disk = proxmox_disk_find(source->spec, key);
     if (disk && (disk->cdrom || disk->seed || guest_source_content(source, disk)))
         return wire_fail(error, WIRE_ERROR_PARSE,
-                         "it is damaged: %s is not what its configuration says", key);
+                         "it is damaged: %s does not match its configuration", key);
     if (!disk) {
         disk = guest_spec_add_disk(source->spec);
         disk->label = guest_spec_keep(source->spec, key);
         disk->bus = guest_spec_take(source->spec, g_strndup(key, strcspn(key, G_CSET_DIGITS)));
-        guest_source_warn(source, "its disk %s comes back as a volume with default settings",
+        guest_source_warn(source, "its disk %s is restored as a volume with default settings",
                           key);
     }
     guest_source_add_content(source, disk, g_strdup(drive->name), drive->size);

@@ -101,11 +101,10 @@ static void drop_bind_mounts(GuestSource *source, char **keys)
         g_autofree char *key = g_match_info_fetch(match, 1),
                         *path = g_match_info_fetch(match, 2),
                         *valid = g_utf8_make_valid(g_strchomp(path), -1);
-        guest_source_warn(
-            source,
-            "its mount point %s is left out with its files, since it is %s of its "
-            "node: copy them yourself, and see 'gantry guest device-add'",
-            key, valid);
+        guest_source_warn(source,
+                          "its mount point %s is left out with its files, since it is the host "
+                          "path %s: copy them yourself, and see 'gantry guest device-add'",
+                          key, valid);
     }
     replace(keys, pattern, "");
 }
@@ -129,7 +128,7 @@ static void name_devices(GuestSource *source, char **keys, const char *config)
         if (!g_hash_table_add(seen, g_strdup(key)) || !strstr(config, map))
             continue;
         replace(keys, pattern, "\\1: device:\\1");
-        guest_source_change(source, "its disk %s was %s of its node, and becomes a volume", key,
+        guest_source_change(source, "its disk %s was the host's %s, and becomes a volume", key,
                             valid);
     }
 }

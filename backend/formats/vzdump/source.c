@@ -243,7 +243,7 @@ static gboolean source_read(GuestSource *source, const GuestSourceRead *read, GE
     if (read->salvage)
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "salvage",
-            "an archive of vzdump can't be salvaged: nothing behind its damage can be read");
+            "a vzdump archive cannot be salvaged: nothing after the damage can be read");
     return (source->spec->kind == GUEST_KIND_VM ? read_vm(source, read, error)
                                                 : read_container(source, read, error)) ||
            name_it(source, error);

@@ -127,7 +127,7 @@ gboolean tar_unpack(ImportInput *input, const TarVolume *volumes, guint count,
     if (tar.process && !import_child_finish(&tar, &messages) && good)
         return wire_fail(error, WIRE_ERROR_PARSE, "it can't be unpacked: %s", messages);
     if (good && messages && *messages)
-        job_warn(job, "not all of its files are as they were: %s", messages);
+        job_warn(job, "some files were not restored exactly: %s", messages);
     return good &&
            (whole || wire_fail(error, WIRE_ERROR_PARSE, "it is cut short: copy it again"));
 }

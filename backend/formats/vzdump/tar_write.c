@@ -291,10 +291,11 @@ gboolean tar_write_tree(const TarWriter *writer, ArchiveReader *reader, const ch
             g_string_assign(directory, name);
     }
     if (tree.strangers)
-        job_warn(writer->job,
-                 "%s: %u owners, ACL entries or attributes are the node's, which the container "
-                 "can't see: such owners become nobody, and the others are left out",
-                 path, tree.strangers);
+        job_warn(
+            writer->job,
+            "%s: %u owners, ACL entries or attributes belong to the node and are not visible "
+            "in the container: such owners become nobody, and the others are left out",
+            path, tree.strangers);
     if (tree.flagged)
         job_warn(writer->job,
                  "%s: the chattr attributes and subvolume marks of %u files are left out", path,

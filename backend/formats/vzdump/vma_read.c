@@ -229,7 +229,7 @@ static gboolean check_head(VmaReader *reader, guint8 *head, GError **error)
         blocks += row[ROW_DEVICE] ? (guint)__builtin_popcount((guint)number(row, 2)) : 0;
     }
     if (blocks != number(head + EXTENT_BLOCKS, 2))
-        return damaged("an extent has not the size that it says", error);
+        return damaged("an extent's size does not match its header", error);
     return clusters > 0 || ++reader->empty <= EMPTY_EXTENTS_MAX ||
            damaged("its extents are empty", error);
 }

@@ -34,8 +34,9 @@ VmaWriter *vma_writer_new(VmaWrite write, gpointer user, const VmaConfig *config
     for (const VmaConfig *config = configs; config->text; config++)
         longest = MAX(longest, strlen(config->text));
     if (longest > G_MAXUINT16 || count > VMA_DEVICES - 2)
-        return wire_fail_null(error, WIRE_ERROR_LIMIT,
-                              "a VMA archive holds a configuration of 64 KiB and 254 disks");
+        return wire_fail_null(
+            error, WIRE_ERROR_LIMIT,
+            "a VMA archive holds at most 64 KiB of configuration and 254 disks");
     g_autoptr(VmaWriter) writer = g_new0(VmaWriter, 1);
     g_autoptr(GByteArray) header =
         g_byte_array_new_take(g_malloc0(HEADER_FIXED + 1), HEADER_FIXED + 1);

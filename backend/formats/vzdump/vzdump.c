@@ -192,7 +192,7 @@ static gboolean dumps_remove(BackupStore *store, const char *name, GError **erro
     if (is_protected(store, name))
         return wire_fail(
             error, WIRE_ERROR_STATE,
-            "the backup %s is protected: end that with 'gantry backup set --protected=no'",
+            "the backup %s is protected: unprotect it with 'gantry backup set --protected=no'",
             name);
     return (remove_beside(store, name, "") && remove_beside(store, name, ".notes") &&
             remove_beside(store, name, ".log")) ||

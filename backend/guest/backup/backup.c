@@ -36,10 +36,11 @@ void guest_backup_exclude(GuestBackup *backup, const GuestSpec *spec)
             continue;
         json_array_append_new(backup->excluded, wire_string(disk->name));
         job_log(backup->job, "disk %s is left out, as %s", disk->name,
-                disk->no_backup ? "its setting says" : "asked");
+                disk->no_backup ? "its backup setting requires" : "asked");
     }
     if (own > 0 && json_array_size(backup->excluded) == own)
-        job_warn(backup->job, "all its disks are left out: the backup has only its definition");
+        job_warn(backup->job,
+                 "all its disks are excluded: the backup contains only its definition");
     /* A job's lists are for all its guests. */
     const char *level = backup->info.job ? "" : JOB_WARNING;
     for (gsize i = 0; (name = wire_strings_at(backup->exclude_disks, i)); i++)
@@ -70,7 +71,7 @@ gboolean guest_backup_finish(GuestBackup *backup, GError **error)
     if (!packer_wait(backup->packer, error) || !backup->add_last(backup, error))
         return FALSE;
     backup->info.stored = (gint64)packer_stats(backup->packer).stored;
-    job_progress(backup->job, 99, "bringing the backup to the disk");
+    job_progress(backup->job, 99, "syncing the backup to disk");
     g_autoptr(json_t) unprotected = json_pack(
         "{s:o,s:s*}", "gantry", backup_info_of_json(&backup->info), "notes", backup->notes);
     return backup_writer_finish(backup->writer, unprotected, error);

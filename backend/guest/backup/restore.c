@@ -65,18 +65,17 @@ static void detach_disks(const GuestRestore *restore, const GuestDriver *driver)
             (disk->seed && restore->complete))
             continue;
         if (disk->seed)
-            guest_source_warn(
-                source, "it comes back without its cloud-init drive, which no such backup has");
+            guest_source_warn(source, "it is restored without its cloud-init drive, which such "
+                                      "backups never contain");
         else if (restore->imported)
-            guest_source_warn(
-                source,
-                "it comes back without its disk %s%s%s, which is not in %s: back it "
-                "up with backup=1, or import the guest from its host",
-                disk->label ? disk->label : disk->name, disk->path ? " at " : "",
-                disk->path ? disk->path : "", source->name);
+            guest_source_warn(source,
+                              "it is restored without its disk %s%s%s, which is not in %s: "
+                              "back it up with backup=1, or import the guest from its host",
+                              disk->label ? disk->label : disk->name, disk->path ? " at " : "",
+                              disk->path ? disk->path : "", source->name);
         else
             guest_source_warn(source,
-                              "it comes back without its disk %s, which is not in the backup",
+                              "it is restored without its disk %s, which is not in the backup",
                               disk->label ? disk->label : disk->name);
         guest_spec_remove(spec, disk);
     }
@@ -91,7 +90,8 @@ gboolean guest_restore_describe(const GuestRestore *restore, GError **error)
     if (spec->kind == GUEST_KIND_CT && !spec->unprivileged)
         (restore->imported ? guest_source_change : guest_source_warn)(
             source,
-            "it is privileged: its root is the node's, so start it only if you trust %s",
+            "it is privileged: its root user is root on the node, so start it only if you "
+            "trust %s",
             restore->imported ? "where it comes from" : "the backup");
     drop_boot_entries(spec);
     spec->name = restore->name;
@@ -107,7 +107,7 @@ gboolean guest_restore_describe(const GuestRestore *restore, GError **error)
     GUEST_UNSET(spec, onboot);
     guest_spec_complete(spec, NULL);
     if (!guest_spec_check(spec, NULL, error))
-        return wire_fail_prefix(error, "the guest in %s can't be made: ", source->name);
+        return wire_fail_prefix(error, "cannot create the guest in %s: ", source->name);
     spec->definition = guest_spec_take(spec, driver->saver->restorer->describe(restore, error));
     return spec->definition != NULL;
 }
@@ -117,11 +117,10 @@ static gboolean check_trust(const GuestRestore *restore, const GuestRestorer *re
                             const char *definition, GError **error)
 {
     g_autofree char *what = restore->trusted ? NULL : restorer->find_privilege(definition);
-    return !what ||
-           wire_fail_field(error, WIRE_ERROR_STATE, "trust",
-                           "the guest in %s reaches into this node, by '%.200s'. If you "
-                           "know that, restore it with --trust",
-                           restore->source->name, what);
+    return !what || wire_fail_field(error, WIRE_ERROR_STATE, "trust",
+                                    "the guest in %s has access to this node through '%.200s'. "
+                                    "To allow that, restore it with --trust",
+                                    restore->source->name, what);
 }
 
 /* A guest that takes another's place gets that one's, NIC by NIC. */
@@ -254,13 +253,13 @@ static void leave_out(const Restoring *restoring, GuestDiskSpec *disk)
 {
     const Job *job = restoring->restore->job;
     if (disk->own) {
-        job_warn(job, "it comes back without its disk %s", disk->name);
+        job_warn(job, "it is restored without its disk %s", disk->name);
         guest_spec_remove(restoring->spec, disk);
     } else if (disk->cdrom && disk->address.path && access(disk->address.path, F_OK) != 0) {
         job_log(job, "its drive %s is empty: %s is not on this node", disk->name, disk->source);
         guest_spec_set_address(restoring->spec, disk, NULL);
     } else if (disk->path) {
-        job_log(job, "%s is the node's directory %s, which no backup has", disk->path,
+        job_log(job, "%s is the node's directory %s, which is never backed up", disk->path,
                 disk->source);
     }
 }
@@ -363,7 +362,7 @@ static gboolean close_volume(const GuestRestore *restore, Volume *volume, GError
                image_server_stop(&volume->server, error);
     int problem = storage_copy_settle(volume->address.path);
     if (problem)
-        return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be brought to the disk: %s",
+        return wire_fail(error, WIRE_ERROR_STORAGE, "cannot sync %s to disk: %s",
                          volume->address.path, g_strerror(problem));
     limit_tree(restore, volume);
     return TRUE;

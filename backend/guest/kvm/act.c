@@ -65,7 +65,7 @@ static gboolean act_autostart(const KvmAct *act, GError **error)
 {
     if (virDomainIsPersistent(act->domain) == 0)
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "vm %s can't be set to start by itself: it has no saved definition",
+                         "cannot set autostart for vm %s: it has no persistent definition",
                          act->name);
     gboolean enable = guest_autostart_params(act->params).enable;
     return check(act, virDomainSetAutostart(act->domain, enable), error);
@@ -84,7 +84,7 @@ static gboolean act_sendkey(const KvmAct *act, GError **error)
         if (!kvm_key_from_name(name, &codes[i]))
             return wire_fail_field(
                 error, WIRE_ERROR_PARAMS, "keys",
-                "'%s' is no key; names are those of the kernel, as KEY_ENTER", name);
+                "unknown key '%s'; use the kernel's key names, such as KEY_ENTER", name);
     }
     gint64 hold = WIRE_OR(params, hold, HOLD_DEFAULT);
     return check(act,
@@ -116,8 +116,7 @@ static gboolean link_variables(const KvmAct *act, const char *name, char **befor
     if (link(path, renamed) < 0)
         return wire_fail(
             error, WIRE_ERROR_STORAGE,
-            "vm %s can't be renamed: its firmware's variables, %s, can't become %s: "
-            "%s",
+            "cannot rename vm %s: its UEFI variables file %s cannot be linked to %s: %s",
             act->name, path, renamed, g_strerror(errno));
     *before = g_steal_pointer(&path);
     *after = g_steal_pointer(&renamed);
@@ -139,11 +138,10 @@ static gboolean act_rename(const KvmAct *act, GError **error)
     if (strcmp(name, act->name) == 0)
         return TRUE;
     if (!is_name(name))
-        return wire_fail_field(
-            error, WIRE_ERROR_PARAMS, "name",
-            "vm %s can't be renamed to '%s': a name begins and ends with what "
-            "can be seen, and has no slash",
-            act->name, name);
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
+                               "cannot rename vm %s to '%s': a name must not be empty, begin "
+                               "or end with a space, or contain a slash or control character",
+                               act->name, name);
     g_autoptr(KvmDomain) other = virDomainLookupByName(act->connection, name);
     if (other)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
@@ -199,7 +197,7 @@ gboolean kvm_act(const GuestSettings *settings, const char *native, GuestAct whi
                  const json_t *params, const Job *job, json_t **result, GError **error)
 {
     if ((unsigned)which >= GUEST_ACT_COUNT || !handlers[which])
-        return wire_fail(error, WIRE_ERROR_METHOD, "a VM knows no act '%s'",
+        return wire_fail(error, WIRE_ERROR_METHOD, "VMs do not support the action '%s'",
                          guest_act_name(which));
     g_autoptr(GError) failure = NULL;
     (void)kvm_events_start();
@@ -233,7 +231,8 @@ gboolean kvm_recover(const GuestSettings *settings, const char *native, GuestAct
                      const json_t *note, const Job *job, char **outcome, GError **error)
 {
     if ((unsigned)which >= GUEST_ACT_COUNT || !recoveries[which])
-        return wire_fail(error, WIRE_ERROR_INTERNAL, "no note of a VM's driver");
+        return wire_fail(error, WIRE_ERROR_INTERNAL,
+                         "the task journal is not from the VM driver");
     (void)kvm_events_start();
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
     if (!connection)

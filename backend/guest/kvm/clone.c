@@ -37,7 +37,7 @@ gboolean kvm_volumes(const GuestSettings *settings, const char *native, GuestVol
         g_auto(StorageAddress) address = kvm_disk_address(connection, disk);
         if (!address.path && !address.network)
             return wire_fail(error, WIRE_ERROR_STATE,
-                             "vm %s can't be copied: this node does not find its disk %s",
+                             "cannot copy vm %s: its disk %s was not found on this node",
                              virDomainGetName(domain), disk->name);
         found(&(GuestVolume){disk->seed ? GUEST_VOLUME_SEED : GUEST_VOLUME_DISK, &address},
               user);
@@ -152,8 +152,9 @@ gboolean kvm_read_running(const KvmAct *act, const char *scratch, GuestOriginsRe
         GuestGuard *guard = guest_guard_start(is_full, let_go, &frozen);
         good = read(spec, origins, user, error);
         if (guest_guard_stop(guard))
-            g_prefix_error(error,
-                           "%s ran full with what the VM overwrote meanwhile: ", scratch);
+            g_prefix_error(
+                error,
+                "%s filled up with blocks that the VM overwrote during the copy: ", scratch);
     }
     good = kvm_frozen_end(&frozen, FALSE, good ? error : NULL) && good;
     kvm_frozen_clear(&frozen);
@@ -230,7 +231,7 @@ gboolean kvm_clone(const GuestSettings *settings, const char *source, const char
     g_autofree char *text = kvm_edit_print(xml);
     g_autoptr(KvmDomain) made = kvm_define(connection, text, VIR_DOMAIN_DEFINE_VALIDATE);
     if (!made)
-        kvm_error_set(error, "libvirt does not take the definition of vm %s", spec->name);
+        kvm_error_set(error, "libvirt rejects the definition of vm %s", spec->name);
     else if (spec->tpm)
         job_warn(job,
                  "%s has a new, empty TPM: disks that the original's TPM unlocks (BitLocker, "

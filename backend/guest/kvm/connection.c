@@ -166,8 +166,8 @@ void kvm_end_error_set(GError **error, KvmDomain *domain, const char *after)
     }
     const char *name = virDomainGetName(domain);
     wire_error_set(error, WIRE_ERROR_TIMEOUT,
-                   "vm %s %s: libvirt takes it for one that is starting and waits for that. If "
-                   "libvirtd was killed as it started, that has no end: stop libvirtd, remove "
-                   "/run/libvirt/qemu/%s.xml, and start it again; other VMs go on running",
+                   "vm %s %s: libvirt is waiting for it to finish starting. If libvirtd was "
+                   "killed during the start, it waits forever: stop libvirtd, remove "
+                   "/run/libvirt/qemu/%s.xml, and start it again; other VMs keep running",
                    name, after, name);
 }

@@ -30,6 +30,6 @@ gboolean kvm_create(const GuestSettings *settings, const char *native, GuestSpec
     g_autoptr(KvmDomain) domain =
         text ? kvm_define(connection, text, VIR_DOMAIN_DEFINE_VALIDATE) : NULL;
     if (text && !domain)
-        kvm_error_set(error, "libvirt does not take the definition of vm %s", spec->name);
+        kvm_error_set(error, "libvirt rejects the definition of vm %s", spec->name);
     return domain != NULL;
 }

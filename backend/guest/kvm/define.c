@@ -90,11 +90,11 @@ static gboolean check_identity(const KvmAct *act, const KvmXml *xml, GError **er
     const char *uuid = kvm_xml_text(kvm_xml_child(kvm_xml_root(xml), "uuid"));
     const char *why = NULL;
     if (g_strcmp0(name, act->name) != 0)
-        why = "its name is changed with 'gantry guest rename'";
+        why = "use 'gantry guest rename' to change its name";
     else if (!uuid || g_ascii_strcasecmp(uuid, act->native) != 0)
-        why = "its UUID must stay";
+        why = "its UUID must not change";
     if (why)
-        wire_error_set_field(error, WIRE_ERROR_PARAMS, "text", "vm %s stays as it was: %s",
+        wire_error_set_field(error, WIRE_ERROR_PARAMS, "text", "vm %s was not changed: %s",
                              act->name, why);
     return !why;
 }
@@ -114,9 +114,9 @@ gboolean kvm_act_define(const KvmAct *act, GError **error)
     g_autoptr(KvmDomain) defined =
         kvm_define(act->connection, whole, VIR_DOMAIN_DEFINE_VALIDATE);
     if (!defined)
-        kvm_error_set(error, "vm %s stays as it was, libvirt does not take the definition",
+        kvm_error_set(error, "vm %s was not changed, libvirt rejects the definition",
                       act->name);
     else if (virDomainIsActive(act->domain) == 1)
-        job_log(act->job, "it runs: the definition holds from its next start on");
+        job_log(act->job, "the VM is running: the definition takes effect at its next start");
     return defined != NULL;
 }

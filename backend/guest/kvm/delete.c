@@ -50,7 +50,7 @@ static gboolean delete_file(const KvmAct *act, const json_t *entry, GError **err
     const char *path = wire_get_string(entry, "path", "");
     GuestFile meant = file_of(entry), now;
     if (*path != '/')
-        return wire_fail(error, WIRE_ERROR_INTERNAL, "the note names no path");
+        return wire_fail(error, WIRE_ERROR_INTERNAL, "the task journal has no valid path");
     if (guest_file_read(path, &now, NULL) && now.device == meant.device &&
         now.inode == meant.inode) {
         virStorageVolPtr volume = virStorageVolLookupByPath(act->connection, path);
@@ -137,11 +137,12 @@ gboolean kvm_act_delete(const KvmAct *act, GError **error)
 static gboolean is_still_to_go(const KvmAct *act, const char *step, char **outcome)
 {
     if (virDomainIsActive(act->domain) == 1) {
-        *outcome = g_strdup_printf("vm %s was not deleted: it runs again", act->name);
+        *outcome = g_strdup_printf("vm %s was not deleted: it is running again", act->name);
         return FALSE;
     }
     if (strcmp(step, "undefine") != 0) {
-        *outcome = g_strdup_printf("vm %s was defined anew since, it was kept", act->name);
+        *outcome =
+            g_strdup_printf("vm %s was not deleted: it has since been redefined", act->name);
         return FALSE;
     }
     return TRUE;
@@ -166,7 +167,8 @@ gboolean kvm_delete_recover(const KvmAct *act, char **outcome, GError **error)
     const char *step = journal.step;
     const json_t *files = journal.files;
     if (!step || !json_is_array(files))
-        return wire_fail(error, WIRE_ERROR_INTERNAL, "no note of a deletion");
+        return wire_fail(error, WIRE_ERROR_INTERNAL,
+                         "the task journal does not describe a deletion");
     g_autofree char *text = NULL;
     if (!act->domain || is_still_to_go(act, step, &text)) {
         g_autoptr(GPtrArray) users = find_users(act, files, error);

@@ -120,11 +120,10 @@ gboolean kvm_disk_grow_to(KvmDomain *domain, const GuestDisk *disk, const Storag
         return TRUE;
     g_autofree char *text = g_format_size_full(size, G_FORMAT_SIZE_IEC_UNITS);
     if (virDomainBlockResize(domain, disk->name, size, VIR_DOMAIN_BLOCK_RESIZE_BYTES) != 0)
-        return kvm_fail(
-            error,
-            "the disk %s can't move while the VM runs: its new storage makes it %s. "
-            "Resize it to that first, or shut the VM down",
-            disk->name, text);
+        return kvm_fail(error,
+                        "cannot move the disk %s while the VM runs: the new storage rounds its "
+                        "size up to %s. Resize it to that first, or shut the VM down",
+                        disk->name, text);
     job_warn(job, "the disk %s has grown to %s, as its new storage rounds it up", disk->name,
              text);
     return TRUE;

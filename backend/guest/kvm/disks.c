@@ -171,8 +171,7 @@ static gboolean disks_resize(const GuestSettings *settings, const char *native,
     if (virDomainBlockResize(subject.domain, disk->name, size, VIR_DOMAIN_BLOCK_RESIZE_BYTES) ==
         0)
         return TRUE;
-    return kvm_fail(error, "the disk %s of vm %s stays as large as it is", disk->name,
-                    subject.name);
+    return kvm_fail(error, "cannot resize the disk %s of vm %s", disk->name, subject.name);
 }
 
 /* ---- elsewhere ---- */
@@ -184,10 +183,11 @@ static gboolean disks_movable(const GuestSettings *settings, const char *native,
     if (!subject_open(&subject, settings, native, error))
         return FALSE;
     if (virDomainSnapshotNum(subject.domain, 0) > 0)
-        return wire_fail(error, WIRE_ERROR_STATE,
-                         "the disk %s of vm %s can't move: libvirt's snapshots lie in it and "
-                         "would be lost; delete them first, 'virsh snapshot-list' lists them",
-                         disk->name, subject.name);
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "cannot move the disk %s of vm %s: it contains libvirt snapshots, which would be "
+            "lost; delete them first, 'virsh snapshot-list' lists them",
+            disk->name, subject.name);
     *history =
         subject.saved && kvm_snapshots_repoint(subject.connection, subject.saved,
                                                storage_address_where(&disk->address), NULL);
@@ -209,7 +209,7 @@ static gboolean redefine(Subject *subject, const GuestDisk *disk, const StorageA
     g_autoptr(KvmDomain) defined =
         kvm_define(subject->connection, text, VIR_DOMAIN_DEFINE_VALIDATE);
     if (!defined)
-        kvm_error_set(error, "libvirt does not take the disk %s of vm %s at its new place",
+        kvm_error_set(error, "libvirt rejects the new location of the disk %s of vm %s",
                       disk->name, subject->name);
     return defined != NULL;
 }
@@ -224,11 +224,11 @@ static gboolean follow_copy(const Subject *subject, const char *name, const Job 
         int known = virDomainGetBlockJobInfo(subject->domain, name, &info, 0);
         if (known != 1) {
             if (known < 0)
-                kvm_error_set(error, "the copy of the disk %s can't be followed", name);
+                kvm_error_set(error, "cannot read the progress of copying the disk %s", name);
             else
                 wire_error_set(error, WIRE_ERROR_STORAGE,
-                               "the disk %s of vm %s could not be copied: QEMU gave up, as it "
-                               "does when there is no room or the storage fails",
+                               "cannot copy the disk %s of vm %s: QEMU aborted the copy; the "
+                               "storage may be full or failing",
                                name, subject->name);
             return FALSE;
         }
@@ -248,7 +248,7 @@ static gboolean pivot(const Subject *subject, const char *name, const Job *job, 
            0) {
         if (virGetLastErrorCode() != VIR_ERR_BLOCK_COPY_ACTIVE || !wait_next(&waiter))
             return job_continue(job, error) &&
-                   kvm_fail(error, "vm %s does not go over to the copy of its disk %s",
+                   kvm_fail(error, "vm %s cannot switch to the copy of its disk %s",
                             subject->name, name);
     }
     return TRUE;
@@ -266,7 +266,7 @@ static gboolean copy_below_overlay(const Subject *subject, const GuestSettings *
         !kvm_overlay_add(subject->domain, live, disk, size_of(subject->domain, disk->name),
                          error))
         return FALSE;
-    job_log(job, "until the copy is whole, the VM writes to %s", disk->overlay);
+    job_log(job, "until the copy is complete, the VM writes to %s", disk->overlay);
     return storage_fill(&old, &new, job, error);
 }
 
@@ -303,10 +303,10 @@ static gboolean disks_move(const GuestSettings *settings, const char *native,
     if (!subject_open(&subject, settings, native, error))
         return FALSE;
     if (subject.runs != disk->runs)
-        return wire_fail(error, WIRE_ERROR_STATE,
-                         "somebody has started or stopped vm %s meanwhile: its disk %s stays "
-                         "where it was",
-                         subject.name, disk->name);
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "vm %s was started or stopped in the meantime: its disk %s was not moved",
+            subject.name, disk->name);
     if (disk->runs &&
         (!kvm_disk_grow_to(subject.domain, disk, to, job, error) ||
          (disk->overlay && !copy_below_overlay(&subject, settings, disk, to, job, error)) ||
@@ -337,9 +337,10 @@ static gboolean merge_live(Subject *subject, const char *name, GError **error)
     if (virDomainBlockCommit(subject->domain, name, NULL, NULL, 0,
                              VIR_DOMAIN_BLOCK_COMMIT_ACTIVE |
                                  VIR_DOMAIN_BLOCK_COMMIT_SHALLOW) != 0)
-        return kvm_fail(error,
-                        "what vm %s wrote during the move can't be put back into its disk %s",
-                        subject->name, name);
+        return kvm_fail(
+            error,
+            "cannot merge the data that vm %s wrote during the move back into its disk %s",
+            subject->name, name);
     return follow_copy(subject, name, NULL, error) && pivot(subject, name, NULL, error) &&
            read_definitions(subject, error);
 }
@@ -351,7 +352,7 @@ static gboolean settle_live(Subject *subject, const char *name, const char *over
     virDomainBlockJobInfo info;
     if (virDomainGetBlockJobInfo(subject->domain, name, &info, 0) == 1 &&
         virDomainBlockJobAbort(subject->domain, name, 0) != 0)
-        return kvm_fail(error, "the copying of the disk %s of vm %s can't be ended", name,
+        return kvm_fail(error, "cannot abort the copy of the disk %s of vm %s", name,
                         subject->name);
     return read_definitions(subject, error) &&
            (!kvm_overlay_is_top(kvm_disk_find(subject->live, name), overlay) ||

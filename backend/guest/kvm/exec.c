@@ -32,13 +32,14 @@ static json_t *ask_agent(KvmDomain *domain, const char *command, json_t *argumen
     char *answer = virDomainQemuAgentCommand(domain, text, AGENT_TIMEOUT, 0);
     free(text);
     if (!answer)
-        return kvm_domain_fail_null(error, domain, "the guest agent of ", "can't do that");
+        return kvm_domain_fail_null(error, domain, "the guest agent of ",
+                                    "failed to run the request");
     g_autoptr(json_t) parsed = json_loads(answer, 0, NULL);
     free(answer);
     json_t *result = json_object_get(parsed, "return");
     if (!result)
         return wire_fail_null(error, WIRE_ERROR_FAILED,
-                              "the guest agent of vm %s gave an answer that makes no sense",
+                              "the guest agent of vm %s sent an invalid reply",
                               virDomainGetName(domain));
     return json_incref(result);
 }
@@ -116,12 +117,14 @@ gboolean kvm_exec(KvmDomain *domain, const GuestStreamRequest *request, int *exi
             return TRUE;
         }
         if (g_get_monotonic_time() >= deadline)
-            return wire_fail(error, WIRE_ERROR_TIMEOUT,
-                             "%s did not end within %d s; it goes on in vm %s as process %d",
-                             request->command[0], (int)timeout, name, (int)pid);
+            return wire_fail(
+                error, WIRE_ERROR_TIMEOUT,
+                "%s did not finish within %d s; it is still running in vm %s as process %d",
+                request->command[0], (int)timeout, name, (int)pid);
         if (!pause_or_hangup(request->data, look))
-            return wire_fail(error, WIRE_ERROR_CANCELLED,
-                             "nobody waits for %s any more; it goes on in vm %s as process %d",
-                             request->command[0], name, (int)pid);
+            return wire_fail(
+                error, WIRE_ERROR_CANCELLED,
+                "the client stopped waiting for %s; it is still running in vm %s as process %d",
+                request->command[0], name, (int)pid);
     }
 }

@@ -17,7 +17,7 @@ json_t *kvm_monitor(KvmDomain *domain, const char *command, json_t *arguments, i
                                                                 NULL, &said, 0)
                          : virDomainQemuMonitorCommand(domain, text, &said, 0);
     if (sent != 0)
-        return kvm_fail_null(error, "QEMU can't be told %s", command);
+        return kvm_fail_null(error, "cannot send %s to QEMU", command);
     g_autoptr(json_t) answer = json_loads(said, 0, NULL);
     free(said);
     json_t *result = json_object_get(answer, "return");

@@ -105,11 +105,10 @@ static gboolean wait_until(const Wait *wait, gint64 until, GError **error)
         if (!job_continue(wait->act->job, error))
             return FALSE;
         if (virConnectIsAlive(wait->act->connection) != 1)
-            return wire_fail(
-                error, WIRE_ERROR_UNAVAILABLE,
-                "libvirt's daemon went away while vm %s was waited for; the guest may "
-                "still do what it was asked for",
-                wait->act->name);
+            return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                             "lost the connection to libvirt while waiting for vm %s; the "
+                             "guest may still carry out the request",
+                             wait->act->name);
         gint64 pause = MIN(until, g_get_monotonic_time() + ASK_JOB_EVERY);
         g_mutex_lock(&ear->lock);
         while (!ear->stopped && !(wait->reboot && ear->rebooted) &&
@@ -162,9 +161,10 @@ static gboolean ask_and_wait(const Wait *wait, GError **error)
                 g_propagate_error(error, failure);
                 return FALSE;
             }
-            job_log(act->job, "the guest did not %s for its agent", verb);
+            job_log(act->job, "the guest did not %s when asked through its agent", verb);
         } else {
-            job_log(act->job, "the guest agent does not help: %s", virGetLastErrorMessage());
+            job_log(act->job, "the request to the guest agent failed: %s",
+                    virGetLastErrorMessage());
         }
     }
     job_log(act->job, "pressing the power button (ACPI)");

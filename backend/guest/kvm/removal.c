@@ -93,7 +93,7 @@ static void plan_layers(const Removal *removal, const GuestDiskSpec *disk, const
     for (int depth = 0; below && depth < CHAIN_MAX; depth++) {
         char *real = *below == '/' ? realpath(below, NULL) : NULL;
         if (!real || !is_layer(removal, real)) {
-            g_autofree char *why = g_strdup_printf("%s stands on it", disk->name);
+            g_autofree char *why = g_strdup_printf("it is a backing file of %s", disk->name);
             keep(removal, below, why);
             free(real);
             return;
@@ -117,7 +117,7 @@ static gboolean leave_to_storage(const Removal *removal, const GuestDiskSpec *di
 {
     if (!where || is_named(removal->params.disks, disk))
         return refuse(removal, disk, error, why);
-    keep(removal, where, "it is no file: it goes only if it is a volume of a storage");
+    keep(removal, where, "it is not a file, and is deleted only if it is a storage volume");
     return TRUE;
 }
 
@@ -129,7 +129,7 @@ static gboolean plan_disk(const Removal *removal, const GuestDiskSpec *disk, GEr
     if (!disk->own)
         return refuse(removal, disk, error, "it is read-only or removable");
     if (g_strcmp0(disk->type, "file") != 0 && g_strcmp0(disk->type, "volume") != 0) {
-        g_autofree char *why = g_strdup_printf("it is no file but of type %s",
+        g_autofree char *why = g_strdup_printf("it is of type %s, not a file",
                                                disk->type ? disk->type : "unknown");
         return leave_to_storage(removal, disk, disk->source, why, error);
     }
@@ -141,7 +141,7 @@ static gboolean plan_disk(const Removal *removal, const GuestDiskSpec *disk, GEr
     if (!path)
         return TRUE;
     if (address.kind != STORAGE_AT_FILE)
-        return refuse(removal, disk, error, "its volume is no file");
+        return refuse(removal, disk, error, "its volume is not a file");
     if (guest_needs_avoids(path)) {
         keep(removal, path, "its storage does not answer");
         return TRUE;
@@ -267,7 +267,8 @@ static void plan_snapshots(const Removal *removal, gboolean disk_kept)
     g_autoptr(GPtrArray) files = kvm_snapshot_files(removal->act->domain);
     for (guint i = 0; i < files->len; i++)
         if (disk_kept)
-            keep(removal, files->pdata[i], "it is of a snapshot of the disks that are kept");
+            keep(removal, files->pdata[i],
+                 "it belongs to a snapshot of the disks that are kept");
         else
             add_file(removal, "snapshot", files->pdata[i], TRUE);
 }

@@ -70,7 +70,7 @@ static gboolean wait_for_save(Saving *saving)
         if (!aborted && !job_continue(act->job, NULL)) {
             aborted = virDomainAbortJob(act->domain) == 0;
             if (aborted)
-                job_log(act->job, "told libvirt to give up saving");
+                job_log(act->job, "asked libvirt to abort the save");
         }
         g_mutex_lock(&saving->lock);
     }
@@ -87,7 +87,7 @@ gboolean kvm_act_save(const KvmAct *act, GError **error)
 {
     if (virDomainIsPersistent(act->domain) == 0)
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "vm %s can't be saved: it has no saved definition to start from again",
+                         "cannot save vm %s: it has no persistent definition to restart from",
                          act->name);
     g_autoptr(GuestSpec) running = kvm_domain_spec(act->domain, FALSE, error);
     if (!running || !guest_passthrough_lets_save(running, error))
@@ -106,7 +106,7 @@ gboolean kvm_act_save(const KvmAct *act, GError **error)
     g_cond_clear(&saving.ended);
     g_autoptr(GError) failure = saving.failure;
     if (failure && is_saved(act->domain)) {
-        job_log(act->job, "its memory was written before libvirt gave up: it is saved");
+        job_log(act->job, "the save finished before libvirt could abort it");
         g_clear_error(&failure);
     }
     if (!failure)
@@ -128,18 +128,18 @@ gboolean kvm_save_recover(const KvmAct *act, char **outcome, GError **error)
 {
     Waiter waiter = wait_seconds(NULL, ABORT_SECONDS, ASK_JOB_EVERY);
     if (act->domain && has_job(act->domain))
-        job_log(act->job, "libvirt is still saving: it is told to give up");
+        job_log(act->job, "libvirt is still saving: aborting the save");
     for (gboolean again = act->domain != NULL; again && has_job(act->domain);
          again = wait_next(&waiter))
         (void)virDomainAbortJob(act->domain);
     if (act->domain && has_job(act->domain))
         return wire_fail(error, WIRE_ERROR_TIMEOUT,
-                         "libvirt is still saving vm %s and does not give up", act->name);
+                         "libvirt is still saving vm %s and did not abort", act->name);
     if (act->domain && is_saved(act->domain))
         *outcome = g_strdup_printf(
-            "the memory of vm %s had been saved all the same: start it to go on", act->name);
+            "the save of vm %s had already finished: start the VM to resume it", act->name);
     else if (act->domain && virDomainIsActive(act->domain) == 1)
-        *outcome = g_strdup_printf("vm %s runs on, and nothing of it was saved", act->name);
+        *outcome = g_strdup_printf("vm %s is still running and was not saved", act->name);
     else
         *outcome = g_strdup_printf("vm %s does not run, and has no saved memory", act->name);
     return job_note(act->job, NULL, error);

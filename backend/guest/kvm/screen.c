@@ -34,7 +34,7 @@ gboolean kvm_picture(KvmConnection *connection, KvmDomain *domain,
     gboolean done = type && virStreamRecvAll(stream, write_piece, &descriptor) == 0 &&
                     virStreamFinish(stream) == 0;
     if (!done)
-        kvm_domain_error_set(error, domain, "the screen of ", "gives no picture");
+        kvm_domain_error_set(error, domain, "the screen of ", "cannot be captured");
     free(type);
     if (stream)
         (void)virStreamFree(stream);

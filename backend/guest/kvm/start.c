@@ -34,7 +34,7 @@ static gboolean tag_ports(const KvmAct *act, GError **error)
     if (!live || kvm_vlans_apply(live, error))
         return TRUE;
     (void)virDomainDestroy(act->domain);
-    return wire_fail_prefix(error, "vm %s is stopped again: ", act->name);
+    return wire_fail_prefix(error, "vm %s was stopped right after starting: ", act->name);
 }
 
 static gboolean create(const KvmAct *act, gboolean paused, GError **error)

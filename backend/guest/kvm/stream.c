@@ -73,7 +73,7 @@ static gpointer copy_from_guest(gpointer pointer)
         if (length < 0) {
             g_mutex_lock(&console->lock);
             if (!console->ending)
-                kvm_error_set(&console->failure, "the console broke");
+                kvm_error_set(&console->failure, "the console connection failed");
             g_mutex_unlock(&console->lock);
         }
         if (length <= 0 || !io_write_all(console->data, piece, (size_t)length))

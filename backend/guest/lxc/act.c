@@ -156,9 +156,8 @@ LxcHandle *lxc_act_open(const char *path, const char *name, GuestAct act, GError
     if (!ask_state(path, name, &state))
         return wire_fail_null(
             error, WIRE_ERROR_UNAVAILABLE,
-            "the LXC monitor of container '%s' does not answer; find it with 'pgrep -f "
-            "\"lxc monitor. %s %s$\"', and if it is stopped, let it go on with 'kill "
-            "-CONT'",
+            "the LXC monitor of container '%s' does not answer; find it with 'pgrep -f \"lxc "
+            "monitor. %s %s$\"', and if it is stopped, resume it with 'kill -CONT'",
             name, path, name);
     const char *refusal = guest_act_refusal(GUEST_KIND_CT, state, act);
     if (refusal)
@@ -181,7 +180,7 @@ static gboolean wait_end(int process, gint64 deadline, const Job *job, GError **
         if (!job_continue(job, error))
             return FALSE;
         if (g_get_monotonic_time() > deadline)
-            return wire_fail(error, WIRE_ERROR_TIMEOUT, "time is over");
+            return wire_fail(error, WIRE_ERROR_TIMEOUT, "timed out");
     }
 }
 
@@ -196,11 +195,10 @@ static gboolean wait_monitor(const char *path, const char *name, GError **error)
     Waiter waiter = wait_seconds(NULL, CLEANUP_SECONDS, SLICE * (gint64)100);
     while (lxc_monitor_listens(path, name))
         if (!wait_next(&waiter))
-            return wait_fail(
-                &waiter, error,
-                "container '%s' ended, but its LXC monitor did not within %d s; is a "
-                "hook of it hung?",
-                name, CLEANUP_SECONDS);
+            return wait_fail(&waiter, error,
+                             "container '%s' stopped, but its LXC monitor did not exit within "
+                             "%d s; one of its hooks may be hung",
+                             name, CLEANUP_SECONDS);
     return TRUE;
 }
 
@@ -486,6 +484,6 @@ gboolean lxc_recover(const GuestSettings *settings, const char *native, GuestAct
     if (act == GUEST_ACT_SNAPSHOT || act == GUEST_ACT_ROLLBACK ||
         act == GUEST_ACT_SNAPSHOT_DELETE)
         return lxc_snapshot_recover(settings, native, act, note, job, outcome, error);
-    *outcome = g_strdup("nothing was left half done");
+    *outcome = g_strdup("nothing needed recovery");
     return TRUE;
 }

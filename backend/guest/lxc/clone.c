@@ -23,7 +23,7 @@ gboolean lxc_volumes(const GuestSettings *settings, const char *native, GuestVol
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(text);
     if (!lxc_mounts_find(mounts, "/"))
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "container '%s' can't be copied: its root file system is no directory",
+                         "cannot copy container '%s': its root file system is not a directory",
                          name);
     PTR_EACH (const LxcMount, mount, mounts) {
         const StorageAddress address = {STORAGE_AT_FILE, mount->source, NULL, STORAGE_TREE};

@@ -169,7 +169,7 @@ LxcHandle *lxc_handle_try(const char *config, GError **error)
     if (refused)
         wire_error_set(error, WIRE_ERROR_CONFIG, "liblxc does not accept it: %s", why);
     else if (!handle)
-        wire_error_set(error, WIRE_ERROR_FAILED, "liblxc could not look at a configuration");
+        wire_error_set(error, WIRE_ERROR_FAILED, "liblxc could not check the configuration");
     return handle;
 }
 
@@ -181,11 +181,10 @@ LxcHandle *lxc_handle_open(const char *path, const char *name, GError **error)
     gboolean partial = faccessat(directory, "partial", F_OK, AT_SYMLINK_NOFOLLOW) == 0;
     close(directory);
     if (partial)
-        return wire_fail_null(
-            error, WIRE_ERROR_STATE,
-            "container '%s' is still being made; if nobody is making it, 'lxc-destroy "
-            "-n %s -P %s' removes what is left",
-            name, name, path);
+        return wire_fail_null(error, WIRE_ERROR_STATE,
+                              "container '%s' is still being created; if its creation was "
+                              "interrupted, 'lxc-destroy -n %s -P %s' removes the remains",
+                              name, name, path);
     return open_handle(path, name, error);
 }
 

@@ -25,8 +25,9 @@
 static gboolean storage_failure(const char *native, GError **error)
 {
     return wire_fail(error, errno == EEXIST ? WIRE_ERROR_STATE : WIRE_ERROR_STORAGE,
-                     errno == EEXIST ? "%s exists already: its files are of another container"
-                                     : "%s can't be made: %s",
+                     errno == EEXIST
+                         ? "%s exists already: its files belong to another container"
+                         : "%s can't be made: %s",
                      native, g_strerror(errno));
 }
 

@@ -34,9 +34,10 @@ WIRE_STRUCT(DeleteParams, delete_params, DELETE_PARAMS)
 static gboolean check_params(const char *name, DeleteParams params, GError **error)
 {
     return g_strcmp0(params.confirm, name) == 0 ||
-           wire_fail_field(error, WIRE_ERROR_PARAMS, "confirm",
-                           "container '%s' is not deleted: the name given to be sure is '%s'",
-                           name, WIRE_OR(params, confirm, ""));
+           wire_fail_field(
+               error, WIRE_ERROR_PARAMS, "confirm",
+               "container '%s' was not deleted: the confirmation '%s' does not match its name",
+               name, WIRE_OR(params, confirm, ""));
 }
 
 /* Whether each named disk exists. */
@@ -104,7 +105,7 @@ static gboolean may_go(const GuestSettings *settings, const char *native, const 
     if (guest_needs_allow(settings, &question, error))
         return TRUE;
     return wire_fail_prefix(
-        error, "container '%s' can't be deleted with its files; without them it can: ", name);
+        error, "cannot delete container '%s' with its files, only without them: ", name);
 }
 
 static void name_snapshots(const char *native, json_t *files)
@@ -177,15 +178,15 @@ static json_t *removal_json(const GPtrArray *paths, Extent extent)
 {
     json_t *files = json_array(), *kept = json_array();
     const char *native = paths->pdata[0], *root = paths->len > 1 ? paths->pdata[1] : NULL;
-    const char *stays = extent.files ? NULL : "only its definition goes";
+    const char *stays = extent.files ? NULL : "only its definition is deleted";
     add_entry(extent.files ? files : kept, native, stays);
     if (root && !is_within(native, root)) {
         g_autofree char *content = describe_content(root);
-        g_autofree char *why = g_strconcat(
-            extent.root
-                ? "its root, as named"
-                : "Gantry did not create this root for it, so it goes only with --disks /",
-            content, NULL);
+        g_autofree char *why =
+            g_strconcat(extent.root ? "its root, as requested"
+                                    : "Gantry did not create this root for it, so it is "
+                                      "deleted only with --disks /",
+                        content, NULL);
         add_entry(extent.root ? files : kept, root, stays ? stays : why);
     }
     name_snapshots(native, extent.files ? files : kept);

@@ -107,15 +107,14 @@ static gboolean disks_move(const GuestSettings *settings, const char *native,
         return FALSE;
     if (lxc_monitor_listens(subject.path, subject.name))
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "somebody has started container '%s' meanwhile: its files stay where "
-                         "they were",
+                         "container '%s' was started in the meantime: its files were not moved",
                          subject.name);
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(subject.config);
     g_autoptr(GString) config = g_string_new(subject.config);
     const LxcMount *mount = lxc_mounts_find(mounts, disk->name);
     if (!mount)
         return wire_fail(error, WIRE_ERROR_CONFLICT,
-                         "somebody has taken %s from container '%s' meanwhile", disk->name,
+                         "%s was detached from container '%s' in the meantime", disk->name,
                          subject.name);
     lxc_mounts_move(config, mount, to->path);
     return lxc_snapshots_note_move(native, disk->address.path, to->path, error) &&

@@ -168,8 +168,8 @@ static gboolean check_unedited(const LxcRootfs *root, const char *path, const ch
     g_autofree char *text = lxc_rootfs_read(root, path, error);
     return text && (!*text || g_strv_contains(own, text) || is_template_default(text) ||
                     wire_fail(error, WIRE_ERROR_CONFLICT,
-                              "somebody has written /%s of the container by hand: change the "
-                              "address there, or remove that file",
+                              "/%s in the container was edited by hand: change the address in "
+                              "that file, or remove it",
                               path));
 }
 

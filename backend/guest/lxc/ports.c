@@ -78,7 +78,7 @@ gboolean lxc_ports_start(const GuestSpec *spec, pid_t init, GError **error)
             lxc_net_open(init, (const char *[]){nic->ifname ? nic->ifname : usual, NULL});
         if (!net)
             return wire_fail(error, WIRE_ERROR_FAILED,
-                             "net%d is to be limited or disconnected, and the container has no "
+                             "cannot rate-limit or disconnect net%d: the container has no "
                              "network of its own",
                              (int)nic->index);
         /* After a reboot from inside, it still lacks a NIC that waits for the next start. */

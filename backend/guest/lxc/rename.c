@@ -122,7 +122,7 @@ static gboolean finish(const char *path, const char *old, const char *name, cons
     if (!done)
         wire_error_set(error, WIRE_ERROR_STORAGE,
                        "container '%s' was renamed, but its configuration still holds the old "
-                       "paths: %s/%s/" RENAMED " has to become config there: %s",
+                       "paths: rename %s/%s/" RENAMED " to config: %s",
                        name, path, name, g_strerror(errno));
     (void)fsync(directory);
     if (done)
@@ -182,11 +182,10 @@ gboolean lxc_rename(const char *path, const char *name, const json_t *params, co
 {
     const char *new = WIRE_OR(guest_rename_params(params), name, "");
     if (!lxc_name_valid(new))
-        return wire_fail_field(
-            error, WIRE_ERROR_PARAMS, "name",
-            "'%s' can't be a container's name: letters, digits, '.', '_' and '-' "
-            "can be in it, at most %d, and no '.' comes first",
-            new, LXC_NAME_LIMIT);
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
+                               "invalid container name '%s': use at most %d letters, digits, "
+                               "'.', '_' and '-', and do not begin with '.'",
+                               new, LXC_NAME_LIMIT);
     g_autoptr(LxcHandle) handle = lxc_act_open(path, name, GUEST_ACT_RENAME, error);
     int directory = handle ? lxc_directory_open(path, name, error) : -1;
     if (directory < 0)
@@ -205,7 +204,8 @@ gboolean lxc_rename_recover(const char *path, const char *name, const json_t *no
 {
     const char *new = wire_get_string(note, "name", "");
     if (!lxc_name_valid(new))
-        return wire_fail(error, WIRE_ERROR_INTERNAL, "the note of a rename holds no name");
+        return wire_fail(error, WIRE_ERROR_INTERNAL,
+                         "the task journal of the rename has no valid name");
     int directory = lxc_directory_open(path, name, NULL);
     if (directory >= 0) {
         (void)unlinkat(directory, RENAMED, 0);

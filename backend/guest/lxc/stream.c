@@ -82,9 +82,9 @@ static gboolean run_console(const char *path, const char *name,
     if (hold < 0)
         return wire_fail(
             error, WIRE_ERROR_BUSY, "the console of container '%s' is in use%s", name,
-            request->take ? " by somebody outside Gantry, as lxc-console; 'pgrep -a "
-                            "lxc-console' finds it"
-                          : "; it can be taken over");
+            request->take
+                ? " outside Gantry, for example by lxc-console; 'pgrep -a lxc-console' finds it"
+                : "; it can be taken over");
     if (number == 0)
         show_log(handle, request->data);
     lxc_pump_resize(terminal, request->rows, request->columns);
@@ -303,7 +303,8 @@ static gboolean run_attached(const char *path, const char *name,
         return FALSE;
     Ends ends;
     if (!open_ends(handle, request, &ends))
-        return wire_fail(error, WIRE_ERROR_FAILED, "no terminal for container '%s': %s", name,
+        return wire_fail(error, WIRE_ERROR_FAILED,
+                         "cannot open a terminal for container '%s': %s", name,
                          g_strerror(errno));
     pid_t process = attach(handle, &program, &ends);
     close_pair(ends.their_input, ends.their_output);

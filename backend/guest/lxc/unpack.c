@@ -61,14 +61,14 @@ gboolean lxc_mapping_find(LxcMapping *mapping, const Job *job, GError **error)
                                range,     "root",          NULL};
         if (!program_run(words, USERMOD_SECONDS, NULL, error))
             return FALSE;
-        job_log(job, "gave the users %s to containers, in /etc/subuid and /etc/subgid", range);
+        job_log(job, "reserved the ID range %s for containers in /etc/subuid and /etc/subgid",
+                range);
         users = groups = free;
     }
     if (users != groups)
-        return wire_fail(
-            error, WIRE_ERROR_CONFIG,
-            "/etc/subuid and /etc/subgid give other numbers to root: give it the same "
-            "65536 in both, as root:100000:65536");
+        return wire_fail(error, WIRE_ERROR_CONFIG,
+                         "/etc/subuid and /etc/subgid give root different ID ranges: use the "
+                         "same 65536 IDs in both, such as root:100000:65536");
     *mapping = (LxcMapping){(uid_t)users, MAPPED};
     return TRUE;
 }

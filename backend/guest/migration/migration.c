@@ -231,7 +231,7 @@ char *migration_offer_text(const MigrationOffer *offer)
 static gboolean wrong(GError **error, const char *what)
 {
     return wire_fail_field(error, WIRE_ERROR_PARAMS, "offer",
-                           "the offer of the other node makes no sense: %s", what);
+                           "the other node sent an invalid migration offer: %s", what);
 }
 
 static gboolean is_word(const char *text)
@@ -258,7 +258,7 @@ static gboolean read_disk(MigrationOffer *offer, DiskForm form, gboolean network
         return wrong(error, "a disk without target, path or format");
     if (!form.probe != !form.token ||
         (form.probe && (!is_path(form.probe) || !is_token(form.token))))
-        return wrong(error, "a probe that is none");
+        return wrong(error, "an invalid probe");
     if (!form.given.size || !form.given.allocation || form.size < 0 || form.allocation < 0 ||
         form.limit < 0)
         return wrong(error, "a disk without a size");
@@ -311,7 +311,7 @@ static gboolean read_guest(MigrationOffer *offer, const OfferForm *form, GError 
         return wrong(error, "kind, number, mode, memory, disks or document");
     if (!is_word(form->id) || !is_word(form->name) || !is_word(form->from) ||
         (form->storage && !is_word(form->storage)))
-        return wrong(error, "a name that is none");
+        return wrong(error, "an invalid name");
     if (!form->definition ||
         (offer->kind == GUEST_KIND_VM ? !is_word(form->native) : !is_path(form->native)))
         return wrong(error, "no definition, or no native identifier");
@@ -348,15 +348,15 @@ MigrationOffer *migration_offer_parse(const char *text, size_t length, GError **
                                    : NULL;
     g_autoptr(MigrationOffer) offer = migration_offer_new();
     if (!json_is_object(object)) {
-        wrong(error, "it is no JSON object");
+        wrong(error, "it is not a JSON object");
         return NULL;
     }
     const OfferForm form = offer_form(object);
     if (form.version > MIGRATION_VERSION)
         return wire_fail_null(
             error, WIRE_ERROR_VERSION,
-            "the guest comes from a newer Gantry, by version %" G_GINT64_FORMAT
-            " of the migration protocol, and this node knows version %d: upgrade it first",
+            "the source node runs a newer Gantry, with version %" G_GINT64_FORMAT
+            " of the migration protocol, and this node supports version %d: upgrade it first",
             form.version, MIGRATION_VERSION);
     return read_guest(offer, &form, error) && read_disks(offer, form.disks, FALSE, error) &&
                    read_disks(offer, form.network_disks, TRUE, error)
@@ -528,7 +528,8 @@ MigrationVerdict *migration_verdict_parse(const json_t *json, GError **error)
     if (!json_is_array(form.obstacles) || !json_is_array(form.disks) ||
         json_array_size(form.obstacles) > OBSTACLES_MAX ||
         json_array_size(form.disks) > MIGRATION_DISKS_MAX)
-        return wire_fail_null(error, WIRE_ERROR_PARSE, "the other node's verdict is none");
+        return wire_fail_null(error, WIRE_ERROR_PARSE,
+                              "the other node sent an invalid migration check result");
     verdict->streams = form.streams;
     for (size_t i = 0; i < json_array_size(form.obstacles); i++) {
         const ObstacleForm one = obstacle_form(json_array_get(form.obstacles, i));
@@ -536,8 +537,9 @@ MigrationVerdict *migration_verdict_parse(const json_t *json, GError **error)
     }
     for (size_t i = 0; i < json_array_size(form.disks); i++)
         if (!read_destination(verdict, destination_form(json_array_get(form.disks, i))))
-            return wire_fail_null(error, WIRE_ERROR_PARSE,
-                                  "the other node's verdict names no disk");
+            return wire_fail_null(
+                error, WIRE_ERROR_PARSE,
+                "the other node's migration check result has an invalid disk");
     return g_steal_pointer(&verdict);
 }
 

@@ -187,7 +187,7 @@ static gboolean check_fields(const GuestSpec *spec, const GuestSpecPart *part, c
             continue;
         if (g_strv_contains(part->fixed, field->name))
             return refuse(item, field->name,
-                          "Gantry only reads this; change it with 'gantry guest edit'", error);
+                          "this field is read-only; change it with 'gantry guest edit'", error);
         if (!guest_field_applies(part, field, spec->kind))
             return refuse(item, field->name,
                           spec->kind == GUEST_KIND_VM ? "a VM has no such field"
@@ -216,13 +216,13 @@ static gboolean check_nic(const GuestSpec *spec, const GuestSpec *old, const Gue
     const GuestNicSpec fresh = {.connection = spec->kind == GUEST_KIND_VM ? "user" : "veth"};
     gboolean alone = !before && is_same(nic->connection, fresh.connection);
     if (!nic->bridge && before && before->bridge)
-        return refuse(item, "bridge", "a NIC needs a bridge once it has had one", error);
+        return refuse(item, "bridge", "the bridge of a NIC cannot be unset", error);
     if (nic->bridge ? is_same(nic->bridge, "none") : !before && !alone)
         return refuse(item, "bridge", "a NIC needs a bridge", error);
     if (spec->kind == GUEST_KIND_CT && (nic->rate || nic->disconnect) && nic->connection &&
         !is_same(nic->connection, "veth"))
         return refuse(item, nic->rate ? "rate" : "disconnect",
-                      "that is set on the node's end of a veth, and this NIC is none", error);
+                      "this setting needs a NIC of type veth", error);
     const GuestNicSpec *there = guest_spec_nic(old, nic->index);
     for (const GuestNicSpec *other = spec->nics; other; other = other->next)
         if (other != nic && is_same(nic->mac, other->mac) &&
@@ -247,7 +247,7 @@ static gboolean check_unique(const GuestSpec *spec, const GuestDiskSpec *disk, c
         if (is_same(disk->label, other->label))
             return refuse(item, "label", "another disk has this label", error);
         if (disk->seed && other->seed)
-            return refuse(item, "seed", "a VM has only one seed", error);
+            return refuse(item, "seed", "a VM has only one cloud-init seed", error);
     }
     return TRUE;
 }
@@ -257,16 +257,17 @@ static gboolean check_new_disk(const GuestSpec *spec, const GuestDiskSpec *disk,
 {
     g_autofree char *clean = disk->path ? g_canonicalize_filename(disk->path, "/") : NULL;
     if (spec->kind == GUEST_KIND_CT && !disk->path)
-        return refuse(item, "path", "say where inside it is to be mounted, as --path=/srv",
-                      error);
+        return refuse(item, "path",
+                      "give its mount point in the container, such as --path=/srv", error);
     /* GLib keeps two slashes in front, as POSIX allows; LXC would mount that on the node's
      * side. */
     if (disk->path && (!is_same(disk->path, clean) || g_str_has_prefix(clean, "//")))
-        return refuse(item, "path", "its mount point must be a whole path, as /srv", error);
+        return refuse(item, "path",
+                      "its mount point must be a canonical absolute path, such as /srv", error);
     if (disk->passthrough &&
         (disk->cdrom || disk->seed || disk->image || is_same(disk->path, "/")))
-        return refuse(item, "passthrough", "that is only for a further disk or mount point",
-                      error);
+        return refuse(item, "passthrough",
+                      "only an additional disk or mount point can be passed through", error);
     if (disk->passthrough)
         return disk->mapping || (disk->volume && *disk->volume == '/') ||
                refuse(item, "volume", "give a path on the node, or a mapping", error);
@@ -279,7 +280,7 @@ static gboolean check_new_disk(const GuestSpec *spec, const GuestDiskSpec *disk,
                refuse(item, "size", "a disk needs a size, an image or a volume", error);
     return is_same(disk->path, "/") == (disk->image != NULL) ||
            refuse(item, "image",
-                  "a container's root, and no other disk, is made from a template", error);
+                  "a container's root needs a template, and no other disk can have one", error);
 }
 
 static gboolean check_disk(const GuestSpec *spec, const GuestSpec *old,
@@ -301,9 +302,10 @@ static gboolean check_disk(const GuestSpec *spec, const GuestSpec *old,
             return refuse(item, "name", "two disks have this name", error);
     if (disk->wwn && !(before && before->wwn) &&
         (is_same(disk->bus, "sata") || is_same(disk->bus, "virtio")))
-        return refuse(item, "wwn", "libvirt gives one only to a disk on scsi", error);
+        return refuse(item, "wwn", "libvirt supports a WWN only on scsi disks", error);
     if (disk->seed && (disk->cdrom || disk->label))
-        return refuse(item, "seed", "cloud-init's seed is no CD drive and has no label", error);
+        return refuse(item, "seed", "the cloud-init seed cannot be a CD drive or have a label",
+                      error);
     if ((disk->volume || drive) && (disk->image || (disk->storage && !disk->seed)))
         return refuse(item, disk->image ? "image" : "storage", "that is only for a new disk",
                       error);
@@ -324,8 +326,8 @@ static gboolean check_boot(const GuestSpec *spec, GError **error)
     for (gsize i = 0; (name = wire_strings_at(spec->boot, i)); i++)
         if (!guest_spec_disk(spec, name) && !guest_spec_nic(spec, guest_nic_index(name)))
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "boot",
-                                   "vm %s has no '%s' to be started from: 'gantry guest disks' "
-                                   "lists its disks, net0 is its first network card",
+                                   "vm %s has no boot device '%s': 'gantry guest disks' lists "
+                                   "its disks, net0 is its first NIC",
                                    spec->name, name);
     return TRUE;
 }
@@ -336,9 +338,9 @@ static gboolean check_root(const GuestSpec *spec, const GuestSpec *old, GError *
     if (root ? guest_spec_disk_before(old, root) && !root->readonly && !root->label
              : !guest_spec_disk(old, "/"))
         return TRUE;
-    return wire_fail_field(
-        error, WIRE_ERROR_PARAMS, "disk",
-        "container '%s' can't part with /, its root file system, or change it", old->name);
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "disk",
+                           "container '%s' cannot remove or change /, its root file system",
+                           old->name);
 }
 
 static gboolean check_target(const GuestSpec *spec, const GuestDeviceSpec *device,
@@ -382,12 +384,13 @@ static gboolean check_device(const GuestSpec *spec, const GuestSpec *old,
     if (is_same(device->kind, "device") != (spec->kind == GUEST_KIND_CT))
         return refuse(item, "kind",
                       spec->kind == GUEST_KIND_CT
-                          ? "a container gets a PCI or USB device by its file in /dev"
-                          : "a VM gets a character device by its PCI or USB address",
+                          ? "pass a PCI or USB device to a container by its file in /dev"
+                          : "pass a character device to a VM by its PCI or USB address",
                       error);
     if (!g_regex_match_simple(form, item, 0, 0))
-        return refuse(item, "name",
-                      "it must be as hostpci0, usb0, virtiofs0 or dev0, by its kind", error);
+        return refuse(
+            item, "name",
+            "it must be like hostpci0, usb0, virtiofs0 or dev0, depending on its kind", error);
     if (!device->source && !device->mapping)
         return refuse(item, "source", "a device needs a source or a mapping", error);
     if (device->readonly && spec->kind == GUEST_KIND_VM && !is_same(device->kind, "directory"))
@@ -433,7 +436,8 @@ gboolean guest_spec_check(const GuestSpec *spec, const GuestSpec *old, GError **
     for (gsize i = 0; old && old->keyctl && DIFFERS(keyctl) && wire_strings_at(old->unknown, i);
          i++)
         if (g_str_has_prefix(wire_strings_at(old->unknown, i), "lxc.seccomp.profile "))
-            return refuse(NULL, "keyctl", "it has its own lxc.seccomp.profile: forbid it there",
+            return refuse(NULL, "keyctl",
+                          "it has its own lxc.seccomp.profile: forbid keyctl in that profile",
                           error);
     if ((DIFFERS(iommu) || DIFFERS(machine)) && spec->iommu && is_same(spec->machine, "pc"))
         return refuse(NULL, "iommu", "an IOMMU needs the machine q35", error);

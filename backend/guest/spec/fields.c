@@ -139,8 +139,8 @@ static gboolean check_keys(WireStrings keys, GError **error)
         if (!g_regex_match_simple(line, wire_strings_at(keys, i), 0, 0))
             return wire_fail_field(
                 error, WIRE_ERROR_PARAMS, "sshkeys",
-                "SSH key %zu is no public key: give a line such as 'ssh-ed25519 "
-                "AAAA...', or the path of a .pub file that begins with /, ./ or ~/",
+                "SSH key %zu is not a public key: give a line such as 'ssh-ed25519 AAAA...', "
+                "or the path of a .pub file that begins with /, ./ or ~/",
                 i + 1);
     return TRUE;
 }
@@ -176,13 +176,14 @@ static gboolean check_lxc_lines(const char *text, GError **error)
     for (char **line = lines; *line && g_strcmp0(text, GUEST_PASSWORD_HIDDEN) != 0; line++) {
         if (!g_regex_match_simple("^lxc(\\.[\\w-]+)+ *=[^\\x01-\\x08\\x0a-\\x1f]*\\z", *line, 0,
                                   0))
-            return wire_fail_field(error, WIRE_ERROR_PARAMS, "lxc",
-                                   "'%.200s' is no line such as 'lxc.cap.drop = mknod'", *line);
+            return wire_fail_field(
+                error, WIRE_ERROR_PARAMS, "lxc",
+                "'%.200s' is not an LXC setting such as 'lxc.cap.drop = mknod'", *line);
         if (g_regex_match_simple("^lxc\\.(rootfs\\.(path|options)|start\\.auto) *=", *line, 0,
                                  0))
-            return wire_fail_field(error, WIRE_ERROR_PARAMS, "lxc",
-                                   "'%.200s' is for Gantry to write: set rootfs or onboot",
-                                   *line);
+            return wire_fail_field(
+                error, WIRE_ERROR_PARAMS, "lxc",
+                "'%.200s' is managed by Gantry: set rootfs or onboot instead", *line);
     }
     return TRUE;
 }
@@ -240,7 +241,7 @@ gboolean guest_fields_check(const json_t *fields, GError **error)
             (forms[i].fits ? forms[i].fits(text)
                            : g_regex_match_simple(forms[i].pattern, text, G_REGEX_CASELESS, 0)))
             continue;
-        return wire_fail_field(error, WIRE_ERROR_PARAMS, name, "%s must be as %s, not '%s'%s",
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, name, "%s must be like %s, not '%s'%s",
                                name, forms[i].example, text,
                                guest_field_is_address(name) && !strchr(name, '6') &&
                                        strchr(text, ':')

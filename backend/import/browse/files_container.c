@@ -113,7 +113,8 @@ static const ArchiveEntry *resolve(const Files *files, const char *path, Node *n
         g_string_erase(rest, 0, (gssize)strspn(rest->str, "/"));
         if (S_ISLNK(entry->mode) || (rest->len && !S_ISDIR(entry->mode))) {
             (void)files_fail(error, WIRE_ERROR_NOT_FOUND, real->str,
-                             S_ISLNK(entry->mode) ? "is a link in a loop" : "is no directory");
+                             S_ISLNK(entry->mode) ? "is a symbolic link loop"
+                                                  : "is not a directory");
             return NULL;
         }
         if (!rest->len)

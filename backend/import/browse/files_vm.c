@@ -159,7 +159,7 @@ static const char *mount_for(Files *files, const char *path, GError **error)
     }
     if (!wanted) {
         (void)files_fail(error, WIRE_ERROR_NOT_FOUND, path,
-                         "is on no file system that is known: the path @ lists them");
+                         "is not on a known file system: the path @ lists them");
         return NULL;
     }
     if (g_strcmp0(files->mounted, wanted) == 0)

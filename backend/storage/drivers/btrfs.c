@@ -47,8 +47,8 @@ static gboolean btrfs_activate(const StoragePlace *place, GError **error)
     (void)close(directory);
     if (!here)
         wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                       "storage %s: its directory is not on btrfs: mount that there, or add it "
-                       "with the kind dir",
+                       "storage %s: its directory is not on btrfs: mount the btrfs file "
+                       "system, or add the storage with the kind dir",
                        place->name);
     return here;
 }
@@ -69,10 +69,9 @@ static gboolean fail(const StoragePlace *place, const char *act, const char *nam
                      GError **error)
 {
     return wire_fail(error, problem == EEXIST ? WIRE_ERROR_STATE : WIRE_ERROR_STORAGE,
-                     problem == ENOTCONN
-                         ? "storage %s can't %s %s: limits of size want btrfs's quotas, which "
-                           "'btrfs quota enable' turns on"
-                         : "storage %s can't %s %s: %s",
+                     problem == ENOTCONN ? "storage %s cannot %s %s: size limits need btrfs "
+                                           "quotas; turn them on with 'btrfs quota enable'"
+                                         : "storage %s can't %s %s: %s",
                      place->name, act, name, g_strerror(problem));
 }
 
@@ -306,11 +305,10 @@ static gboolean btrfs_snapshot_check(const StorageHandle *volume, gboolean runni
                                      GError **error)
 {
     return is_subvolume(volume) ||
-           wire_fail(
-               error, WIRE_ERROR_STATE,
-               "%s:%s can have no snapshots: it is a plain file. 'gantry guest disk-move' "
-               "to %s makes it a subvolume",
-               volume->place.name, volume->volume, volume->place.name);
+           wire_fail(error, WIRE_ERROR_STATE,
+                     "cannot snapshot %s:%s: it is a plain file. 'gantry guest disk-move' to "
+                     "%s makes it a subvolume",
+                     volume->place.name, volume->volume, volume->place.name);
 }
 
 static GPtrArray *btrfs_snapshots(const StorageHandle *volume, GError **error)

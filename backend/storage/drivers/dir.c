@@ -271,7 +271,7 @@ gboolean storage_dir_snapshot_check(const StorageHandle *volume, gboolean runnin
                          "qcow2 files have snapshots; move it to one of those, or convert it, "
                          "with 'gantry guest disk-move --format qcow2'",
                          name,
-                         volume->address.kind == STORAGE_AT_FILE ? "a raw file" : "no file");
+                         volume->address.kind == STORAGE_AT_FILE ? "a raw file" : "not a file");
     if (!tree_is_exchangeable(volume->address.path))
         return wire_fail(error, WIRE_ERROR_STATE,
                          "%s could not be rolled back, as it is a mount point or a directory "
@@ -280,8 +280,8 @@ gboolean storage_dir_snapshot_check(const StorageHandle *volume, gboolean runnin
                          name);
     return !running || tree_shares_blocks(volume->address.path) ||
            wire_fail(error, WIRE_ERROR_STATE,
-                     "it runs, and the file system of %s can't copy files at once (btrfs and "
-                     "XFS can), so it would stand still for long; stop it first",
+                     "it is running, and the file system of %s has no reflinks (btrfs and XFS "
+                     "do), so it would be frozen for a long time; stop it first",
                      name);
 }
 

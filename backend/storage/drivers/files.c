@@ -55,8 +55,8 @@ int storage_files_open(const StoragePlace *place, GError **error)
                                   place->name, path, g_strerror(errno));
     if (must_be_mounted(place) && !is_mounted(directory)) {
         wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
-                       "storage %s: nothing is mounted on %s: mount it, nothing is written "
-                       "below it until then",
+                       "storage %s: nothing is mounted on %s: mount it; Gantry writes nothing "
+                       "there until then",
                        place->name, path);
         (void)close(directory);
         return -1;
@@ -99,7 +99,8 @@ static gboolean make_marker(const StoragePlace *place, const char *path, const c
                      g_error_matches(problem, WIRE_ERROR, WIRE_ERROR_STATE));
     (void)unlink(part);
     if (!made)
-        wire_error_set(error, WIRE_ERROR_STORAGE, "storage %s can't be marked: %s", place->name,
+        wire_error_set(error, WIRE_ERROR_STORAGE,
+                       "storage %s: cannot write its marker file: %s", place->name,
                        problem->message);
     return made;
 }
@@ -176,7 +177,7 @@ gboolean storage_files_check_name(const StoragePlace *place, const VolumeSpec *s
     size_t length = strlen(spec->name);
     if (length > 0 && length <= 128 && spec->name[0] != '.' && !strpbrk(spec->name, "/@"))
         return TRUE;
-    return wire_fail(error, WIRE_ERROR_PARAMS, "'%s' is no name for a volume", spec->name);
+    return wire_fail(error, WIRE_ERROR_PARAMS, "'%s' is not a valid volume name", spec->name);
 }
 
 char *storage_files_temporary(const char *path)
@@ -196,8 +197,9 @@ gboolean storage_files_has_room(const StoragePlace *place, const VolumeSpec *spe
     if (statvfs(path, &status) == 0)
         return storage_room_suffices(place, (guint64)status.f_bavail * status.f_frsize, spec,
                                      error);
-    return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "storage %s: its room is not known: %s",
-                     place->name, g_strerror(errno));
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                     "storage %s: cannot read its free space: %s", place->name,
+                     g_strerror(errno));
 }
 
 /* Users of the node don't get at a container's files: whoever is root in there can leave a

@@ -246,11 +246,11 @@ static gboolean connect_target(const StoragePlace *place, guint wanted, GError *
 {
     if (!g_regex_match_simple("^(iqn|eui|naa)\\.[A-Za-z0-9.:_-]+$", target_of(place),
                               G_REGEX_DOLLAR_ENDONLY, 0))
-        return wire_fail_field(error, WIRE_ERROR_PARAMS, "target",
-                               "'%s' is no name of an iSCSI target, such as "
-                               "iqn.2005-10.org.example:disks; 'gantry storage scan iscsi "
-                               "--portals HOST' lists them",
-                               target_of(place));
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "target",
+            "'%s' is not a valid iSCSI target name, such as iqn.2005-10.org.example:disks; "
+            "'gantry storage scan iscsi --portals HOST' lists them",
+            target_of(place));
     if (!open_sessions(place, wanted, error))
         return FALSE;
     g_autoptr(GPtrArray) sessions = lun_sessions(target_of(place));
@@ -412,8 +412,8 @@ static gboolean iscsi_locate(const StoragePlace *place, const char *volume,
                          place->name, volume, place->name);
     if (access(path, F_OK) != 0)
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
-                         "storage %s has several portals, but multipath makes no device of %s: "
-                         "'multipath -v3' says why",
+                         "storage %s has several portals, but multipath creates no device for "
+                         "%s: 'multipath -v3' says why",
                          place->name, volume);
     *address = (StorageAddress){STORAGE_AT_BLOCK, g_steal_pointer(&path), NULL, STORAGE_RAW};
     return TRUE;

@@ -99,7 +99,7 @@ static gboolean check_group_name(const StoragePlace *place, GError **error)
     return g_regex_match_simple("^[A-Za-z0-9][A-Za-z0-9_.+-]*$", lvm_group(place),
                                 G_REGEX_DOLLAR_ENDONLY, 0) ||
            wire_fail_field(error, WIRE_ERROR_PARAMS, "group",
-                           "'%s' is no name for a volume group", lvm_group(place));
+                           "'%s' is not a valid volume group name", lvm_group(place));
 }
 
 static json_t *report_group(const StoragePlace *place, GError **error)
@@ -150,7 +150,7 @@ static gboolean check_local(const StoragePlace *place, GError **error)
         const char *device = lvm_text(json_array_get(rows, i), "pv_name");
         if (lun_is_remote(device))
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "shared",
-                                   "storage %s is on %s, a disk of a SAN: say --shared, or "
+                                   "storage %s is on %s, a SAN disk: specify --shared, or "
                                    "--shared=no if no other node ever sees that disk",
                                    place->name, device);
     }
@@ -243,7 +243,7 @@ static gboolean create_group(const StoragePlace *place, const char *base, GError
     g_autofree char *device = *base == '/' ? g_strdup(base) : lun_path_of_volume(base);
     if (!device)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "base",
-                               "'%s' is neither a device nor a LUN: say /dev/NAME, or "
+                               "'%s' is neither a device nor a LUN: specify /dev/NAME, or "
                                "STORAGE:LUN as 'gantry storage show' lists them",
                                base);
     if (!storage_device_hold(device, error))
@@ -486,8 +486,8 @@ static gboolean lvm_resize(const StorageHandle *volume, guint64 size, GError **e
         return FALSE;
     if (size + (guint64)lvm_number(group, "vg_extent_size") <= now)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "size",
-                               "%s:%s is larger than that, and can't be made smaller: what is "
-                               "at its end would be lost",
+                               "%s:%s is larger than the requested size, and cannot be made "
+                               "smaller: the data at its end would be lost",
                                place->name, volume->volume);
     /* It may have grown before a crash, with the QEMU that has it open still to be told. */
     if (size <= now || (create_part(place, volume->volume, size - now, error) &&

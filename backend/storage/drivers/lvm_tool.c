@@ -22,8 +22,8 @@ static const StorageToolWord known[] = {
     {"is partitioned", WIRE_ERROR_STATE, NOT_BLANK},
     {"is already in volume group", WIRE_ERROR_STATE, "the device has another volume group"},
     {"Volume group \"", WIRE_ERROR_UNAVAILABLE,
-     "this node has no such volume group: vgs lists what there is"},
-    {"Failed to find logical volume", WIRE_ERROR_NOT_FOUND, "it is not there"},
+     "this node has no such volume group: vgs lists the existing ones"},
+    {"Failed to find logical volume", WIRE_ERROR_NOT_FOUND, "the volume does not exist"},
     {"already exists in volume group", WIRE_ERROR_STATE, "it is there already"},
     {"in use", WIRE_ERROR_BUSY, "a guest or a program has it open"},
     {"matches existing size", WIRE_ERROR_STATE, "it has that size already"},
@@ -80,8 +80,8 @@ json_t *lvm_report(const StoragePlace *place, const char *program, const char *f
     json_t *rows = json_object_iter_value(
         json_object_iter(json_array_get(json_object_get(report, "report"), 0)));
     if (!json_is_array(rows))
-        return wire_fail_null(error, WIRE_ERROR_FAILED, "storage %s: %s answers no table",
-                              place->name, program);
+        return wire_fail_null(error, WIRE_ERROR_FAILED,
+                              "storage %s: %s printed no valid report", place->name, program);
     return json_incref(rows);
 }
 

@@ -70,7 +70,7 @@ static gboolean lvmthin_measure(const StoragePlace *place, StorageRoom *room, GE
     if (!rows)
         return FALSE;
     if (*wire_get_string(row, "lv_attr", "-") != 't')
-        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "storage %s: %s is no thin pool",
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "storage %s: %s is not a thin pool",
                          place->name, pool);
     double size = lvm_number(row, "lv_size"), data = lvm_number(row, "data_percent") / 100;
     *room = (StorageRoom){.total = (guint64)size,
@@ -376,10 +376,9 @@ static gboolean lvmthin_snapshot_finish(const StorageHandle *volume, const char 
                       : mapper_snapshot_again(status.st_rdev, (guint32)prepared);
     if (change >= 0)
         (void)close(change);
-    return !problem ||
-           wire_fail(error, WIRE_ERROR_STORAGE,
-                     "storage %s: the kernel takes no snapshot of %s: %s; see dmesg",
-                     volume->place.name, volume->volume, g_strerror(problem));
+    return !problem || wire_fail(error, WIRE_ERROR_STORAGE,
+                                 "storage %s: the kernel failed to snapshot %s: %s; see dmesg",
+                                 volume->place.name, volume->volume, g_strerror(problem));
 }
 
 /* A copy of the snapshot takes the volume's place. LVM's own merge would do that in one step,

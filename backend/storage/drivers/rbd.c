@@ -76,10 +76,11 @@ static void put_argv(const StoragePlace *place, const char *const *said, const c
 
 /* What Ceph says of a failure ends in the number and the words of an errno. */
 static const StorageToolWord known[] = {
-    {"(2) No such file", WIRE_ERROR_NOT_FOUND, "it is not there"},
+    {"(2) No such file", WIRE_ERROR_NOT_FOUND, "it does not exist"},
     {"(17) File exists", WIRE_ERROR_STATE, "it is there already"},
-    {"(16) Device or resource busy", WIRE_ERROR_BUSY, "a guest or another client has it"},
-    {"still has watchers", WIRE_ERROR_BUSY, "a guest or another client has it"},
+    {"(16) Device or resource busy", WIRE_ERROR_BUSY,
+     "it is in use by a guest or another client"},
+    {"still has watchers", WIRE_ERROR_BUSY, "it is in use by a guest or another client"},
     {"(39) Directory not empty", WIRE_ERROR_BUSY, "it has snapshots"},
     {"(110) Connection timed out", WIRE_ERROR_UNAVAILABLE,
      "no monitor of the cluster answers: check its mon_host, and the network to it"},
@@ -101,8 +102,8 @@ static gboolean stored_key(const StoragePlace *place, char **key, GError **error
                     "^A[A-Za-z0-9+/]{3}([A-Za-z0-9+/]{4})+[A-Za-z0-9+/]{2}[A-Za-z0-9+/=]{2}$",
                     text, G_REGEX_DOLLAR_ENDONLY, 0))
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
-                         "storage %s: its key is no key of Ceph: give what 'ceph auth get-key "
-                         "client.%s' prints",
+                         "storage %s: its key is not a valid Ceph key: use the output of 'ceph "
+                         "auth get-key client.%s'",
                          place->name, parameter(place, "user", "admin"));
     *key = g_steal_pointer(&text);
     return TRUE;
@@ -128,8 +129,8 @@ static json_t *ask(const StoragePlace *place, GError **error, const char *const 
         return NULL;
     json_t *answer = json_loads(output, 0, NULL);
     if (!answer)
-        wire_error_set(error, WIRE_ERROR_FAILED, "storage %s: %s answers no JSON", place->name,
-                       said[0]);
+        wire_error_set(error, WIRE_ERROR_FAILED, "storage %s: %s printed no valid JSON",
+                       place->name, said[0]);
     return answer;
 }
 #define ASK(place, error, ...)                                                                 \
@@ -208,10 +209,9 @@ static gboolean rbd_measure(const StoragePlace *place, StorageRoom *room, GError
     gint64 total = wire_get_integer(answer, "total_space", 0);
     if (!pool)
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
-                         total
-                             ? "storage %s: the cluster has no pool %s that this user sees"
-                             : "storage %s: the cluster does not tell the room of the pool %s: "
-                               "is a ceph-mgr running, and an OSD?",
+                         total ? "storage %s: the cluster has no pool %s that this user sees"
+                               : "storage %s: the cluster does not report the free space of "
+                                 "the pool %s: are a ceph-mgr and an OSD running?",
                          place->name, pool_of(place));
     gint64 objects = wire_get_integer(pool, "num_objects", 0);
     gint64 copies = objects > 0 ? wire_get_integer(pool, "num_object_copies", 0) / objects : 1;

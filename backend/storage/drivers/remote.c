@@ -96,8 +96,7 @@ gboolean remote_mount(const StoragePlace *place, const char *source,
     if (!lock || has_source(path, note, source))
         return lock != NULL;
     if (!remote_unmount(place, error)) {
-        g_prefix_error(error,
-                       "storage %s: what it was before can't be unmounted: ", place->name);
+        g_prefix_error(error, "storage %s: cannot unmount its previous source: ", place->name);
         return FALSE;
     }
     return directory_make(path, error) && g_file_set_contents(note, source, -1, error) &&

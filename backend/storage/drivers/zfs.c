@@ -38,14 +38,14 @@ enum { LOOK = STORAGE_TOOL_LOOK, CHANGE = STORAGE_TOOL_CHANGE, STEP = 1 << 20 };
 enum { SETTLE = 30 /* seconds */, DEVICE_LOOKS = 600, DEVICE_PAUSE = 50000 /* microseconds */ };
 
 static const StorageToolWord known[] = {
-    {"dataset does not exist", WIRE_ERROR_NOT_FOUND, "it is not there"},
+    {"dataset does not exist", WIRE_ERROR_NOT_FOUND, "it does not exist"},
     {"could not find any snapshots", WIRE_ERROR_NOT_FOUND, "it has no such snapshot"},
     {"dataset already exists", WIRE_ERROR_STATE, "it is there already"},
     {"more recent snapshots", WIRE_ERROR_STATE,
-     "it has newer snapshots, and ZFS goes back to the newest only: delete them first"},
+     "it has newer snapshots, and ZFS rolls back only to the newest: delete them first"},
     {"being held", WIRE_ERROR_BUSY, "another program holds it: see 'zfs holds'"},
     {"is busy", WIRE_ERROR_BUSY, "a guest or a program uses it"},
-    {"has dependent clones", WIRE_ERROR_BUSY, "copies stand on it"},
+    {"has dependent clones", WIRE_ERROR_BUSY, "clones depend on it"},
     {"out of space", WIRE_ERROR_STORAGE, "the pool is full"},
     {"/dev/zfs", WIRE_ERROR_UNAVAILABLE, "this node's kernel has no ZFS: modprobe zfs"},
     {NULL},
@@ -280,7 +280,7 @@ static gboolean await_device(const char *path, GError **error)
             return TRUE;
     } while (wait_next(&waiter));
     return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
-                     "the device %s does not come: is udev running?", path);
+                     "the device %s did not appear: is udev running?", path);
 }
 
 /* The command line that makes the dataset `name`: words, the properties of its format, origin
@@ -358,7 +358,8 @@ static gboolean give_to(const char *path, const VolumeSpec *spec, GError **error
 {
     if (chmod(path, 0755) == 0 && chown(path, spec->uid, spec->gid) == 0)
         return TRUE;
-    return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be given to its container: %s", path,
+    return wire_fail(error, WIRE_ERROR_STORAGE,
+                     "cannot change the owner of %s to its container: %s", path,
                      g_strerror(errno));
 }
 
@@ -451,8 +452,8 @@ static gboolean hand_over(const StoragePlace *place, const char *volume, GError 
         const Mark *mark = &g_array_index(marks, Mark, i);
         if (mark->clone && !mark->deferred)
             return wire_fail(error, WIRE_ERROR_BUSY,
-                             "%s:%s can't be deleted: the ZFS clone %s stands on its snapshot "
-                             "'%s'. Destroy or promote that first",
+                             "cannot delete %s:%s: the ZFS clone %s depends on its snapshot "
+                             "'%s'. Destroy or promote the clone first",
                              place->name, volume, mark->clone, mark->name);
         heir = mark->clone ? mark->clone : heir;
     }
@@ -514,8 +515,8 @@ static GPtrArray *zfs_discards(const StorageHandle *volume, const char *snapshot
             break;
         if (mark->clone)
             return wire_fail_null(error, WIRE_ERROR_BUSY,
-                                  "%s has a newer snapshot that the clone %s stands on: delete "
-                                  "that clone, or move it to another storage",
+                                  "%s has a newer snapshot that the clone %s depends on: "
+                                  "delete that clone, or move it to another storage",
                                   name, mark->clone);
         if (mark->held)
             return wire_fail_null(

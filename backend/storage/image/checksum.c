@@ -31,10 +31,10 @@ char *storage_checksum_parse(const char *text, GError **error)
     g_autofree char *sum = g_regex_replace_literal(label, lower, -1, 0, "", 0, NULL);
     if (is_hex(sum) && is_sha2_length(sum))
         return g_steal_pointer(&sum);
-    return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "checksum",
-                                "the checksum is no SHA-256 or SHA-512 sum, which has 64 or "
-                                "128 hexadecimal digits; MD5 "
-                                "and SHA-1 are not taken, as they can be forged");
+    return wire_fail_field_null(
+        error, WIRE_ERROR_PARAMS, "checksum",
+        "the checksum is not a SHA-256 or SHA-512 sum (64 or 128 hexadecimal digits); MD5 and "
+        "SHA-1 are not accepted, as they can be forged");
 }
 
 /* ---- lists ---- */

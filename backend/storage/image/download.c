@@ -145,7 +145,7 @@ gboolean storage_part_check(const char *part, const char *name, GError **error)
     if (!why)
         return TRUE;
     (void)unlink(part);
-    return wire_fail(error, WIRE_ERROR_PARAMS, "%s is not kept: %s", name, why);
+    return wire_fail(error, WIRE_ERROR_PARAMS, "%s was discarded: %s", name, why);
 }
 
 static gboolean has_come(const char *part)
@@ -207,7 +207,8 @@ static gboolean load(const StoragePlace *place, const StorageDownload *download,
             explain(download, &failure);
         g_propagate_prefixed_error(
             error, g_steal_pointer(&failure), "%s",
-            has_come(part) ? "what has come so far is kept, ask for it again to go on: " : "");
+            has_come(part) ? "the partial download is kept, repeat the request to resume: "
+                           : "");
         if (!has_come(part))
             (void)unlink(part);
         return FALSE;
@@ -216,8 +217,8 @@ static gboolean load(const StoragePlace *place, const StorageDownload *download,
         return job_continue(job, error) && storage_file_sum(part, sum, job, error) != NULL;
     (void)unlink(part);
     return wire_fail(error, WIRE_ERROR_FAILED,
-                     "%s is not what its publisher made: its sum is %s, not %s; it was removed",
-                     url, found, sum);
+                     "checksum mismatch for %s: its sum is %s, not %s; it was removed", url,
+                     found, sum);
 }
 
 gboolean storage_part_is_at(int file, const char *path)
@@ -263,7 +264,7 @@ gboolean storage_download_refuse(const char *path, GError **error)
 {
     return wire_fail(error, WIRE_ERROR_STATE,
                      "refusing to override existing file: %s is there already; delete that "
-                     "volume first to have it anew",
+                     "volume first to download it again",
                      path);
 }
 
@@ -274,12 +275,10 @@ static gboolean check_present(const char *path, const char *sum, const Job *job,
         job_log(job, "%s is there already and has that checksum", path);
         return TRUE;
     }
-    return found &&
-           wire_fail(
-               error, WIRE_ERROR_STATE,
-               "checksum mismatch: %s is there already, and its sum is %s, not %s; delete "
-               "that volume first to have it anew",
-               path, found, sum);
+    return found && wire_fail(error, WIRE_ERROR_STATE,
+                              "checksum mismatch: %s is there already, and its sum is %s, not "
+                              "%s; delete that volume first to download it again",
+                              path, found, sum);
 }
 
 gboolean storage_download(const StoragePlace *place, const StorageDownload *download,

@@ -281,9 +281,8 @@ static const char *judge_vmdk(const StorageImageFile *file, StorageImage *image)
     return has_at(file->head, file->length, 0, "KDMV", 4) &&
                    has_text(file->head, file->length, "createType")
                ? NULL
-               : "it is one file of a VMDK that has several; give the one that ends in "
-                 "-flat.vmdk, "
-                 "or make one of them with 'qemu-img convert'";
+               : "it is one part of a multi-file VMDK; give the file that ends in -flat.vmdk, "
+                 "or merge the parts with 'qemu-img convert'";
 }
 
 static const char *judge_vpc(const StorageImageFile *file, StorageImage *image)
@@ -323,10 +322,10 @@ const char *storage_image_judge(const StorageImageFile *file, StorageImage *imag
     if (image->encrypted)
         return "it is encrypted; decrypt it with 'qemu-img convert'";
     if (image->packed)
-        return "it is packed twice; unpack it once";
+        return "it is compressed twice; decompress it once";
     for (size_t i = 0; i < G_N_ELEMENTS(known); i++)
         if (g_str_equal(image->format, known[i].format))
             return known[i].judge ? known[i].judge(file, image) : known[i].why;
-    return "its format is none of qcow2, raw, vmdk, vhdx, vhd and vdi; turn it into one with "
-           "'qemu-img convert'";
+    return "its format is not qcow2, raw, vmdk, vhdx, vhd or vdi; convert it with 'qemu-img "
+           "convert'";
 }

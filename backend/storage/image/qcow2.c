@@ -28,7 +28,8 @@ static json_t *read_info(const char *path, GError **error)
         return NULL;
     json_t *info = json_loads(output, 0, NULL);
     if (!info)
-        wire_error_set(error, WIRE_ERROR_PARSE, "what qemu-img says of %s can't be read", path);
+        wire_error_set(error, WIRE_ERROR_PARSE, "cannot parse the output of qemu-img for %s",
+                       path);
     return info;
 }
 

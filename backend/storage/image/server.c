@@ -162,5 +162,5 @@ gboolean image_server_stop(ImageServer *server, GError **error)
     remove_place(server);
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
         return TRUE;
-    return wire_fail(error, WIRE_ERROR_FAILED, "qemu-nbd has ended badly");
+    return wire_fail(error, WIRE_ERROR_FAILED, "qemu-nbd exited abnormally");
 }

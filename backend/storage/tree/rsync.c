@@ -13,15 +13,15 @@ gboolean storage_rsync_check(GError **error)
     if (!g_spawn_sync("/", (char **)(gintptr)words, NULL,
                       G_SPAWN_SEARCH_PATH | G_SPAWN_STDERR_TO_DEV_NULL, NULL, NULL, &said, NULL,
                       NULL, NULL))
-        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "there is no rsync: apt install rsync");
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                         "rsync is not installed: apt install rsync");
     const char *version = strstr(said, " version ");
     char *rest = NULL;
     guint64 major = version ? g_ascii_strtoull(version + strlen(" version "), &rest, 10) : 0;
     guint64 minor = rest && *rest == '.' ? g_ascii_strtoull(rest + 1, NULL, 10) : 0;
     if (major > 3 || (major == 3 && minor >= 4))
         return TRUE;
-    return wire_fail(
-        error, WIRE_ERROR_UNAVAILABLE,
-        "this node's rsync is older than 3.4.0 and has holes that a container could "
-        "use to get out: apt update && apt install rsync");
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                     "this node's rsync is older than 3.4.0 and has vulnerabilities that a "
+                     "container could use to escape: apt update && apt install rsync");
 }

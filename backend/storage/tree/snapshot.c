@@ -95,7 +95,7 @@ static gboolean exchange(const char *from, const char *to, gint64 staged, GError
                             access(to, F_OK) ? RENAME_NOREPLACE : RENAME_EXCHANGE) < 0
                       ? errno
                       : storage_files_sync_name(to);
-    return !problem || wire_fail(error, WIRE_ERROR_STORAGE, "%s can't take the place of %s: %s",
+    return !problem || wire_fail(error, WIRE_ERROR_STORAGE, "cannot exchange %s with %s: %s",
                                  from, to, g_strerror(problem));
 }
 

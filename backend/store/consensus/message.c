@@ -211,6 +211,5 @@ ReplicaMessage *replica_message_decode(GBytes *bytes, GError **error)
     if (size <= REPLICA_MESSAGE_MAX && replica_codec_end(&codec))
         return g_steal_pointer(&message);
     return wire_fail_null(error, WIRE_ERROR_PARSE,
-                          "a message of the store's protocol of %zu bytes makes no sense",
-                          size);
+                          "invalid store protocol message of %zu bytes", size);
 }

@@ -29,9 +29,10 @@
         .help = "read everything, not only what has changed")
 #define READING                                                                                \
     ROW("full_days", WIRE_TYPE_INTEGER, false, 0, 3650, .since = "0.2.0",                      \
-        .help = "read everything if that was last done N days ago; default: 30"),              \
+        .help = "read everything if the last full read was N days ago; default: 30"),          \
         ROW("freeze_timeout", WIRE_TYPE_INTEGER, false, 0, 3600, .since = "0.2.0",             \
-            .help = "seconds that a VM's agent gets to freeze its file systems; default: 60"), \
+            .help = "seconds to wait for a VM's guest agent to freeze its file systems; "      \
+                    "default: 60"),                                                            \
         ROW("no_freeze", WIRE_TYPE_BOOLEAN, false, .since = "0.2.0",                           \
             .help = "do not ask a VM's agent to freeze its file systems"),                     \
         ROW("mode", WIRE_TYPE_STRING, false, .choices = "snapshot|suspend|stop",               \
@@ -40,17 +41,17 @@
                     "default: snapshot"),                                                      \
         ROW("stop_timeout", WIRE_TYPE_INTEGER, false, 0, SECONDS_MAX, .since = "0.2.0",        \
             .unit = "s", .label = "Time to shut down",                                         \
-            .help = "seconds that a guest gets to shut down in the mode stop; default: 600")
+            .help = "in stop mode, seconds to wait for a guest to shut down; default: 600")
 
 /* clang-format off */
 #define BANDWIDTH ROW("bandwidth", WIRE_TYPE_INTEGER, false, 0, 1048576, .since = "0.2.0", .unit = "MiB/s", .label = "Bandwidth limit", .help = "limit in MiB/s for each guest's data; default: none")
 #define SCRATCH ROW("scratch", WIRE_TYPE_STRING, false, 0, 256, .since = "0.2.0", .label = "Scratch storage", .names = WIRE_NAMES_STORAGE, .help = "a directory storage for temporary data; default: one of the node's own")
-#define TEST_TIMEOUT ROW("test_timeout", WIRE_TYPE_INTEGER, false, 0, SECONDS_MAX, .since = "0.2.0", .unit = "s", .label = "Time to boot", .help = "seconds that a test's copy gets to boot; default: 300")
+#define TEST_TIMEOUT ROW("test_timeout", WIRE_TYPE_INTEGER, false, 0, SECONDS_MAX, .since = "0.2.0", .unit = "s", .label = "Time to boot", .help = "seconds to wait for the test copy to boot; default: 300")
 
 #define FORMAT(text) ROW("format", WIRE_TYPE_STRING, false, .choices = "datastore|vzdump", .since = "0.2.0", .label = "Format", .help = (text))
 
 /* What a job passes on to each of its backups. */
-#define EXTRAS FORMAT("vzdump writes a whole archive into dump/ each time; default: datastore"), ROW("exclude_disks", WIRE_TYPE_STRINGS, false, 0, 256, .since = "0.2.0", .label = "Without the disks", .help = "disks or mount points to leave out, e.g. sdb,/srv"), ROW("exclude_paths", WIRE_TYPE_STRINGS, false, 0, 256, .since = "0.2.0", .label = "Without the paths", .help = "patterns of a container's paths to leave out, e.g. /var/cache/*,*.tmp"), BANDWIDTH, SCRATCH, ROW("hook", WIRE_TYPE_STRING, false, 0, 128, .since = "0.2.0", .admin = true, .label = "Hook", .help = "a program in /etc/gantry/backup-hooks to run at each phase, as vzdump does"), ROW("hook_timeout", WIRE_TYPE_INTEGER, false, 0, SECONDS_MAX, .since = "0.2.0", .admin = true, .unit = "s", .label = "Time for the hook", .help = "seconds that the hook gets for one phase; default: 300"), ROW("test", WIRE_TYPE_BOOLEAN, false, .since = "0.2.0", .admin = true, .label = "Boot test", .help = "boot a copy of each new backup, and fail if it does not come up"), TEST_TIMEOUT
+#define EXTRAS FORMAT("vzdump writes a whole archive into dump/ each time; default: datastore"), ROW("exclude_disks", WIRE_TYPE_STRINGS, false, 0, 256, .since = "0.2.0", .label = "Exclude disks", .help = "disks or mount points to leave out, e.g. sdb,/srv"), ROW("exclude_paths", WIRE_TYPE_STRINGS, false, 0, 256, .since = "0.2.0", .label = "Exclude paths", .help = "patterns of a container's paths to leave out, e.g. /var/cache/*,*.tmp"), BANDWIDTH, SCRATCH, ROW("hook", WIRE_TYPE_STRING, false, 0, 128, .since = "0.2.0", .admin = true, .label = "Hook", .help = "a program in /etc/gantry/backup-hooks to run at each phase, as vzdump does"), ROW("hook_timeout", WIRE_TYPE_INTEGER, false, 0, SECONDS_MAX, .since = "0.2.0", .admin = true, .unit = "s", .label = "Hook timeout", .help = "seconds that the hook may run in each phase; default: 300"), ROW("test", WIRE_TYPE_BOOLEAN, false, .since = "0.2.0", .admin = true, .label = "Boot test", .help = "boot a copy of each new backup, and fail if it does not come up"), TEST_TIMEOUT
 /* clang-format on */
 
 static const WireParameter run_parameters[] = {
@@ -71,7 +72,7 @@ static const WireParameter run_parameters[] = {
     ROW("guests", WIRE_TYPE_STRINGS, false, 0, 1000, .label = "Only these guests",             \
         .names = WIRE_NAMES_GUEST,                                                             \
         .help = "vm/100, 100 or names; default: all guests, including future ones"),           \
-        ROW("except", WIRE_TYPE_STRINGS, false, 0, 1000, .label = "But not these",             \
+        ROW("except", WIRE_TYPE_STRINGS, false, 0, 1000, .label = "Except",                    \
             .names = WIRE_NAMES_GUEST, .help = "guests that are left out"),                    \
         ROW("tags", WIRE_TYPE_STRINGS, false, 0, 100, .label = "Only these tags",              \
             .names = WIRE_NAMES_TAG, .help = "only guests that have one of these tags"),       \
@@ -134,7 +135,7 @@ static const WireParameter restore_parameters[] = {
      .help = "the new guest's name; default: the original's, plus -restored if taken"},
     {"number", WIRE_TYPE_INTEGER, false, GUEST_NUMBER_MIN, GUEST_NUMBER_MAX, .label = "Number",
      .help = "the new guest's number; default: the original's, if that is free"},
-    {"over", WIRE_TYPE_GUEST, false, .label = "In the place of",
+    {"over", WIRE_TYPE_GUEST, false, .label = "Restore over",
      .help = "a stopped guest to restore into; its old disks are kept, unused",
      .loses = "the guest's settings and disks are replaced by the backup's; its present disks "
               "stay as unused volumes"},
@@ -148,8 +149,7 @@ static const WireParameter restore_parameters[] = {
     {"hostname", WIRE_TYPE_STRING, false, 1, 64, .label = "", .since = "0.2.0",
      .help = "a new host name for the system in a container; default: it keeps its own"},
     {"unprivileged", WIRE_TYPE_BOOLEAN, false, .label = "", .since = "0.2.0",
-     .help =
-         "yes or no converts a container to unprivileged or privileged; default: as it was"},
+     .help = "yes makes a container unprivileged, no makes it privileged; default: unchanged"},
     {"unique", WIRE_TYPE_BOOLEAN, false, .label = "New MACs and UUID",
      .help = "make new MAC addresses and a new UUID; use when the original runs elsewhere"},
     {"old_network", WIRE_TYPE_BOOLEAN, false, .label = "Old network", .since = "0.3.0",
@@ -177,7 +177,7 @@ static const WireParameter restore_all_parameters[] = {
 
 static const WireParameter restore_settings_parameters[] = {
     {"backup", WIRE_TYPE_STRING, false, 1, 512,
-     .help = "the backup of any guest to take them from; default: the newest"},
+     .help = "the guest backup to read the settings from; default: the newest"},
     {"preview", WIRE_TYPE_BOOLEAN, false, .help = "only show what would be added"},
     STORAGE,
     NAMESPACE,
@@ -186,7 +186,8 @@ static const WireParameter restore_settings_parameters[] = {
 static const WireParameter export_parameters[] = {
     BACKUP,
     {"to", WIRE_TYPE_STRING, true, 1, 1024, .label = "To", .names = WIRE_NAMES_STORAGE,
-     .help = "a storage, whose dump/ gets the archive; or, for root, a directory of the node"},
+     .help =
+         "a storage (the archive goes into its dump/), or for root a directory on the node"},
     STORAGE,
     END_OF_PARAMETERS};
 
@@ -195,18 +196,19 @@ static const WireParameter test_parameters[] = {BACKUP,    TEST_TIMEOUT, SCRATCH
 
 #define PATH(needed)                                                                           \
     ROW("path", WIRE_TYPE_STRING, (needed), 1, 16384, .label = "Path",                         \
-        .help = "as the guest sees it, e.g. /etc; @ has a VM's file systems, e.g. @vdb1/data")
+        .help = "the path in the guest, e.g. /etc; a VM's file systems are under @, e.g. "     \
+                "@vdb1/data")
 static const WireParameter files_parameters[] = {
     BACKUP,
     PATH(false),
-    {"from", WIRE_TYPE_INTEGER, false, 0, G_MAXINT32, .help = "skip so many entries"},
+    {"from", WIRE_TYPE_INTEGER, false, 0, G_MAXINT32, .help = "the number of entries to skip"},
     STORAGE,
     END_OF_PARAMETERS};
 
 static const WireParameter get_parameters[] = {
     BACKUP,
     PATH(true),
-    {"no_tar", WIRE_TYPE_BOOLEAN, false, .help = "refuse a directory"},
+    {"no_tar", WIRE_TYPE_BOOLEAN, false, .help = "fail if the path is a directory"},
     STORAGE,
     END_OF_PARAMETERS};
 
@@ -240,7 +242,7 @@ static const WireParameter prune_parameters[] = {
     {"preview", WIRE_TYPE_BOOLEAN, false, .help = "only show what would be deleted"},
     {"only", WIRE_TYPE_STRINGS, false, 0, 100000, .since = "0.3.0",
      .label = "Only these backups",
-     .help = "delete no backup but these, such as those that a preview has listed"},
+     .help = "delete only these backups, e.g. those that a preview listed"},
     FORMAT("vzdump prunes the archives of backups in that format; default: datastore"),
     STORAGE,
     END_OF_PARAMETERS};
@@ -270,7 +272,7 @@ const WireMethod wire_methods_backup[] = {
     TASK_COMMAND("backup.restore", ADMIN, restore_parameters,
                  "restores a backup, by default as a new guest"),
     TASK_COMMAND("backup.restore_all", ADMIN, restore_all_parameters,
-                 "restores each guest that the cluster lacks from its newest backup"),
+                 "restores each guest that is missing from the cluster from its newest backup"),
     TASK_COMMAND("backup.export", ADMIN, export_parameters,
                  "writes a backup as a vzdump archive, the form that Proxmox VE restores"),
     {"backup.files", ADMIN, false, false, files_parameters, "lists a directory in a backup",
@@ -281,19 +283,18 @@ const WireMethod wire_methods_backup[] = {
         "writes a file from a backup, or a directory as a tar archive, to standard output",
         "stream: frames, each its length in 4 bytes (big-endian) and its data; after an empty "
         "one, a response or a failure as a line"),
-    TASK_ROW(
-        "backup.config", OPERATOR, config_parameters,
-        "reads the guest's configuration in a backup, in Proxmox VE's keys; the result has "
-        "config, the text, without what may be secret"),
+    TASK_ROW("backup.config", OPERATOR, config_parameters,
+             "reads the guest's configuration from a backup, in Proxmox VE's format; the "
+             "result's config is the text, without possible secrets"),
     TASK_COMMAND("backup.test", ADMIN, test_parameters,
                  "boots a copy of a backup without network, and records whether it came up"),
     CHANGE("backup.restore_settings", ADMIN, restore_settings_parameters,
-           "adds the storages, jobs, roles and other settings that a backup has and the "
-           "cluster lacks",
+           "restores storages, jobs, roles and other settings that are missing from the "
+           "cluster from a backup",
            "backup; added and kept, paths of settings; files, copies of the nodes' "
-           "configuration; report, all that as lines"),
+           "configuration; report, the same as lines of text"),
     {"backup.settings", ADMIN, false, false, NULL,
-     "the cluster's settings, as each backup holds them", "documents, texts by path",
+     "the cluster's settings, as stored in each backup", "documents, texts by path",
      .documents = true},
     TASK_COMMAND("backup.thaw", OPERATOR, thaw_parameters,
                  "thaws a VM's file systems as soon as its agent answers; a backup starts it "

@@ -31,17 +31,17 @@ static const WireParameter cluster_accept_parameters[] = {
 static const WireParameter cluster_remove_parameters[] = {
     {"node", WIRE_TYPE_STRING, true, 1, 63, .names = WIRE_NAMES_NODE,
      .help = "the node's name"},
-    {"confirm", WIRE_TYPE_STRING, true, 1, 63, .help = "the node's name, to be sure"},
+    {"confirm", WIRE_TYPE_STRING, true, 1, 63, .help = "the node's name, to confirm"},
     END_OF_PARAMETERS};
 
 static const WireParameter cluster_leave_parameters[] = {
-    {"confirm", WIRE_TYPE_STRING, true, 1, 63, .help = "this node's name, to be sure"},
+    {"confirm", WIRE_TYPE_STRING, true, 1, 63, .help = "this node's name, to confirm"},
     {"alone", WIRE_TYPE_BOOLEAN, false,
      .help = "leave without telling the other nodes, if they removed this one or are gone"},
     END_OF_PARAMETERS};
 
 static const WireParameter cluster_resync_parameters[] = {
-    {"confirm", WIRE_TYPE_STRING, true, 1, 63, .help = "this node's name, to be sure"},
+    {"confirm", WIRE_TYPE_STRING, true, 1, 63, .help = "this node's name, to confirm"},
     END_OF_PARAMETERS};
 
 static const WireParameter cluster_recover_parameters[] = {
@@ -70,7 +70,7 @@ static const WireParameter device_certify_parameters[] = {
 static const WireParameter device_accept_parameters[] = {
     AUTHORITY,
     {"bundle", WIRE_TYPE_STRING, true, 1, 65536,
-     .help = "certificate and key of cluster.device_certify, in base64", .secret = true},
+     .help = "the certificate and key from cluster.device_certify, in base64", .secret = true},
     END_OF_PARAMETERS};
 
 static const WireParameter device_add_parameters[] = {
@@ -81,7 +81,7 @@ static const WireParameter device_add_parameters[] = {
     END_OF_PARAMETERS};
 
 static const WireParameter device_remove_parameters[] = {
-    {"confirm", WIRE_TYPE_STRING, true, 1, 253, .help = "the device's host, to be sure"},
+    {"confirm", WIRE_TYPE_STRING, true, 1, 253, .help = "the device's host, to confirm"},
     END_OF_PARAMETERS};
 
 static const WireParameter cluster_address_parameters[] = {
@@ -116,21 +116,21 @@ static const WireParameter settings_parameters[] = {
      .help = "default cluster link for migrations and copies, used while it is up"},
     {"drain_order", WIRE_TYPE_STRING, false, .choices = "as-listed|small-first|large-first",
      .label = "Drain order",
-     .help = "which guests go first when a node is drained, by memory and disks to copy"},
+     .help = "which guests migrate first in a drain, by the size of memory and disks to copy"},
     {"drain_parallel", WIRE_TYPE_INTEGER, false, 1, 8, .label = "Drain at once",
-     .help = "guests that go at once when a node is drained"},
+     .help = "how many guests migrate at once in a drain"},
     {"ha_shutdown", WIRE_TYPE_STRING, false, .choices = "conditional|freeze|failover|migrate",
      .label = "HA at shutdown",
      .help = "what high-availability guests do when their node shuts down: wait for it "
              "(freeze), start elsewhere (failover), wait only if it reboots (conditional), or "
              "migrate and come back (migrate)"},
     {"ha_lease", WIRE_TYPE_INTEGER, false, 0, 60, .label = "HA lease", .unit = "s",
-     .help = "seconds, from 5, that a node may be cut off before its high-availability guests "
-             "start elsewhere; 0: ha.lease of gantryd.yaml"},
+     .help = "seconds (at least 5) that a node may be cut off before its high-availability "
+             "guests start elsewhere; 0: use ha.lease of gantryd.yaml"},
     {"compat", WIRE_TYPE_STRING, false, .choices = "none|0.1", .label = "Behave as release",
      .since = "0.3.0",
-     .help = "where releases contradict each other, behave as this one did, for its scripts; "
-             "default: 0.1 after an upgrade straight from it"},
+     .help = "where releases differ, behave like this release so that its scripts keep "
+             "working; default: 0.1 after a direct upgrade from 0.1"},
     {"unset", WIRE_TYPE_STRINGS, false, 1, 16, .help = "settings to reset to their defaults"},
     REVISION,
     END_OF_PARAMETERS};
@@ -180,7 +180,7 @@ const WireMethod wire_methods_cluster[] = {
     TASK_ROW("cluster.accept", ADMIN, cluster_accept_parameters,
              "joins a cluster, using the result of cluster.add on a member"),
     TASK_COMMAND("cluster.remove", ADMIN, cluster_remove_parameters,
-                 "removes a node that is dead from the cluster"),
+                 "removes a dead node from the cluster"),
     TASK_COMMAND("cluster.leave", ADMIN, cluster_leave_parameters,
                  "takes this node out of its cluster"),
     TASK_COMMAND("cluster.expected", ADMIN, cluster_expected_parameters,

@@ -18,10 +18,10 @@
         .help = "the guest's OS, l26 for Linux; a new VM gets hardware to suit it")
 #define NIC                                                                                    \
     ROW("nic", WIRE_TYPE_STRING, true, 4, 5, .page = "Network", .label = "Card",               \
-        .names = WIRE_NAMES_NIC, .help = "which network card: net0, net1")
+        .names = WIRE_NAMES_NIC, .help = "the NIC: net0, net1")
 #define NO_FIREWALL                                                                            \
     ROW("no_firewall", WIRE_TYPE_BOOLEAN, false, .label = "No firewall", .since = "0.2.0",     \
-        .help = "the guest's firewall leaves this card unfiltered")
+        .help = "exempt this NIC from the guest's firewall")
 #define UNSET                                                                                  \
     ROW("unset", WIRE_TYPE_STRINGS, false, 1, 64, .label = "Unset",                            \
         .help = "settings to remove, e.g. vlan or gateway")
@@ -63,14 +63,14 @@ static const WireParameter create_parameters[] = {
 
 #include "backend/wire/methods/guest_fields.inc"
     {"spec", WIRE_TYPE_OBJECT, false, .secret = true, .since = "0.2.0",
-     .help =
-         "the whole guest as 'gantry guest spec' prints one, in place of the other settings"},
+     .help = "the whole guest, in the format of 'gantry guest spec', instead of the other "
+             "settings"},
     END_OF_PARAMETERS};
 
 static const WireParameter change_parameters[] = {
     GUEST,
     {"spec", WIRE_TYPE_OBJECT, true, .secret = true,
-     .help = "the guest as it is to be, in the form that 'gantry guest spec' prints"},
+     .help = "the desired guest spec, in the format of 'gantry guest spec'"},
     {"digest", WIRE_TYPE_STRING, false, 1, 32, .names = WIRE_NAMES_DIGEST,
      .help = "apply only if the definition still has this digest from guest.spec"},
     {"password", WIRE_TYPE_STRING, false, 1, 256, .secret = true,
@@ -89,7 +89,7 @@ static const WireParameter configure_parameters[] = {
     {"boot", WIRE_TYPE_STRINGS, false, 1, 32, .page = "Boot", .label = "Boot order",
      .when = "type=vm",
      .help = "boot devices in order: disks and drives as 'gantry guest disks' lists them, and "
-             "net0 for the first network card"},
+             "net0 for the first NIC"},
     OSTYPE,
     {"revert", WIRE_TYPE_STRINGS, false, 1, 64, .page = "Pending", .label = "Revert",
      .help = "settings whose pending change is to be discarded"},
@@ -163,19 +163,17 @@ const WireMethod wire_methods_create[] = {
          "type, digest, fields (the values for the next start) and pending (the running values "
          "that still differ)"),
     READ("guest.spec", spec_parameters, "a guest's whole description, with its disks and NICs",
-         "type, digest, spec (as from the next start on) and running (while it runs); of "
-         "another "
-         "node's guest only type, spec and node"),
-    TASK_COMMAND(
-        "guest.change", OPERATOR, change_parameters,
-        "makes a guest what a spec says, all or nothing; operators may change only tags, "
-        "notes, the pool, the start at boot and CDs"),
+         "type, digest, spec (effective from the next start) and running (while it runs); for "
+         "another node's guest only type, spec and node"),
+    TASK_COMMAND("guest.change", OPERATOR, change_parameters,
+                 "changes a guest to match a spec, all or nothing; operators may change only "
+                 "tags, notes, pool, start at boot and CDs"),
     TASK_COMMAND("guest.nic_add", ADMIN, nic_add_parameters,
-                 "adds a network card to a guest; a running VM gets it immediately"),
+                 "adds a NIC to a guest; a running VM gets it immediately"),
     TASK_COMMAND("guest.nic_set", ADMIN, nic_set_parameters,
-                 "changes the given settings of a network card"),
+                 "changes the given settings of a NIC"),
     TASK_COMMAND("guest.nic_remove", ADMIN, nic_remove_parameters,
-                 "removes a network card; a VM's later cards are renumbered"),
+                 "removes a NIC; a VM's later NICs are renumbered"),
     TASK_COMMAND("guest.disk_set", ADMIN, disk_set_parameters,
                  "changes one disk of a VM; limits apply at once, the rest at its next start"),
     {"guest.configure", ADMIN, true, true, configure_parameters,
@@ -199,10 +197,10 @@ const WireMethod wire_methods_create[] = {
 #define CT .when = "type=ct"
 #define SMBIOS(name)                                                                           \
     ROW("smbios_" name, WIRE_TYPE_STRING, false, 1, 512, VM, .since = "0.2.0",                 \
-        .help = "the system's " name " in its firmware's tables; visible to viewers")
+        .help = "the system's " name " in the SMBIOS tables; visible to viewers")
 #define SNIPPET(name, file)                                                                    \
     ROW("snippet_" name, WIRE_TYPE_STRING, false, 1, 256, VM, .since = "0.2.0",                \
-        .help = "STORAGE:snippets/FILE, which is the seed's whole " file)
+        .help = "STORAGE:snippets/FILE, used as the cloud-init seed's entire " file)
 
 const WireParameter wire_spec_guest[] = {
     {"name", WIRE_TYPE_STRING, false, 1, 128, .help = "the guest's name"},
@@ -218,9 +216,9 @@ const WireParameter wire_spec_guest[] = {
     {"vcpus", WIRE_TYPE_INTEGER, false, 1, 4096, VM, .help = "plugged-in CPUs; default: all"},
     {"emulated", WIRE_TYPE_BOOLEAN, false, VM, .help = "the CPU is emulated, without KVM"},
     {"cpu_flags", WIRE_TYPE_STRING, false, 2, 512, VM, .since = "0.2.0",
-     .help = "what the CPU has or lacks beyond its type: +aes -pcid"},
+     .help = "CPU flags to add to or remove from the CPU type: +aes -pcid"},
     {"kvm_hidden", WIRE_TYPE_BOOLEAN, false, VM, .since = "0.2.0",
-     .help = "the CPU does not tell of KVM"},
+     .help = "hide the KVM signature from the guest"},
     {"serial1", WIRE_TYPE_BOOLEAN, false, VM, .since = "0.2.0", .help = "a second serial port"},
     {"serial2", WIRE_TYPE_BOOLEAN, false, VM, .since = "0.2.0", .help = "a third serial port"},
     {"serial3", WIRE_TYPE_BOOLEAN, false, VM, .since = "0.2.0", .help = "a fourth serial port"},
@@ -228,7 +226,7 @@ const WireParameter wire_spec_guest[] = {
      .help = "the model of its watchdog"},
     {"watchdog_action", WIRE_TYPE_STRING, false,
      .choices = "reset|shutdown|poweroff|pause|none", VM, .since = "0.2.0",
-     .help = "what follows when the watchdog runs out; default: reset"},
+     .help = "the action when the watchdog expires; default: reset"},
     SMBIOS("manufacturer"),
     SMBIOS("product"),
     SMBIOS("version"),
@@ -236,21 +234,21 @@ const WireParameter wire_spec_guest[] = {
     SMBIOS("sku"),
     SMBIOS("family"),
     {"vga_memory", WIRE_TYPE_INTEGER, false, 4, 512, VM, .unit = "MiB", .since = "0.2.0",
-     .help = "of its graphics card, rounded up to a power of two; default: 16"},
+     .help = "video memory, rounded up to a power of two; default: 16"},
     {"audio", WIRE_TYPE_STRING, false, .choices = "ich9|ich6|ac97", VM, .since = "0.2.0",
-     .help = "the model of its sound card, which is connected to nothing"},
+     .help = "the sound card's model; it has no audio backend"},
     {"hv_vendor", WIRE_TYPE_STRING, false, 1, 12, VM, .since = "0.2.0",
-     .help = "the vendor that Hyper-V's interface tells"},
+     .help = "the vendor ID that the Hyper-V interface reports"},
     {"iommu", WIRE_TYPE_STRING, false, .choices = "intel|virtio", VM, .since = "0.2.0",
-     .help = "the model of its own IOMMU, on the chipset q35"},
+     .help = "the model of the virtual IOMMU; needs the q35 chipset"},
     {"config_drive", WIRE_TYPE_BOOLEAN, false, VM, .since = "0.2.0",
-     .help = "its seed is OpenStack's configuration drive; default: NoCloud"},
+     .help = "use OpenStack's config drive format for the cloud-init seed; default: NoCloud"},
     {"smbios_uuid", WIRE_TYPE_STRING, false, 36, 36, VM, .since = "0.2.0",
-     .help = "the UUID that the system inside sees; default: uuid"},
+     .help = "the UUID that the guest OS sees; default: uuid"},
     {"args", WIRE_TYPE_STRING, false, 1, 16384, VM, .secret = true, .since = "0.2.0",
-     .help = "further arguments of QEMU, quoted as in a shell"},
+     .help = "extra QEMU arguments, quoted as in a shell"},
     {"lxc", WIRE_TYPE_STRING, false, 1, 32768, CT, .secret = true, .since = "0.2.0",
-     .help = "further lines of its configuration, as 'lxc.cap.drop = mknod'; they come last"},
+     .help = "extra LXC configuration lines, e.g. 'lxc.cap.drop = mknod'; appended last"},
     {"hookscript", WIRE_TYPE_STRING, false, 1, 256, .since = "0.2.0",
      .help = "STORAGE:snippets/FILE, which root runs before and after each start and stop"},
     SNIPPET("user", "user-data"),
@@ -260,20 +258,20 @@ const WireParameter wire_spec_guest[] = {
     {"acpi", WIRE_TYPE_BOOLEAN, false, VM, .help = "ACPI; a new VM has it"},
     {"tablet", WIRE_TYPE_BOOLEAN, false, VM, .help = "a USB tablet; a new VM has one"},
     {"localtime", WIRE_TYPE_BOOLEAN, false, VM,
-     .help = "the clock shows local time; default: for Windows"},
-    {"keyboard", WIRE_TYPE_STRING, false, 2, 16, VM, .help = "the screen's key map: de"},
+     .help = "the hardware clock uses local time; default: on for Windows"},
+    {"keyboard", WIRE_TYPE_STRING, false, 2, 16, VM, .help = "the display's keymap, e.g. de"},
     {"genid", WIRE_TYPE_STRING, false, 36, 36, VM, .help = "the VM generation ID, a UUID"},
     {"identity", WIRE_TYPE_STRING, false, 1, 36, VM,
-     .help = "the UUID under which cloud-init leaves the system its machine ID and host keys"},
+     .help = "the UUID for which cloud-init keeps the guest's machine ID and host keys"},
     {"hostname", WIRE_TYPE_STRING, false, 1, 64, CT, .help = "default: the guest's name"},
     {"timezone", WIRE_TYPE_STRING, false, 1, 64, CT, .since = "0.2.0",
      .help = "Europe/Berlin, or host for the node's; default: the template's"},
     {"mount_types", WIRE_TYPE_STRING, false, 1, 256, CT, .since = "0.2.0",
-     .help = "further file systems that AppArmor lets it mount: nfs cifs"},
+     .help = "extra file system types that AppArmor lets the container mount: nfs cifs"},
     {"unprivileged", WIRE_TYPE_BOOLEAN, false, CT, .initial = "true",
      .help = "set when the container is created"},
     {"remembered", WIRE_TYPE_STRING, false, 0, WIRE_STRING_MAX,
-     .help = "a client's own text, kept in the definition and visible to viewers"},
+     .help = "free text for clients, stored in the definition and visible to viewers"},
     {"onboot", WIRE_TYPE_BOOLEAN, false, .help = "start the guest when the node boots"},
     /* These are in the guest's document in the cluster's store. */
     {"start_order", WIRE_TYPE_INTEGER, false, 0, 100000, .help = "with onboot; lowest first"},
@@ -283,20 +281,23 @@ const WireParameter wire_spec_guest[] = {
     {"notes", WIRE_TYPE_STRING, false, 0, WIRE_STRING_MAX, .help = "free text"},
     {"description", WIRE_TYPE_STRING, false, 0, 256, .help = "a one-line description"},
     {"pool", WIRE_TYPE_STRING, false, 0, 64, .help = "the guest's pool"},
-    {"is_template", WIRE_TYPE_BOOLEAN, false, .help = "it can be cloned but not started"},
-    {"protection", WIRE_TYPE_BOOLEAN, false, .help = "neither it nor its disks can be deleted"},
+    {"is_template", WIRE_TYPE_BOOLEAN, false,
+     .help = "the guest is a template: it can be cloned but not started"},
+    {"protection", WIRE_TYPE_BOOLEAN, false,
+     .help = "the guest and its disks cannot be deleted"},
     /* These are only read. */
     {"arch", WIRE_TYPE_STRING, false, .help = "the architecture: x86_64"},
     {"nvram", WIRE_TYPE_STRING, false, VM, .help = "the file of the UEFI variables"},
     {"shared_memory", WIRE_TYPE_BOOLEAN, false, VM,
-     .help = "it shares its memory, as virtiofs needs"},
+     .help = "the VM uses shared memory, which virtiofs needs"},
     {"osinfo", WIRE_TYPE_STRING, false, VM, .help = "libosinfo's identifier of the system"},
     {"distribution", WIRE_TYPE_STRING, false, CT, .since = "0.2.0",
      .help = "ID and ID_LIKE of its template's os-release: ubuntu debian"},
     {"node_nameserver", WIRE_TYPE_STRING, false, CT, .since = "0.2.0",
-     .help = "the nameserver that it got from the node, since Proxmox's keys named none"},
+     .help =
+         "the nameserver inherited from the node because the Proxmox configuration set none"},
     {"unknown", WIRE_TYPE_STRINGS, false, CT,
-     .help = "the configuration's lines that no field stands for, as 'key = value'"},
+     .help = "configuration lines that match no field, as 'key = value'"},
     END_OF_PARAMETERS};
 
 #define BYTES_LIMIT(name, text)                                                                \
@@ -310,7 +311,7 @@ const WireParameter wire_spec_disk[] = {
     {"label", WIRE_TYPE_STRING, false, 1, 32, .help = "your own name for it"},
     {"cdrom", WIRE_TYPE_BOOLEAN, false, VM, .help = "a CD drive, empty without a volume"},
     {"seed", WIRE_TYPE_BOOLEAN, false, VM,
-     .help = "cloud-init's seed, which is written anew without a volume"},
+     .help = "the cloud-init seed image; regenerated if volume is absent"},
     {"volume", WIRE_TYPE_STRING, false, 1, 1024,
      .help = "STORAGE:VOLUME, or a path that is in no storage; absent: a new one"},
     {"storage", WIRE_TYPE_STRING, false, 1, 64, .help = "where a new volume is created"},
@@ -325,22 +326,23 @@ const WireParameter wire_spec_disk[] = {
     {"readonly", WIRE_TYPE_BOOLEAN, false, .help = "the guest cannot write to it"},
 #include "backend/wire/methods/disk_fields.inc"
     {"aio", WIRE_TYPE_STRING, false, .choices = "threads|native|io_uring", VM,
-     .help = "how QEMU reads and writes it"},
+     .help = "QEMU's asynchronous I/O mode"},
     {"serial", WIRE_TYPE_STRING, false, 1, 36, VM, .help = "its serial number"},
     {"wwn", WIRE_TYPE_STRING, false, 16, 18, VM, .since = "0.2.0",
      .help = "its world wide name, of 16 hexadecimal digits; scsi and ide only"},
-    BYTES_LIMIT("total_bps", "the most that is read and written in a second"),
-    BYTES_LIMIT("read_bps_burst", "the limit of a burst, above read_bps"),
-    BYTES_LIMIT("write_bps_burst", "the limit of a burst, above write_bps"),
-    IOPS_LIMIT("total_iops", "the most reads and writes in a second"),
-    IOPS_LIMIT("read_iops_burst", "the limit of a burst, above read_iops"),
-    IOPS_LIMIT("write_iops_burst", "the limit of a burst, above write_iops"),
+    BYTES_LIMIT("total_bps", "the limit for bytes read and written per second"),
+    BYTES_LIMIT("read_bps_burst", "the burst limit, above read_bps"),
+    BYTES_LIMIT("write_bps_burst", "the burst limit, above write_bps"),
+    IOPS_LIMIT("total_iops", "the limit for read and write operations per second"),
+    IOPS_LIMIT("read_iops_burst", "the burst limit, above read_iops"),
+    IOPS_LIMIT("write_iops_burst", "the burst limit, above write_iops"),
     {"passthrough", WIRE_TYPE_BOOLEAN, false,
-     .help = "volume is a disk or directory of the node, which no snapshot or backup has"},
+     .help = "volume is a disk or directory of the node, excluded from snapshots and backups"},
     {"mapping", WIRE_TYPE_STRING, false, 1, 32, .help = "the mapping that names such a volume"},
     {"no_backup", WIRE_TYPE_BOOLEAN, false, .label = "Not backed up",
-     .help = "backups leave it out"},
-    {"shareable", WIRE_TYPE_BOOLEAN, false, VM, .help = "other VMs use it too; only read"},
+     .help = "exclude the disk from backups"},
+    {"shareable", WIRE_TYPE_BOOLEAN, false, VM,
+     .help = "shared with other VMs; read-only field"},
     END_OF_PARAMETERS};
 
 const WireParameter wire_spec_nic[] = {
@@ -348,20 +350,23 @@ const WireParameter wire_spec_nic[] = {
 #include "backend/wire/methods/card_fields.inc"
     NO_FIREWALL,
     {"trunks", WIRE_TYPE_STRING, false, 1, 1024, .since = "0.2.0",
-     .help = "the VLANs that pass with their tags: 10,20-30"},
-    {"queues", WIRE_TYPE_INTEGER, false, 1, 64, VM, .help = "of a virtio NIC"},
-    {"ifname", WIRE_TYPE_STRING, false, 1, 15, CT, .help = "its name inside; default: eth1"},
+     .help = "the VLANs that pass through tagged: 10,20-30"},
+    {"queues", WIRE_TYPE_INTEGER, false, 1, 64, VM,
+     .help = "the number of queues of a virtio NIC"},
+    {"ifname", WIRE_TYPE_STRING, false, 1, 15, CT,
+     .help = "the interface name in the container; default: eth1"},
     {"connection", WIRE_TYPE_STRING, false,
-     .help =
-         "bridge, network, ...; only read, but a new NIC without a bridge says user or veth"},
-    {"network", WIRE_TYPE_STRING, false, VM, .help = "libvirt's network; only read"},
+     .help = "bridge, network, ...; read-only, except that a new NIC without a bridge sets "
+             "user or veth"},
+    {"network", WIRE_TYPE_STRING, false, VM, .help = "the libvirt network; read-only"},
     END_OF_PARAMETERS};
 
 const WireParameter wire_spec_device[] = {
     {"name", WIRE_TYPE_STRING, false, 1, 32,
      .help = "hostpci0, usb0, virtiofs0 or dev0; default: the first free one"},
     {"kind", WIRE_TYPE_STRING, false, .choices = "pci|usb|directory|device",
-     .help = "a container has only the kind device; libvirt's mdev and scsi are only read"},
+     .help = "containers support only device; libvirt's mdev and scsi are reported but cannot "
+             "be set"},
     {"source", WIRE_TYPE_STRING, false, 1, 1024, .help = "its address or path on the node"},
     {"mapping", WIRE_TYPE_STRING, false, 1, 32, .help = "the mapping that names its source"},
     {"target", WIRE_TYPE_STRING, false, 1, 1024,
@@ -369,18 +374,20 @@ const WireParameter wire_spec_device[] = {
     {"readonly", WIRE_TYPE_BOOLEAN, false,
      .help = "the guest cannot write to the directory or the device file"},
     {"mode", WIRE_TYPE_STRING, false, 3, 4, CT, .since = "0.2.0",
-     .help = "the device file's own permissions, as 0660; default: it is the node's file"},
+     .help = "the device file's permissions, e.g. 0660; default: use the node's own file"},
     {"uid", WIRE_TYPE_INTEGER, false, 0, G_MAXINT32, CT, .since = "0.2.0",
-     .help = "with mode: its owner inside"},
+     .help = "with mode: its owner in the container"},
     {"gid", WIRE_TYPE_INTEGER, false, 0, G_MAXINT32, CT, .since = "0.2.0",
-     .help = "with mode: its group inside"},
-    {"optional", WIRE_TYPE_BOOLEAN, false, .help = "the VM starts without the USB device too"},
+     .help = "with mode: its group in the container"},
+    {"optional", WIRE_TYPE_BOOLEAN, false,
+     .help = "start the VM even if the USB device is missing"},
     {"no_rom", WIRE_TYPE_BOOLEAN, false, VM, .help = "the PCI device's ROM is hidden"},
     {"rom", WIRE_TYPE_STRING, false, 1, 1024, VM, .since = "0.2.0",
-     .help = "a file of the node in the place of the PCI device's ROM"},
+     .help = "a file on the node that replaces the PCI device's ROM"},
     {"primary", WIRE_TYPE_BOOLEAN, false, VM, .since = "0.2.0",
      .help = "SeaBIOS may use the PCI device as its VGA card"},
-    {"id", WIRE_TYPE_STRING, false, .help = "vendor:product, or a device's numbers; only read"},
+    {"id", WIRE_TYPE_STRING, false,
+     .help = "vendor:product, or a device file's numbers; read-only"},
     {"managed", WIRE_TYPE_BOOLEAN, false,
-     .help = "libvirt takes it from the node's driver; only read"},
+     .help = "libvirt detaches the device from the node's driver; read-only"},
     END_OF_PARAMETERS};

@@ -17,7 +17,7 @@
         ROW("readonly", WIRE_TYPE_BOOLEAN, false, .label = "Read-only",                        \
             .help = "the guest cannot write to the disk or directory"),                        \
         ROW("optional", WIRE_TYPE_BOOLEAN, false, .label = "Optional", .when = "type=vm",      \
-            .help = "the VM starts without the USB device too")
+            .help = "start the VM even if the USB device is missing")
 #define MAPPING                                                                                \
     ROW("mapping", WIRE_TYPE_STRING, true, 1, 32, .label = "Name", .help = "the mapping's name")
 
@@ -56,20 +56,21 @@ const WireMethod wire_methods_device[] = {
          "devices, each with kind, source, id, group, driver, description, used_by and "
          "mapping; offers, with source"),
     READ("guest.devices", guest_parameters,
-         "the devices, disks and directories of the node that a guest has",
+         "the node's devices, disks and directories that are passed through to a guest",
          "devices, each with device, kind, source, mapping and target; offers, with device"),
     READ("guest.pending", guest_parameters,
          "the changes that a running guest gets at its next start",
          "pending, each with item, now and next; offers, with items"),
-    TASK_COMMAND("guest.device_add", ADMIN, add_parameters,
-                 "gives a guest a PCI or USB device, a disk or a directory of the node"),
+    TASK_COMMAND(
+        "guest.device_add", ADMIN, add_parameters,
+        "passes a PCI or USB device, a disk or a directory of the node through to a guest"),
     TASK_COMMAND("guest.device_set", ADMIN, set_parameters,
                  "changes the given settings of a guest's device"),
     TASK_COMMAND(
         "guest.device_remove", ADMIN, remove_parameters,
-        "takes a device, disk or directory of the node from a guest; no data is deleted"),
+        "removes a passed-through device, disk or directory from a guest; no data is deleted"),
     TASK_COMMAND("guest.revert", ADMIN, revert_parameters,
-                 "discards changes that wait for a guest's next start"),
+                 "discards changes that are pending until a guest's next start"),
     READ_STORE("mapping.list", NULL, "the cluster-wide names of devices and directories",
                "mappings: for each name and node, mapping, node, kind, source and comment"),
     STORED_COMMAND("mapping.add", ADMIN, mapping_add_parameters,

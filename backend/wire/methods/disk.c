@@ -80,7 +80,7 @@ static const WireParameter resize_parameters[] = {
     {"size", WIRE_TYPE_BYTES, true, MIB, 64 * TIB, .label = "New size",
      .help = "the new total size, e.g. 40G; a disk cannot shrink"},
     {"grow", WIRE_TYPE_BOOLEAN, false, .label = "Add to its size",
-     .help = "grow by the size, not to it; the command line also takes +10G"},
+     .help = "add the size to the current size; the command line also accepts +10G"},
     END_OF_PARAMETERS};
 
 static const WireParameter move_parameters[] = {
@@ -90,7 +90,7 @@ static const WireParameter move_parameters[] = {
      .help = "the target storage"},
     FORMAT,
     {"keep", WIRE_TYPE_BOOLEAN, false, .label = "Keep the old one",
-     .help = "leave the old volume where it is, as it was"},
+     .help = "keep the source volume unchanged"},
     END_OF_PARAMETERS};
 
 static const WireParameter insert_parameters[] = {

@@ -8,26 +8,26 @@
 static const WireParameter accept_parameters[] = {
     FINDING,
     {"reason", WIRE_TYPE_STRING, false, 0, 256, .label = "Reason",
-     .help = "why it is meant, for whoever wonders later"},
+     .help = "why the finding is acceptable, for later reference"},
     {"days", WIRE_TYPE_INTEGER, false, 1, 3650, .label = "Days",
-     .help = "report it again after so many days; default: never"},
+     .help = "report the finding again after this many days; default: never"},
     {"severity", WIRE_TYPE_STRING, false, .choices = "warning|error",
-     .help = "the worst that is accepted; default: warning"},
+     .help = "the highest severity to accept; default: warning"},
     END_OF_PARAMETERS};
 
 static const WireParameter revoke_parameters[] = {FINDING, END_OF_PARAMETERS};
 
 const WireMethod wire_methods_doctor[] = {
-    READ(
-        "doctor.check", NULL, "what is unhealthy or unwise on the node, with the remedies",
-        "node, cluster; checks, how many there are; findings: id, check, severity, node, text, "
-        "remedy, command, run_on, and causes: the findings that would explain it; accepted, as "
-        "of doctor.accepted"),
+    READ("doctor.check", NULL, "the node's faults and risky settings, with their remedies",
+         "node, cluster; checks, the number of checks; findings: id, check, severity, node, "
+         "text, remedy, command, run_on, and causes: the findings that would explain it; "
+         "accepted, as in doctor.accepted"),
     READ_STORE("doctor.accepted", NULL, "the findings that are accepted",
                "accepted: finding, severity, reason, by, since and until"),
     STORED("doctor.accept", ADMIN, accept_parameters,
-           "accepts a finding that is meant, so that it no longer counts", "an empty object"),
-    STORED("doctor.revoke", ADMIN, revoke_parameters, "makes an accepted finding count again",
+           "accepts a finding as intended, so that it is no longer reported as a problem",
            "an empty object"),
+    STORED("doctor.revoke", ADMIN, revoke_parameters,
+           "revokes an acceptance, so that the finding is reported again", "an empty object"),
     {.name = NULL},
 };

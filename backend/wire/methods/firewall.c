@@ -25,18 +25,19 @@ enum { TEXT_MAX = 512 << 10 };
     ROW("digest", WIRE_TYPE_STRING, false, 1, 64,                                              \
         .help = "apply only if the rules still have this digest from firewall.list"),          \
         ROW("client", WIRE_TYPE_STRING, false, 1, 64,                                          \
-            .help = "'ADDRESS PORT' or 'local', of a program that cannot confirm: a change "   \
-                    "to nodes stays at once, unless it would shut somebody out"),              \
+            .help = "'ADDRESS PORT' or 'local' of a client that cannot confirm: a change to "  \
+                    "node rules is kept immediately, unless it would lock someone out"),       \
         END_OF_PARAMETERS
 
 static const WireParameter list_parameters[] = {
     TARGET_OF(false, "cluster, a node, a guest, or group/NAME; default: cluster"),
-    {"hits", WIRE_TYPE_BOOLEAN, false, .help = "with the packets that each rule has met here"},
+    {"hits", WIRE_TYPE_BOOLEAN, false, .help = "include each rule's packet count on this node"},
     END_OF_PARAMETERS};
 
 static const WireParameter status_parameters[] = {
     {"ways", WIRE_TYPE_BOOLEAN, false,
-     .help = "with who is logged in by SSH, by which a change to nodes is judged; admins only"},
+     .help =
+         "include the SSH logins against which a change to node rules is checked; admins only"},
     END_OF_PARAMETERS};
 
 static const WireParameter add_parameters[] = {
@@ -82,7 +83,7 @@ static const WireParameter ipset_add_parameters[] = {
     {"addresses", WIRE_TYPE_STRINGS, false, 1, 4096, .label = "Addresses",
      .help = "addresses, networks and aliases to add; one with ! in front is excluded"},
     {"comment", WIRE_TYPE_STRING, false, 0, 1024, .label = "Comment",
-     .help = "on these addresses, or without any on the set"},
+     .help = "a comment on these addresses, or on the set if none are given"},
     RENAME,
     CHANGE_END};
 
@@ -102,25 +103,26 @@ static const WireParameter import_parameters[] = {
     {"text", WIRE_TYPE_STRING, true, 0, TEXT_MAX,
      .help = "the text of cluster.fw, host.fw or VMID.fw"},
     {"partial", WIRE_TYPE_BOOLEAN, false,
-     .help = "leave out what cannot be taken, with a warning, instead of refusing all"},
+     .help = "skip what cannot be imported, with a warning, instead of rejecting the file"},
     CHANGE_END};
 
 static const WireParameter check_parameters[] = {
     {"from", WIRE_TYPE_STRING, true, 1, 140, .label = "From",
      .help = "an address, a guest or a node; web:net1 and node1:vmbr1 name an interface"},
-    {"to", WIRE_TYPE_STRING, true, 1, 140, .label = "To", .help = "the same for the receiver"},
+    {"to", WIRE_TYPE_STRING, true, 1, 140, .label = "To",
+     .help = "the destination, in the same forms as the source"},
     {"service", WIRE_TYPE_STRING, true, 1, 64, .label = "Service",
      .help = "tcp/22, udp/domain, icmp/echo-request, or a protocol alone"},
     {"source", WIRE_TYPE_STRING, false, 1, 45, .label = "Source address",
-     .help = "the sender's address; default: the one that it is known to have"},
+     .help = "the sender's address; default: its known address"},
     {"dest", WIRE_TYPE_STRING, false, 1, 45, .label = "Destination address",
-     .help = "the receiver's address; default: the one that it is known to have"},
+     .help = "the receiver's address; default: its known address"},
     {"routed", WIRE_TYPE_BOOLEAN, false, .label = "Routed",
-     .help = "this node routes it, so its FORWARD rules count too"},
+     .help = "this node routes the traffic, so its FORWARD rules apply too"},
     END_OF_PARAMETERS};
 
 static const WireParameter drops_parameters[] = {
-    TARGET_OF(false, "only what the rules of this target have dropped"), END_OF_PARAMETERS};
+    TARGET_OF(false, "only packets dropped by this target's rules"), END_OF_PARAMETERS};
 
 #define TRIAL                                                                                  \
     ROW("trial", WIRE_TYPE_STRING, false, 1, 64,                                               \
@@ -129,7 +131,7 @@ static const WireParameter drops_parameters[] = {
 static const WireParameter confirm_parameters[] = {
     TRIAL,
     {"origin", WIRE_TYPE_STRING, false, 1, 64,
-     .help = "the node whose logins count for one that has none; default: this one"},
+     .help = "the node whose logins are checked for nodes that have none; default: this one"},
     END_OF_PARAMETERS};
 
 static const WireParameter revert_parameters[] = {TRIAL, END_OF_PARAMETERS};
@@ -149,11 +151,12 @@ const WireMethod wire_methods_firewall[] = {
     READ("firewall.macros", NULL, "the macros that rules can use, such as SSH",
          "macros, each with its description and traffic"),
     READ("firewall.drops", drops_parameters,
-         "what the firewall has dropped in the last 5 minutes",
+         "the packets that the firewall dropped in the last 5 minutes",
          "drops, newest first: time, source, dest, proto, dport, packets, and the rule's "
          "target, "
          "pos and text"),
-    READ_STORE("firewall.check", check_parameters, "which rule decides about a new connection",
+    READ_STORE("firewall.check", check_parameters,
+               "which rule accepts or blocks a new connection",
                "verdict, with the deciding rule's target, pos and text; steps, one for each "
                "firewall on the way; remarks"),
     FIREWALL_CHANGE("firewall.add", add_parameters, "adds a firewall rule"),
@@ -162,10 +165,10 @@ const WireMethod wire_methods_firewall[] = {
     FIREWALL_CHANGE("firewall.remove", remove_parameters, "removes a firewall rule"),
     FIREWALL_CHANGE(
         "firewall.enable", switch_parameters,
-        "switches on the firewall of a guest, a node, or with cluster of all nodes"),
+        "enables the firewall of a guest or a node; cluster enables it on all nodes"),
     FIREWALL_CHANGE(
         "firewall.disable", switch_parameters,
-        "switches off the firewall of a guest, a node, or with cluster of everything"),
+        "disables the firewall of a guest or a node; cluster disables all filtering"),
     FIREWALL_CHANGE("firewall.option", option_parameters,
                     "sets options of a firewall, such as its policies"),
     FIREWALL_CHANGE("firewall.alias_add", alias_add_parameters,
@@ -184,13 +187,12 @@ const WireMethod wire_methods_firewall[] = {
         "firewall.import", import_parameters,
         "replaces a firewall's rules, options and names with a .fw file of Proxmox VE"),
     STORED("firewall.confirm", ADMIN, confirm_parameters,
-           "keeps a change to the rules of nodes; it must come over a new connection",
+           "confirms a change to node rules; must be called over a new connection",
            "an empty object"),
     STORED_COMMAND("firewall.revert", ADMIN, revert_parameters,
-                   "undoes an unconfirmed change to the rules of nodes at once",
+                   "immediately reverts an unconfirmed change to node rules",
                    "an empty object"),
     {"firewall.prepare", ADMIN, false, false, NULL,
-     "answers when this node has the rules of the guests that are arriving here",
-     "an empty object"},
+     "waits until this node has the rules of incoming guests", "an empty object"},
     {.name = NULL},
 };

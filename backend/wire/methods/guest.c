@@ -3,7 +3,7 @@
 
 static const WireParameter guest_list_parameters[] = {
     {"fields", WIRE_TYPE_STRINGS, false, 1, 64,
-     .help = "the fields of each guest that are wanted; default: all"},
+     .help = "the fields to return for each guest; default: all"},
     {"rows", WIRE_TYPE_BOOLEAN, false,
      .help = "answer with one list of values for each guest, in the order of fields"},
     END_OF_PARAMETERS};
@@ -41,7 +41,7 @@ static const WireParameter sizes_parameters[] = {
 
 #define IF_RUNNING                                                                             \
     ROW("if_running", WIRE_TYPE_BOOLEAN, false, .since = "0.2.0",                              \
-        .help = "succeed also if the guest is off by then")
+        .help = "also succeed if the guest is already off")
 
 static const WireParameter stop_parameters[] = {GUEST, IF_RUNNING, END_OF_PARAMETERS};
 
@@ -65,7 +65,7 @@ static const WireParameter autostart_parameters[] = {
     {"enable", WIRE_TYPE_BOOLEAN, true, .label = "Start at boot", .initial = "true",
      .help = "whether the guest starts when the node boots"},
     {"order", WIRE_TYPE_INTEGER, false, 0, 100000, .label = "Order",
-     .help = "place in the start order of all guests; lowest first"},
+     .help = "position in the start order of all guests; lowest first"},
     {"delay", WIRE_TYPE_INTEGER, false, 0, SECONDS_MAX, .label = "Delay", .unit = "s",
      .help = "seconds to wait before starting the next guest"},
     END_OF_PARAMETERS};
@@ -75,12 +75,12 @@ static const WireParameter rename_parameters[] = {
 
 static const WireParameter delete_parameters[] = {
     GUEST,
-    {"confirm", WIRE_TYPE_STRING, true, 1, 256, .help = "the guest's name, to be sure"},
+    {"confirm", WIRE_TYPE_STRING, true, 1, 256, .help = "the guest's name, to confirm"},
     {"disks", WIRE_TYPE_STRINGS, false, 0, 64,
      .help = "disks to delete with it, as 'gantry guest disks' lists them (vda, /, unused0)"},
     {"all_disks", WIRE_TYPE_BOOLEAN, false,
      .help = "delete its attached disks, except other guests' volumes and a container's root "
-             "that lies elsewhere"},
+             "file system stored elsewhere"},
     {"owned_only", WIRE_TYPE_BOOLEAN, false,
      .help =
          "with all_disks: also keep a VM's disks that do not have its number in their name"},
@@ -90,7 +90,7 @@ static const WireParameter delete_parameters[] = {
 static const WireParameter take_parameters[] = {
     GUEST,
     {"confirm", WIRE_TYPE_STRING, true, 1, 63,
-     .help = "the guest's node, to be sure that it is off or does not run the guest"},
+     .help = "the guest's node, to confirm that it is off or does not run the guest"},
     END_OF_PARAMETERS};
 
 static const WireParameter sendkey_parameters[] = {
@@ -128,7 +128,7 @@ static const WireParameter rollback_parameters[] = {
     {"start", WIRE_TYPE_BOOLEAN, false, .label = "Start afterwards",
      .help = "start the guest afterwards, even if it is stopped now"},
     {"discard_newer", WIRE_TYPE_BOOLEAN, false, .label = "Delete newer ZFS snapshots",
-     .help = "on ZFS, delete the newer snapshots that stand in the way", .since = "0.2.0"},
+     .help = "on ZFS, delete the newer snapshots that block the rollback", .since = "0.2.0"},
     END_OF_PARAMETERS};
 
 static const WireParameter set_parameters[] = {
@@ -207,7 +207,8 @@ static const WireParameter stream_parameters[] = {
     END_OF_PARAMETERS};
 
 static const WireParameter stream_relay_parameters[] = {
-    {"relay", WIRE_TYPE_STRING, true, 32, 32, .help = "the name by which an import finds it"},
+    {"relay", WIRE_TYPE_STRING, true, 32, 32,
+     .help = "the identifier by which an import refers to the relay"},
     END_OF_PARAMETERS};
 
 const WireMethod wire_methods_guest[] = {
@@ -217,10 +218,9 @@ const WireMethod wire_methods_guest[] = {
          "the size of each guest's boot disk, as last measured",
          "sizes: for each guest size, used (a running container's) and pid (a VM's), if known; "
          "name, if Proxmox's configuration has another"),
-    READ(
-        "guest.show", show_parameters, "everything about a guest",
-        "the guest's fields, its hardware in detail, notes, description, and revision, that of "
-        "tags, notes and description for guest.set"),
+    READ("guest.show", show_parameters, "everything about a guest",
+         "the guest's fields, its hardware in detail, notes, description, and revision (of "
+         "tags, notes and description, for guest.set)"),
     {"guest.definition", VIEWER, false, false, definition_parameters,
      "libvirt's XML or the container's configuration; only admins see the parts that may hold "
      "passwords: environments, hooks, metadata",
@@ -229,7 +229,7 @@ const WireMethod wire_methods_guest[] = {
              "replaces a guest's definition, effective at its next start"),
     TASK_COMMAND("guest.start", OPERATOR, start_parameters, "starts a guest"),
     TASK_COMMAND("guest.shutdown", OPERATOR, shutdown_parameters,
-                 "asks a guest to shut down, by its agent and then by ACPI"),
+                 "asks a guest to shut down, through its guest agent and then ACPI"),
     TASK_COMMAND("guest.stop", OPERATOR, stop_parameters,
                  "stops a guest at once, like a power cut"),
     TASK_COMMAND("guest.reboot", OPERATOR, reboot_parameters, "asks a guest to reboot"),

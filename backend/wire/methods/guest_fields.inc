@@ -90,4 +90,4 @@
      .help = "cloud-init: upgrade all packages at the first boot"},
     {"userdata", WIRE_TYPE_STRING, false, 1, 32768, .label = "User data", .when = "type=vm",
      .names = WIRE_NAMES_FILE, .verbatim = true, .secret = true, .since = "0.2.0",
-     .help = "cloud-init: a file with your own user data, which goes before the settings here"},
+     .help = "cloud-init: a file with your own user data, which overrides these settings"},

@@ -2,12 +2,18 @@
 #include "backend/wire/methods/table.h"
 
 #define WORDS                                                                                  \
-    {"comment",        WIRE_TYPE_STRING,           false, 0, 4096,                             \
-     .since = "0.2.0", .help = "a note for people"},                                           \
+    {"comment",                                                                                \
+     WIRE_TYPE_STRING,                                                                         \
+     false,                                                                                    \
+     0,                                                                                        \
+     4096,                                                                                     \
+     .since = "0.2.0",                                                                         \
+     .help = "a free-text comment"},                                                           \
     {                                                                                          \
         "stated", WIRE_TYPE_STRINGS, false, 0, 8,                                              \
             .since = "0.2.0",                                                                  \
-            .help = "for Proxmox's API: its settings that read back even with their default"   \
+            .help = "for Proxmox's API: the settings to report even when they have their "     \
+                    "default value"                                                            \
     }
 
 static const WireParameter add_parameters[] = {
@@ -24,7 +30,7 @@ static const WireParameter add_parameters[] = {
 static const WireParameter set_parameters[] = {
     GUEST,
     {"state", WIRE_TYPE_STRING, false, .choices = "started|stopped",
-     .help = "whether it is to run; stopped shuts it down"},
+     .help = "the requested state; stopped shuts the guest down"},
     {"priority", WIRE_TYPE_INTEGER, false, -1000, 1000,
      .help = "after a node fails, higher priorities start first"},
     {"restarts", WIRE_TYPE_INTEGER, false, 0, 100,
@@ -84,8 +90,8 @@ static const WireParameter place_new_parameters[] = {
 
 static const WireParameter freeze_parameters[] = {
     {"minutes", WIRE_TYPE_INTEGER, false, 1, 720,
-     .help = "when it ends by itself, from now; default: 30"},
-    {"reason", WIRE_TYPE_STRING, false, 1, 200, .help = "what others read in the alarm"},
+     .help = "minutes until the freeze ends automatically; default: 30"},
+    {"reason", WIRE_TYPE_STRING, false, 1, 200, .help = "the reason, shown in the alarm"},
     END_OF_PARAMETERS};
 
 static const WireParameter preview_parameters[] = {
@@ -96,7 +102,7 @@ static const WireParameter preview_parameters[] = {
 #define RULE_NAME ROW("name", WIRE_TYPE_STRING, true, 1, 64, .help = "the rule's name")
 #define RULE_GUESTS(needed)                                                                    \
     ROW("guests", WIRE_TYPE_STRINGS, needed, 0, 2048, .names = WIRE_NAMES_GUEST,               \
-        .help = "the guests, of any nodes")
+        .help = "the guests, on any node")
 #define RULE_NODES(...)                                                                        \
     ROW("nodes", WIRE_TYPE_STRINGS, false, 1, 32,                                              \
         .help = "the nodes; a priority may follow each, and the highest wins: node1:2,node2",  \
@@ -111,7 +117,7 @@ static const WireParameter preview_parameters[] = {
 static const WireParameter rule_add_parameters[] = {
     {"name", WIRE_TYPE_STRING, true, 1, 64, .label = "Name", .help = "the rule's name"},
     {"kind", WIRE_TYPE_STRING, true, .choices = "prefer|require|together|apart",
-     .help = "prefer or require nodes; keep the guests on one node, or each on another"},
+     .help = "prefer or require nodes; keep the guests on the same node, or on separate nodes"},
     RULE_GUESTS(true),
     RULE_NODES(.when = "kind=prefer|require"),
     RULE_FAILBACK(.when = "kind=prefer|require", .initial = "true"),
@@ -125,11 +131,11 @@ static const WireParameter rule_set_parameters[] = {
     RULE_FAILBACK(),
     RULE_COMMENT,
     {"kind", WIRE_TYPE_STRING, false, .choices = "prefer|require|together|apart",
-     .help = "another kind: prefer for require, together for apart, or the reverse"},
+     .help = "the new kind: prefer and require are interchangeable, as are together and apart"},
     {"join", WIRE_TYPE_STRINGS, false, 0, 2048, .names = WIRE_NAMES_GUEST,
-     .help = "guests to add to those that it has"},
+     .help = "guests to add to the rule"},
     {"leave", WIRE_TYPE_STRINGS, false, 0, 2048, .names = WIRE_NAMES_GUEST,
-     .help = "guests to take out of it"},
+     .help = "guests to remove from the rule"},
     END_OF_PARAMETERS};
 
 static const WireParameter rule_parameters[] = {RULE_NAME, END_OF_PARAMETERS};
@@ -142,7 +148,7 @@ static const WireParameter rule_parameters[] = {RULE_NAME, END_OF_PARAMETERS};
         ROW("bandwidth", WIRE_TYPE_INTEGER, false, 1, 1048576,                                 \
             .help = "bandwidth limit per migration in MiB/s; default: the cluster setting"),   \
         ROW("plan", WIRE_TYPE_BOOLEAN, false,                                                  \
-            .help = "only show the migrations, and what stands in their way")
+            .help = "only show the migrations and their obstacles")
 #define BALANCING                                                                              \
     ROW("by", WIRE_TYPE_STRING, false, .choices = "memory|cpu",                                \
         .help = "even out the running guests' memory sizes, or their present CPU use; "        \
@@ -150,7 +156,7 @@ static const WireParameter rule_parameters[] = {RULE_NAME, END_OF_PARAMETERS};
         ROW("tolerance", WIRE_TYPE_INTEGER, false, 0, 100,                                     \
             .help = "how many percentage points the nodes may differ by; default: 10"),        \
         ROW("limit", WIRE_TYPE_INTEGER, false, 1, 200,                                         \
-            .help = "the most migrations; default: 50"),                                       \
+            .help = "the maximum number of migrations; default: 50"),                          \
         ROW("live_only", WIRE_TYPE_BOOLEAN, false,                                             \
             .help = "leave running containers alone, since a migration restarts them"),        \
         ROW("except", WIRE_TYPE_STRINGS, false, 0, 4096, .names = WIRE_NAMES_GUEST,            \
@@ -182,14 +188,14 @@ static const WireParameter moves_parameters[] = {
 const WireMethod wire_methods_ha[] = {
     READ_STORE(
         "cluster.moves", moves_parameters,
-        "tells which migrations would balance the cluster, mend its rules or move a group",
-        "moves, in their order, each with id, name, from, node (absent if it should move and "
-        "can't), restarts and reason; of a balance also nodes, with their load in percent "
-        "before and after, and even: whether it ends within the tolerance"),
+        "plans the migrations that would balance the cluster, satisfy its rules or move a "
+        "group",
+        "moves, in order, each with id, name, from, node (absent if the guest should move but "
+        "cannot), restarts and reason; for a balance also nodes, with their load in percent "
+        "before and after, and even: whether the result is within the tolerance"),
     TASK_ROW("cluster.balance", OPERATOR, balance_parameters,
-             "evens out the nodes' load with the fewest migrations, and keeps the rules"),
-    READ_STORE("rule.list", NULL,
-               "the rules for where guests run, and whether each is kept now",
+             "evens out the nodes' load with the fewest migrations, without breaking rules"),
+    READ_STORE("rule.list", NULL, "the placement rules, and whether each is satisfied now",
                "rules, each with name, kind, guests, their names, nodes, failback, state "
                "(kept, broken, or elsewhere than on the best node) and reason"),
     STORED_COMMAND("rule.add", ADMIN, rule_add_parameters,
@@ -205,42 +211,42 @@ const WireMethod wire_methods_ha[] = {
     TASK_ROW("rule.move", OPERATOR, rule_move_parameters,
              "migrates all guests that a rule keeps together"),
     STORED("ha.freeze", ADMIN, freeze_parameters,
-           "suspends failover for work on the network: no guest is stopped or moved when it is "
-           "down",
+           "suspends failover for network maintenance: no guest is stopped or moved while the "
+           "network is down",
            "since, until, by, reason and text, when every node has confirmed"),
-    STORED_COMMAND("ha.thaw", ADMIN, NULL, "ends a freeze before its time", "an empty object"),
+    STORED_COMMAND("ha.thaw", ADMIN, NULL, "ends a freeze early", "an empty object"),
     READ_STORE(
-        "ha.preview", preview_parameters, "shows what the loss of a node would do now",
+        "ha.preview", preview_parameters, "shows what would happen if a node failed now",
         "nodes, each with borne (yes, no, or partly: guests without high availability stay "
         "down) and reason; protected: the number of guests under high availability; for one "
         "node also guests, in the order of their starts, with node, outcome and reason"),
     READ_STORE(
         "guest.place", place_parameters,
-        "tells to which nodes a failover, a drain or a recovery would send guests, and why",
+        "shows which nodes a failover, a drain or a recovery would send guests to, and why",
         "guests, each with node (absent if none can take it), reason, and nodes: all members, "
         "the best first, with suitable, objection, unreached, memory and free"),
     READ_STORE("guest.place_new", place_new_parameters,
-               "tells on which node the cluster would create a guest, and why",
-               "node, reason and nodes, as guest.place has them for each guest"),
+               "shows which node the cluster would create a guest on, and why",
+               "node, reason and nodes, as guest.place returns for each guest"),
     READ_STORE(
-        "ha.list", NULL, "the guests under high availability, of all nodes",
+        "ha.list", NULL, "the guests under high availability, on all nodes",
         "guests, each with its state (protected, unprotected, recovering, failed or unknown) "
         "and the reason; maintenance: node, since and by, for each node in maintenance mode; "
         "freeze, while there is one; leaves: this node, while it hands its guests over"),
     STORED_COMMAND(
         "ha.add", ADMIN, add_parameters,
-        "puts a guest under high availability: when its node is lost it starts on another",
+        "puts a guest under high availability: if its node fails, it restarts on another",
         "warning, if some other nodes could not start the guest"),
     STORED_COMMAND(
         "ha.set", ADMIN, set_parameters,
         "changes a guest's high-availability settings, and retries one that has failed",
         "an empty object"),
     STORED_COMMAND("ha.remove", ADMIN, guest_parameters,
-                   "takes a guest out of high availability; it goes on running",
+                   "takes a guest out of high availability; it keeps running",
                    "an empty object"),
     {"ha.move", PEER, false, false, move_parameters,
      "grants the target node a lease for a migrating guest; called by this node's task",
-     "an empty object, when the guest may run on both"},
+     "an empty object, once the guest may run on both nodes"},
     {"ha.maintain", PEER, false, true, maintain_parameters,
      "sets maintenance mode, in which this node receives no guests; called by its own drain",
      "an empty object", .stored = true},
@@ -248,9 +254,8 @@ const WireMethod wire_methods_ha[] = {
         "ha.leave", ADMIN, leave_parameters,
         "announces a shutdown or reboot of the node, so that it is not treated as a failure",
         "task, if guests are being migrated"),
-    TASK_ROW(
-        "ha.start", ADMIN, start_parameters,
-        "starts a guest that the cluster gave to this node; the manager of high availability "
-        "calls it"),
+    TASK_ROW("ha.start", ADMIN, start_parameters,
+             "starts a guest that the cluster assigned to this node; called by the "
+             "high-availability manager"),
     {.name = NULL},
 };

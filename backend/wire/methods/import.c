@@ -7,8 +7,7 @@
     ROW("source", WIRE_TYPE_STRING, true, 1, 4096, .label = "From",                            \
         .help = "an OVA, OVF or VMX file, a vzdump archive, a disk image, or USER@HOST"),      \
     ROW("relay", WIRE_TYPE_STRING, false, 32, 32,                                              \
-        .help = "leads to a source that is not on the node; without it, source is a path or "  \
-                "STORAGE:VOLUME")
+        .help = "the relay (see stream.relay) for a source that is not on the node; without it, source is a path or STORAGE:VOLUME")
 
 #define CHOICES                                                                                \
     ROW("number", WIRE_TYPE_INTEGER, false, GUEST_NUMBER_MIN, GUEST_NUMBER_MAX,                \
@@ -18,18 +17,17 @@
     ROW("storages", WIRE_TYPE_STRINGS, false, 1, 256,                                          \
         .help = "OLD=NEW for a storage or datastore, or DISK=NEW for one disk"),               \
     ROW("bridge", WIRE_TYPE_STRING, false, 1, 15, .names = WIRE_NAMES_BRIDGE,                  \
-        .help = "the bridge for the cards; default: the one of the same name, or vmbr0"),      \
+        .help = "the bridge for the NICs; default: the one of the same name, or vmbr0"),      \
     ROW("bridges", WIRE_TYPE_STRINGS, false, 1, 256,                                           \
-        .help = "OLD=NEW or OLD=NEW:VLAN for a network, or for one card as net0=NEW; "         \
-                "'none' leaves the cards out"),                                                \
+        .help = "OLD=NEW or OLD=NEW:VLAN for a network, or net0=NEW for one NIC; 'none' omits the NICs"),                                                \
     ROW("set", WIRE_TYPE_STRINGS, false, 1, 64,                                                \
-        .help = "SETTING=VALUE in place of the source's: memory=4G, bios=ovmf, bus=sata"),     \
+        .help = "SETTING=VALUE to override the source's: memory=4G, bios=ovmf, bus=sata"),     \
     ROW("shutdown", WIRE_TYPE_BOOLEAN, false,                                                  \
-        .help = "shut a running guest down on its host, after most of it is copied"),          \
+        .help = "shut down a running source guest once most of its data is copied"),          \
     ROW("convert", WIRE_TYPE_BOOLEAN, false,                                                   \
         .help = "have virt-v2v install VirtIO drivers in the copy, and use VirtIO"),           \
     ROW("trust", WIRE_TYPE_BOOLEAN, false,                                                     \
-        .help = "take an ID map with users of the node, and archives that unpack to any size"),\
+        .help = "accept ID maps that include the node's users, and archives of any unpacked size"),\
     ROW("start", WIRE_TYPE_BOOLEAN, false, .help = "start the guest once it is imported")
 /* clang-format on */
 
@@ -46,29 +44,30 @@ static const WireParameter plan_parameters[] = {
 
 static const WireParameter guest_parameters[] = {
     SOURCE,
-    {"type", WIRE_TYPE_STRING, true, .choices = "vm|ct", .help = "what the guest is"},
+    {"type", WIRE_TYPE_STRING, true, .choices = "vm|ct", .help = "the guest's type"},
     {"name", WIRE_TYPE_STRING, true, 1, 63, .help = "the guest's name here"},
     {"entry", WIRE_TYPE_STRING, false, 1, 1024, .help = "its id in the source's list"},
     {"preferred_number", WIRE_TYPE_INTEGER, false, GUEST_NUMBER_MIN, GUEST_NUMBER_MAX,
      .help = "its number, unless another guest has taken that by now"},
     {"uuid", WIRE_TYPE_STRING, false, 36, 36, .help = "a VM's UUID; default: a new one"},
-    {"new_macs", WIRE_TYPE_BOOLEAN, false, .help = "its cards get new MAC addresses"},
+    {"new_macs", WIRE_TYPE_BOOLEAN, false, .help = "give its NICs new MAC addresses"},
     {"document", WIRE_TYPE_OBJECT, false,
      .help = "its tags, notes, pool, start order and flags, as fields of a spec"},
     {"fingerprint", WIRE_TYPE_STRING, false, 1, 64,
-     .help = "import only if the source still says what it said to the plan"},
+     .help = "import only if the source is unchanged since the plan"},
     CHOICES,
     END_OF_PARAMETERS};
 
 const WireMethod wire_methods_import[] = {
     TASK_ROW("import.list", ADMIN, list_parameters,
-             "lists the guests of a file or a host that can be imported from"),
+             "lists the guests that can be imported from a file or a host"),
     TASK_ROW("import.plan", ADMIN, plan_parameters,
-             "tells what each guest would become here, and the parameters of import.guest"),
+             "shows how each guest would be imported, and the parameters for import.guest"),
     TASK_ROW("import.guest", ADMIN, guest_parameters,
              "imports one guest, with the parameters that its plan gives"),
     READ_STORE("import.taken", NULL,
-               "the numbers, names, UUIDs and MAC addresses that an imported guest can't keep",
+               "the numbers, names, UUIDs and MAC addresses in use, which an imported guest "
+               "cannot keep",
                "taken: the guests' ids by 'number 100', 'name web', 'uuid ...' and 'mac ...'"),
     {.name = NULL},
 };

@@ -39,9 +39,8 @@ static const WireParameter send_parameters[] = {
         .help = "how many guests migrate at once; default: the cluster setting"),              \
         ROW("order", WIRE_TYPE_STRING, false, .choices = "as-listed|small-first|large-first",  \
             .since = "0.2.0",                                                                  \
-            .help =                                                                            \
-                "which guests go first, by memory and disks to copy; default: the cluster "    \
-                "setting"),                                                                    \
+            .help = "which guests migrate first, by the size of memory and disks to copy; "    \
+                    "default: the cluster setting"),                                           \
         ROW("with_disks", WIRE_TYPE_BOOLEAN, false,                                            \
             .help = "copy the disks that only one node has"),                                  \
         ROW("storage", WIRE_TYPE_STRING, false, 1, 64, .names = WIRE_NAMES_STORAGE,            \
@@ -113,8 +112,9 @@ const WireMethod wire_methods_move[] = {
              "recovers a lost node's guests on nodes with access to their disks, and starts "
              "those that were running"),
     {"recovery.look", PEER, false, false, look_parameters,
-     "the guests of another node, as the cluster knows them, and whose disks this node reaches",
-     "guests, by id: each with obstacle or unreached, where it can't be taken"},
+     "another node's guests as the cluster records them, and whether this node can access "
+     "their disks",
+     "guests, by id: each with obstacle or unreached if it cannot be taken over"},
     {"recovery.take", PEER, true, true, lost_guest_parameters,
      "takes over a guest of a lost node, like guest.take", "task"},
     {"recovery.start", PEER, true, true, taken_guest_parameters,
@@ -130,14 +130,13 @@ const WireMethod wire_methods_move[] = {
      "task"},
     {"migration.arrange", PEER, true, true, send_parameters,
      "migrates a guest of this node, or only checks; called by the node that balances the "
-     "cluster or mends its rules",
+     "cluster or enforces its rules",
      "task"},
     {"migration.cancel", PEER, false, true, task_parameters, "cancels a migration",
      "an empty object"},
     {"migration.outcome", PEER, false, false, outcome_parameters,
      "whether a guest is on this node after an interrupted migration",
-     "defined, active, paused, working; busy: a task is at work on it; withdrawn: that "
-     "migration "
-     "has ended with the guest staying here"},
+     "defined, active, paused, working; busy: a task is working on the guest; withdrawn: that "
+     "migration ended and the guest stayed here"},
     {.name = NULL},
 };

@@ -57,7 +57,7 @@ const WireMethod wire_methods_net[] = {
          "applies them; trial, null or the unconfirmed change: task, in_force, and the seconds "
          "left to confirm it"),
     {"network.plan", ADMIN, false, false, plan_parameters,
-     "what network.set, add, bridge or remove would change, and what looks wrong about it",
+     "what network.set, add, bridge or remove would change, with warnings",
      "network; difference, lines with - and +; warnings; seconds to confirm it"},
     TASK_ROW("network.add", ADMIN, add_parameters,
              "creates a bridge, bond, VLAN or other network; reverted unless confirmed"),

@@ -10,22 +10,22 @@ enum { DISKS_MAX = 128 };
 static const WireParameter list_parameters[] = {
     {"partitions", WIRE_TYPE_BOOLEAN, false, .help = "list the partitions too"},
     {"refresh", WIRE_TYPE_BOOLEAN, false,
-     .help =
-         "read SMART now, of the disks that are awake; default: values of the last 30 minutes"},
+     .help = "read SMART data now, from disks that are not in standby; default: values up to "
+             "30 minutes old"},
     END_OF_PARAMETERS};
 
 static const WireParameter show_parameters[] = {DISK, END_OF_PARAMETERS};
 
 static const WireParameter scan_parameters[] = {
     {"probe", WIRE_TYPE_STRINGS, false, 1, DISKS_MAX,
-     .help = "disks that are read, whatever udev knows of them"},
+     .help = "disks to probe directly, regardless of udev's data"},
     END_OF_PARAMETERS};
 
 static const WireParameter wipe_parameters[] = {
     DISK,
     {"id", WIRE_TYPE_STRING, true, 1, 64,
-     .help = "the id of the disk that is meant; another disk of that name is refused"},
-    {"confirm", WIRE_TYPE_STRING, true, 1, 512, .help = "the disk's name, to be sure"},
+     .help = "the expected disk's id; a different disk with that name is refused"},
+    {"confirm", WIRE_TYPE_STRING, true, 1, 512, .help = "the disk's name, to confirm"},
     END_OF_PARAMETERS};
 
 static const WireParameter create_parameters[] = {
@@ -40,7 +40,7 @@ static const WireParameter create_parameters[] = {
      .label = "File system", .help = "the directory's file system; default: ext4"},
     {"raid", WIRE_TYPE_STRING, false, .choices = "single|mirror|raid10|raidz|raidz2|raidz3",
      .when = "kind=zfs", .label = "RAID level",
-     .help = "how the pool survives a lost disk; default: mirror of two disks, raidz of more"},
+     .help = "the pool's redundancy; default: mirror for two disks, raidz for more"},
     {"compression", WIRE_TYPE_STRING, false, .choices = "on|off|lz4|zstd|gzip|lzjb|zle",
      .when = "kind=zfs", .label = "Compression", .help = "ZFS's compression; default: on"},
     {"ashift", WIRE_TYPE_INTEGER, false, 9, 16, .when = "kind=zfs", .label = "ashift",
@@ -56,13 +56,14 @@ static const WireParameter remove_parameters[] = {
     {"name", WIRE_TYPE_STRING, true, 1, 128, .label = "Name",
      .help = "the directory in /mnt/gantry, the volume group or the ZFS pool"},
     {"kind", WIRE_TYPE_STRING, true, .choices = "dir|lvmthin|lvm|zfs", .label = "Kind",
-     .help = "what it is, as for create-storage"},
+     .help = "its kind, as for create-storage"},
     {"thin_pool", WIRE_TYPE_STRING, false, 1, 128, .when = "kind=lvmthin", .label = "Thin pool",
-     .help = "the thin pool in that group; default: the one of the group's name"},
+     .help = "the thin pool in that group; default: the one named like the group"},
     {"wipe", WIRE_TYPE_BOOLEAN, false, .label = "Wipe its disks",
      .help = "also wipe its disks, and remove a thin pool's group"},
     {"no_storage", WIRE_TYPE_BOOLEAN, false, .label = "Remove no storage",
-     .help = "refuse if it is a storage; default: this node loses that storage"},
+     .help =
+         "fail if it is configured as a storage; default: remove that storage from this node"},
     END_OF_PARAMETERS};
 
 static const WireParameter gpt_parameters[] = {
@@ -71,23 +72,23 @@ static const WireParameter gpt_parameters[] = {
     END_OF_PARAMETERS};
 
 const WireMethod wire_methods_node_disk[] = {
-    READ("disk.list", list_parameters, "the disks, with their use, SMART health and wear",
-         "disks; pools: of ZFS, LVM, md and btrfs; unknown: what could not be asked, and why"),
+    READ(
+        "disk.list", list_parameters, "the disks, with their use, SMART health and wear",
+        "disks; pools: of ZFS, LVM, md and btrfs; unknown: what could not be queried, and why"),
     READ("disk.show", show_parameters, "a disk, its partitions and its SMART attributes",
          "the disk; refusal says why it can't be wiped"),
     {"disk.scan", ADMIN, false, false, scan_parameters,
-     "finds the disks that a storage could be made of",
+     "finds the disks that are available for a new storage",
      "as disk.list with partitions, and offers: suggested values for disk.create_storage"},
     TASK_ROW("disk.wipe", ADMIN, wipe_parameters,
-             "erases the partition table and the signatures of a disk that nobody uses",
+             "erases the partition table and the signatures of an unused disk",
              .loses = "everything on the disk is lost for good"),
-    TASK_COMMAND(
-        "disk.create_storage", ADMIN, create_parameters,
-        "makes a directory, an LVM pool or a ZFS pool of unused disks, and adds it as a "
-        "storage of their node"),
+    TASK_COMMAND("disk.create_storage", ADMIN, create_parameters,
+                 "creates a directory, an LVM pool or a ZFS pool on unused disks, and adds it "
+                 "as a storage of their node"),
     TASK_COMMAND("disk.remove_storage", ADMIN, remove_parameters,
-                 "takes down an empty directory, LVM pool or ZFS pool, and takes its storage "
-                 "from their node"),
+                 "removes an empty directory, LVM pool or ZFS pool, and removes its storage "
+                 "from the node"),
     TASK_ROW("disk.init_gpt", ADMIN, gpt_parameters,
              "writes an empty partition table on an unused disk"),
     {.name = NULL},

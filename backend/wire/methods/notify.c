@@ -15,7 +15,8 @@ static const WireParameter add_parameters[] = {
     {"severity", WIRE_TYPE_STRING, false, .choices = "error|warning", .label = "Severity",
      .help = "the lowest severity to report; default: error"},
     {"format", WIRE_TYPE_STRING, false, .choices = "json|discord|slack|ntfy|gotify",
-     .label = "Format", .help = "what a webhook receives; default: by its URL, else json"},
+     .label = "Format",
+     .help = "the webhook's payload format; default: detected from its URL, else json"},
     END_OF_PARAMETERS};
 
 static const WireParameter name_parameters[] = {NAME(true, "the recipient to remove"),

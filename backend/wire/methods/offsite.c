@@ -21,14 +21,14 @@ static const WireParameter import_parameters[] = {
     NEW_KEY,
     {"key", WIRE_TYPE_STRING, true, 1, 16384, .label = "Key file", .names = WIRE_NAMES_FILE,
      .secret = true, .help = "a key file of Gantry or Proxmox Backup Server, or its text"},
-    PASSPHRASE("Passphrase", "that of the key file, if it has one"),
+    PASSPHRASE("Passphrase", "the key file's passphrase, if it has one"),
     END_OF_PARAMETERS};
 
 static const WireParameter encrypt_parameters[] = {
     {"storage", WIRE_TYPE_STRING, true, 1, 64, .label = "Storage", .names = WIRE_NAMES_STORAGE,
      .help = "the storage whose new backups are encrypted"},
     {"key", WIRE_TYPE_STRING, true, 1, 95, .label = "Key",
-     .help = "the key's name or fingerprint; none ends the encryption"},
+     .help = "the key's name or fingerprint; 'none' turns encryption off"},
     END_OF_PARAMETERS};
 
 /* ---- copies ---- */
@@ -53,8 +53,8 @@ static const WireParameter encrypt_parameters[] = {
         KEEP("monthly", "also keep the newest copy of each of N months"),                      \
         KEEP("yearly", "also keep the newest copy of each of N years")
 #define COPY_NODE                                                                              \
-    SCHEDULE_NODE("the node that copies, or all; default: all, but one if the source is "      \
-                  "shared")
+    SCHEDULE_NODE(                                                                             \
+        "the node that copies, or all; default: all, or one node if the source is shared")
 
 static const WireParameter copy_parameters[] = {COPYING(true), RETENTION, END_OF_PARAMETERS};
 static const WireParameter copy_add_parameters[] = {
@@ -71,9 +71,10 @@ const WireMethod wire_methods_offsite[] = {
     STORED("backup.key_create", ADMIN, create_parameters,
            "makes a key for backups, and prints its key file to keep in a safe place",
            "fingerprint, and file, the text of the key file"),
-    STORED_COMMAND("backup.key_import", ADMIN, import_parameters,
-                   "adds a key from its key file; the backups that need it can be read then",
-                   "fingerprint"),
+    STORED_COMMAND(
+        "backup.key_import", ADMIN, import_parameters,
+        "imports a key from its key file, so that backups encrypted with it can be read",
+        "fingerprint"),
     CHANGE("backup.key_export", ADMIN, export_parameters,
            "prints a key's file, to keep in a safe place",
            "fingerprint, and file, the text of the key file", .documents = true),
@@ -84,7 +85,7 @@ const WireMethod wire_methods_offsite[] = {
     STORED_COMMAND("backup.encrypt", ADMIN, encrypt_parameters,
                    "chooses the key that encrypts a storage's new backups", "an empty object"),
     TASK_COMMAND("backup.copy", ADMIN, copy_parameters,
-                 "copies the backups that another storage lacks; only missing chunks are sent"),
+                 "copies missing backups to another storage; only missing chunks are sent"),
     READ_STORE("backup.copies", NULL, "the scheduled jobs that copy backups", "jobs"),
     STORED_COMMAND("backup.copy_add", ADMIN, copy_add_parameters,
                    "adds a scheduled job that copies backups to another storage",

@@ -8,7 +8,7 @@
     {"every", WIRE_TYPE_INTEGER, false, 1, SECONDS_MAX, .unit = "s",                           \
      .help = "the time from one run to the next, such as 10s or 5m" every},                    \
     {"max_loss", WIRE_TYPE_INTEGER, false, 0, 30 * (gint64)SECONDS_MAX, .unit = "s",           \
-     .help = "the guest never starts from a replica that would lose more time" none},          \
+     .help = "the maximum data loss, as a time; the guest never starts from an older replica" none},          \
     {"bandwidth", WIRE_TYPE_INTEGER, false, 0, 1048576, .unit = "MiB/s",                       \
      .help = "the bandwidth limit of a run" none},                                             \
     {"comment", WIRE_TYPE_STRING, false, 0, 1024, .help = "a note about the replica"},         \
@@ -32,8 +32,8 @@ static const WireParameter copy_parameters[] = {GUEST, NODE(true, "the replica's
 
 static const WireParameter drop_parameters[] = {
     GUEST,
-    NODE(true, "the node with the kept copy"),
-    {"confirm", WIRE_TYPE_STRING, true, 1, 255, .help = "the guest's name, to be sure"},
+    NODE(true, "the node with the retained copy"),
+    {"confirm", WIRE_TYPE_STRING, true, 1, 255, .help = "the guest's name, to confirm"},
     END_OF_PARAMETERS};
 
 static const WireParameter receive_parameters[] = {
@@ -46,7 +46,7 @@ static const WireParameter release_parameters[] = {
     {"number", WIRE_TYPE_INTEGER, true, GUEST_NUMBER_MIN, GUEST_NUMBER_MAX,
      .help = "the guest's number"},
     {"id", WIRE_TYPE_STRING, true, 1, 64,
-     .help = "the replication that the caller's copy is of"},
+     .help = "the replication that the caller's copy belongs to"},
     {"age", WIRE_TYPE_INTEGER, true, 0, G_MAXINT64, .unit = "s",
      .help = "the age of that copy"},
     END_OF_PARAMETERS};
@@ -54,13 +54,13 @@ static const WireParameter release_parameters[] = {
 static const WireParameter note_parameters[] = {
     GUEST,
     {"what", WIRE_TYPE_STRING, true, .choices = "read|add|withdraw|take|arrive|keep",
-     .help = "what the task does: with a replica on that node, or with this node's"},
+     .help = "the task's operation, on the replica on that node or on this node"},
     NODE(false, "the replica's node"),
     SETTINGS("", "; 0: no limit"),
     {"id", WIRE_TYPE_STRING, false, 1, 64,
-     .help = "the replication that this node's copy is of"},
+     .help = "the replication that this node's copy belongs to"},
     {"age", WIRE_TYPE_INTEGER, false, 0, G_MAXINT64, .unit = "s",
-     .help = "the age of that copy, if it is whole"},
+     .help = "the age of that copy, if it is complete"},
     {"source", WIRE_TYPE_BOOLEAN, false, .help = "this node has the guest's own disks"},
     END_OF_PARAMETERS};
 
@@ -71,31 +71,29 @@ const WireMethod wire_methods_replica[] = {
         "age, every, max_loss, bandwidth, comment, job, volumes, reason, and the bytes and ms "
         "of its "
         "last run"),
-    TASK_COMMAND(
-        "replica.add", ADMIN, add_parameters,
-        "keeps a copy of a guest's local disks on another node, to start from when its "
-        "own is lost"),
+    TASK_COMMAND("replica.add", ADMIN, add_parameters,
+                 "keeps a copy of a guest's local disks on another node, where it can start if "
+                 "its node fails"),
     TASK_COMMAND("replica.run", OPERATOR, run_parameters,
                  "brings a guest's replicas up to date now"),
     STORED_COMMAND("replica.set", ADMIN, set_parameters,
-                   "changes how often a guest is replicated, and the most that may be lost",
+                   "changes a guest's replication interval and maximum data loss",
                    "an empty object"),
     STORED_COMMAND("replica.remove", ADMIN, copy_parameters,
                    "ends a guest's replication to a node, and deletes the replica there",
                    "an empty object"),
     STORED_COMMAND("replica.drop", ADMIN, drop_parameters,
-                   "discards a kept copy, such as what a guest wrote on a lost node after its "
-                   "last run, so "
-                   "that it is replicated to that node",
+                   "discards a retained copy, such as data that a guest wrote on a lost node "
+                   "after the last replication, so that replication to that node resumes",
                    "an empty object",
                    .loses = "the guest's data that only this node has is lost"),
     {"replica.status", PEER, false, false, NULL,
-     "tells the age of this node's replicas, and the last runs of its guests",
+     "reports the age of this node's replicas, and the last runs of its guests",
      "holdings and runs"},
     {"replica.receive", PEER, false, false, receive_parameters,
      "makes this node ready for one run of a guest's replication", "an empty object"},
     {"replica.release", PEER, false, false, release_parameters,
-     "gives a guest whose disks are lost here up to the caller, which has its replica",
+     "hands a guest whose local disks are lost over to the caller, which has its replica",
      "an empty object", .stored = true},
     {"replica.note", PEER, false, false, note_parameters,
      "records a change of a guest's replication; called by this node's task",

@@ -20,8 +20,8 @@ static const WireParameter role_remove_parameters[] = {
 
 const WireMethod wire_methods_role[] = {
     {"role.list", ADMIN, false, false, NULL, "who has which role in the whole cluster",
-     "roles: who (a group as @NAME), role and revision; gantryd.yaml of a node adds to them "
-     "there",
+     "roles: who (a group as @NAME), role and revision; a node's gantryd.yaml can grant more "
+     "roles on that node",
      .documents = true},
     STORED_COMMAND("role.set", ADMIN, role_set_parameters,
                    "grants a cluster-wide role to a user or group",

@@ -3,10 +3,10 @@
 
 #define SERVICE                                                                                \
     ROW("service", WIRE_TYPE_STRING, true, 1, 255,                                             \
-        .help = "its name, as node services lists it")
+        .help = "the service, as 'gantry node services' lists it")
 #define FORCE                                                                                  \
     ROW("force", WIRE_TYPE_BOOLEAN, false, .label = "Force",                                   \
-        .help = "do it although guests or tasks may suffer")
+        .help = "proceed even if guests or tasks may be disrupted")
 
 static const WireParameter restart_parameters[] = {SERVICE, FORCE, END_OF_PARAMETERS};
 
@@ -21,24 +21,24 @@ static const WireParameter journal_parameters[] = {
     {"unit", WIRE_TYPE_STRINGS, false, 0, 16, .label = "Units",
      .help = "only these units, e.g. corosync,gantry* or kernel"},
     {"priority", WIRE_TYPE_STRING, false, 0, 16, .label = "Priority",
-     .help = "only this or worse: crit, err, warning, notice, info, or 0 to 7"},
+     .help = "only this priority or more severe: crit, err, warning, notice, info, or 0 to 7"},
     {"since", WIRE_TYPE_STRING, false, 0, 64, .label = "Since",
      .help = "from this time on: 2h, 09:30, yesterday, 2026-12-17 20:00"},
     {"until", WIRE_TYPE_STRING, false, 0, 64, .label = "Until", .help = "up to this time"},
     {"lines", WIRE_TYPE_INTEGER, false, 1, 5000, .label = "Lines",
-     .help = "the newest so many entries; default: 100, or 5000 with since"},
+     .help = "how many of the newest entries to show; default: 100, or 5000 with since"},
     {"after", WIRE_TYPE_STRING, false, 1, 256,
-     .help = "an answer's cursor: the oldest entries that follow it"},
+     .help = "a cursor from a reply: return the oldest entries after it"},
     {"before", WIRE_TYPE_STRING, false, 1, 256,
-     .help = "an entry's cursor: the newest entries that precede it"},
+     .help = "an entry's cursor: return the newest entries before it"},
     END_OF_PARAMETERS};
 
 const WireMethod wire_methods_service[] = {
-    READ("node.services", NULL, "the services that matter to a node, and all failed units",
+    READ("node.services", NULL, "the services that a node depends on, and all failed units",
          "services: node, service, unit, state, detail, boot, since, description, and harm: "
-         "what a restart would cost now"),
+         "what a restart would disrupt now"),
     TASK_ROW("node.restart", ADMIN, restart_parameters,
-             "restarts a service of the node, unless that would hurt guests"),
+             "restarts a service of the node, unless that would disrupt guests"),
     TASK_ROW("node.service", ADMIN, service_parameters,
              "starts, stops, restarts or reloads a service of the node"),
     /* The log of a machine tells what root does there. */

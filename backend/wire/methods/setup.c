@@ -5,7 +5,7 @@ static const WireParameter password_parameters[] = {
     {"password", WIRE_TYPE_STRING, true, 0, 1024, .secret = true, .label = "New password",
      .help = "root's new password, of at least 8 characters"},
     {"again", WIRE_TYPE_STRING, false, 0, 1024, .secret = true, .label = "Once more",
-     .help = "the same once more; nothing is changed if they differ"},
+     .help = "the password again; nothing is changed if they differ"},
     END_OF_PARAMETERS};
 
 static const WireParameter keyboard_parameters[] = {
@@ -23,12 +23,12 @@ static const WireParameter invite_parameters[] = {
     {"seconds", WIRE_TYPE_INTEGER, false, 1, 900, .unit = "s",
      .help = "how long the code is valid; default: 900"},
     {"code", WIRE_TYPE_STRING, false, 1, 256, .secret = true,
-     .help = "not for callers: the agent draws it, and hands it to the task"},
+     .help = "internal: the agent generates the code and passes it to the task"},
     END_OF_PARAMETERS};
 
 #define INVITATION                                                                             \
     ROW("member", WIRE_TYPE_STRING, true, 1, 253,                                              \
-        .help = "the address of the member that has invited, as shown with the code"),         \
+        .help = "the address of the inviting member, as shown with the code"),                 \
         ROW("code", WIRE_TYPE_STRING, true, 0, 256, .secret = true,                            \
             .help = "the code of cluster.invite")
 
@@ -42,25 +42,25 @@ static const WireParameter enter_parameters[] = {
 
 const WireMethod wire_methods_setup[] = {
     TASK_ROW("node.password", ADMIN, password_parameters, "sets root's password on the node"),
-    TASK_COMMAND("node.keyboard", ADMIN, keyboard_parameters,
-                 "sets the keyboard layout of the node's own screen, now and for every boot"),
+    TASK_COMMAND(
+        "node.keyboard", ADMIN, keyboard_parameters,
+        "sets the keyboard layout of the node's local console, now and for every boot"),
     READ("node.keyboards", keyboards_parameters, "the keyboard layouts that the machine has",
          "offers, with layout and variant: each a code and its name"),
     {"cluster.invite", ADMIN, true, true, invite_parameters,
      "lets one machine join the cluster by a one-time code; task.cancel withdraws it",
-     "code; cluster; address, where the machine asks; seconds; task, which listens once it has "
-     "a "
-     "progress, and whose result has joined, that machine's name, and address"},
+     "code; cluster; address, which the machine connects to; seconds; task, which is listening "
+     "once it reports progress, and whose result has joined (the machine's name) and address"},
     {"cluster.invitation", ADMIN, false, false, invitation_parameters,
-     "asks the member that has invited about its cluster, without using the code up",
-     "node, the member's name; and under their names its answers to cluster.status, link.list, "
-     "cluster.guests and firewall.list"},
+     "queries the inviting member about its cluster, without consuming the code",
+     "node, the member's name; and its replies to cluster.status, link.list, cluster.guests "
+     "and firewall.list, keyed by method"},
     TASK_ROW("cluster.enter", ADMIN, enter_parameters,
              "joins a cluster by the one-time code that a member shows"),
     {"network.restore_plan", ADMIN, false, false, NULL, "what network.restore would change",
      "as network.plan; and kept, since when that network is known to work, in seconds since "
      "1970; and addresses, its static ones"},
     TASK_ROW("network.restore", ADMIN, NULL,
-             "brings back the last network that worked; reverted unless confirmed"),
+             "restores the last working network configuration; reverted unless confirmed"),
     {.name = NULL},
 };

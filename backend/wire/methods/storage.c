@@ -32,7 +32,7 @@ static const WireParameter storage_add_parameters[] = {
              "and is not written to"},
     {"shared", WIRE_TYPE_BOOLEAN, false, .when = "kind=dir|lvm", .label = "Is shared",
      .help = "all nodes see the same directory or volume group; the storage is offline on a "
-             "node that sees another"},
+             "node that sees a different one"},
     {"server", WIRE_TYPE_STRING, false, 1, 255, .when = "kind=nfs|cifs|pbs", .label = "Server",
      .help = "the name or address of the NFS, SMB or backup server"},
     {"datastore", WIRE_TYPE_STRING, false, 1, 64, .when = "kind=pbs", .label = "Datastore",
@@ -47,10 +47,10 @@ static const WireParameter storage_add_parameters[] = {
      .help = "the token's secret, kept encrypted for all nodes; default: the one given before"},
     {"fingerprint", WIRE_TYPE_STRING, false, 0, 95, .when = "kind=pbs", .label = "Fingerprint",
      .since = "0.2.0",
-     .help = "SHA-256 of the server's certificate; default: a trusted authority has signed it"},
+     .help = "SHA-256 of the server's certificate; default: verify it against the trusted CAs"},
     {"timeout", WIRE_TYPE_INTEGER, false, 1, 3600, .when = "kind=pbs", .label = "Timeout",
      .unit = "s", .since = "0.2.0",
-     .help = "how long the backup server may be silent; default: 60"},
+     .help = "how long to wait for a reply from the backup server; default: 60"},
     {"export", WIRE_TYPE_STRING, false, 1, 1024, .when = "kind=nfs", .label = "Export",
      .offers = "storage.scan", .help = "the directory that the server exports"},
     {"share", WIRE_TYPE_STRING, false, 1, 255, .when = "kind=cifs", .label = "Share",
@@ -107,13 +107,13 @@ static const WireParameter storage_add_parameters[] = {
 
 static const WireParameter storage_remove_parameters[] = {
     STORAGE,
-    {"confirm", WIRE_TYPE_STRING, true, 1, 64, .help = "the storage's name, to be sure"},
+    {"confirm", WIRE_TYPE_STRING, true, 1, 64, .help = "the storage's name, to confirm"},
     END_OF_PARAMETERS};
 
 static const WireParameter storage_lock_parameters[] = {
     {"name", WIRE_TYPE_STRING, true, 1, 200, .help = "the lock's name"},
     {"token", WIRE_TYPE_STRING, true, 1, 64,
-     .help = "a random word that stands for the holder"},
+     .help = "a random string that identifies the holder"},
     END_OF_PARAMETERS};
 
 #define INSECURE                                                                               \
@@ -124,7 +124,7 @@ static const WireParameter storage_lock_parameters[] = {
 #define KEEP_CASE                                                                              \
     {                                                                                          \
         "keep_case", WIRE_TYPE_BOOLEAN, false,                                                 \
-            .since = "0.2.0", .help = "keep capitals in the name's ending, as in .ISO"         \
+            .since = "0.2.0", .help = "keep upper case in the file extension, as in .ISO"      \
     }
 
 static const WireParameter image_get_parameters[] = {
@@ -160,7 +160,8 @@ static const WireParameter image_put_parameters[] = {
     {"checksum", WIRE_TYPE_STRING, false, 1, 256,
      .help = "SHA-256 or SHA-512 checksum; without it, an interrupted upload starts over"},
     {"replace", WIRE_TYPE_BOOLEAN, false, .since = "0.2.0",
-     .help = "replace an unused CD or template of that name; other files must be the same"},
+     .help = "replace an unused CD or template of that name; any other existing file must be "
+             "identical"},
     KEEP_CASE,
     END_OF_PARAMETERS};
 
@@ -190,15 +191,15 @@ const WireMethod wire_methods_storage[] = {
         "adds a storage to the cluster, or changes one; fails if it does not work on this node",
         "an empty object"),
     {"storage.settings", ADMIN, false, false, storage_parameters,
-     "how a storage is defined, whether it works or not",
+     "a storage's configuration, even while it is offline",
      "the parameters of storage.add, without the secret ones", .documents = true},
     STORED_COMMAND("storage.remove", ADMIN, storage_remove_parameters,
                    "removes a storage from the configuration; its data is kept",
                    "an empty object"),
     {"storage.lock", ADMIN, false, false, storage_lock_parameters,
-     "takes a lock of the cluster for a task of this node, for a minute at most",
+     "acquires a cluster-wide lock for a task of this node, for at most a minute",
      "an empty object"},
     {"storage.unlock", ADMIN, false, false, storage_lock_parameters,
-     "gives back a lock of the cluster", "an empty object"},
+     "releases a cluster-wide lock", "an empty object"},
     {.name = NULL},
 };

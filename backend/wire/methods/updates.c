@@ -4,18 +4,19 @@
 #define PLAN(text) ROW("plan", WIRE_TYPE_BOOLEAN, false, .help = (text))
 #define WITH_DISKS                                                                             \
     ROW("with_disks", WIRE_TYPE_BOOLEAN, false, .label = "With disks",                         \
-        .help = "also migrate guests whose disks only this node has, by copying those")
+        .help = "also migrate guests with local disks, by copying the disks")
 #define APT_PARAMETERS                                                                         \
     ROW("repair", WIRE_TYPE_BOOLEAN, false, .label = "Repair",                                 \
-        .help = "first finish what an interrupted dpkg has left"),                             \
+        .help = "first complete an interrupted dpkg run"),                                     \
         ROW("allow_removal", WIRE_TYPE_BOOLEAN, false, .label = "Allow removal",               \
-            .help = "go on even if Gantry, libvirt, the kernel or the like would be removed"), \
+            .help =                                                                            \
+                "proceed even if Gantry, libvirt, the kernel or the like would be removed"),   \
         ROW("force", WIRE_TYPE_BOOLEAN, false, .label = "Force",                               \
-            .help = "go on even if the package sources lead to another Debian release")
+            .help = "proceed even if the package sources point to another Debian release")
 
 static const WireParameter upgrade_parameters[] = {
     APT_PARAMETERS,
-    {"no_refresh", WIRE_TYPE_BOOLEAN, false, .help = "use the package lists as they are"},
+    {"no_refresh", WIRE_TYPE_BOOLEAN, false, .help = "do not refresh the package lists"},
     PLAN("only show what would be done"),
     END_OF_PARAMETERS};
 
@@ -24,7 +25,8 @@ static const WireParameter power_parameters[] = {
      .help = "migrate the running guests away first, and back after the next boot"},
     WITH_DISKS,
     {"force", WIRE_TYPE_BOOLEAN, false, .label = "Force",
-     .help = "go on though tasks are cut off, or a lost quorum stops other nodes' guests"},
+     .help =
+         "proceed even if tasks are interrupted, or losing quorum stops other nodes' guests"},
     PLAN("only show what would happen to the guests and the cluster"),
     END_OF_PARAMETERS};
 
@@ -53,7 +55,7 @@ static const WireParameter record_parameters[] = {
     "upgraded, rebooted and warnings"
 
 const WireMethod wire_methods_updates[] = {
-    READ("node.updates", NULL, "the packages that wait for an upgrade, and whether to reboot",
+    READ("node.updates", NULL, "the available package updates, and whether a reboot is needed",
          "packages, each with package, old, new, origin, arch and security; count, security, "
          "held, interrupted, unfinished, reboot_needed, reboot_reasons, kernel, new_release, "
          "and the "
@@ -65,20 +67,20 @@ const WireMethod wire_methods_updates[] = {
              "shuts down or migrates the node's guests, and reboots it"),
     TASK_ROW("node.shutdown", ADMIN, power_parameters,
              "shuts down or migrates the node's guests, and powers it off"),
-    READ("node.boot", NULL, "which boot of the machine this is", "boot, the kernel's boot id"),
+    READ("node.boot", NULL, "the machine's current boot ID", "boot, the kernel's boot id"),
     TASK_ROW(
         "node.return", ADMIN, NULL,
         "brings back the guests that left for a reboot; the agent calls it after the boot"),
     STORED("cluster.upgrade", ADMIN, rolling_parameters,
-           "begins a rolling upgrade: one node after the other is drained, upgraded, rebooted "
-           "and gets its guests back",
+           "starts a rolling upgrade: each node in turn is drained, upgraded and rebooted, and "
+           "gets its guests back",
            "an empty object"),
-    READ_STORE("cluster.upgrade_status", NULL, "the rolling upgrade that runs, or the last one",
+    READ_STORE("cluster.upgrade_status", NULL, "the current or last rolling upgrade",
                ROLLING_RESULT),
     STORED("cluster.upgrade_resume", ADMIN, rolling_parameters,
-           "goes on with a rolling upgrade at the step that failed", "an empty object"),
+           "resumes a rolling upgrade at the step that failed", "an empty object"),
     STORED("cluster.upgrade_abandon", ADMIN, NULL,
-           "ends a rolling upgrade after the step that it is at", "an empty object"),
+           "ends a rolling upgrade after its current step", "an empty object"),
     TASK_ROW("node.upgrade_turn", ADMIN, NULL,
              "does this node's part of a rolling upgrade; the agent calls it"),
     STORED("node.upgrade_record", ADMIN, record_parameters,

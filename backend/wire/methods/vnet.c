@@ -3,13 +3,13 @@
 
 #define VNET                                                                                   \
     ROW("vnet", WIRE_TYPE_STRING, true, 1, 64, .label = "Name",                                \
-        .help = "the virtual network's name, which is its bridge's too")
+        .help = "the name of the virtual network and of its bridge")
 #define ZONE                                                                                   \
     ROW("zone", WIRE_TYPE_STRING, true, 1, 64, .label = "Zone", .help = "the zone's name")
 
 #define KIND                                                                                   \
     ROW("kind", WIRE_TYPE_STRING, false, .choices = "local|vxlan|vlan|qinq", .label = "Kind",  \
-        .help = "local ends at each node, the others span the cluster; default: local")
+        .help = "local is confined to each node, the others span the cluster; default: local")
 #define PARENT                                                                                 \
     ROW("parent", WIRE_TYPE_STRING, false, 0, 15, .label = "Parent", .when = "kind=vlan|qinq", \
         .help = "the bridge, bond or NIC that leads to the switch; default: vmbr0")
@@ -40,27 +40,27 @@ static const WireParameter settings_parameters[] = {
     {"subnet6", WIRE_TYPE_STRING, false, 0, 49, .label = "IPv6 subnet",
      .help = "e.g. fd00:9::/64"},
     {"nat", WIRE_TYPE_BOOLEAN, false, .label = "NAT",
-     .help = "guests reach the outside with their node's address"},
+     .help = "masquerade the guests' outgoing traffic behind their node's address"},
     {"pool", WIRE_TYPE_STRING, false, 0, 64, .label = "Pool",
      .help = "the pool whose users may use it, which is created if it is new"},
     {"zone", WIRE_TYPE_STRING, false, 0, 64, .label = "Zone", .offers = "zone.list",
      .help = "its zone, which is created if it is new; default: the pool's name, or 'default'"},
     {"tag", WIRE_TYPE_INTEGER, false, 0, 16777215, .label = "Tag",
-     .when = "kind=vxlan|vlan|qinq",
-     .help = "its VLAN, or its VXLAN ID if you want to choose that"},
+     .when = "kind=vxlan|vlan|qinq", .help = "the VLAN tag, or optionally the VXLAN ID"},
     PARENT,
     SERVICE_VLAN,
     {"link", WIRE_TYPE_INTEGER, false, 0, 7, .label = "Cluster link", .when = "kind=vxlan",
      .help = "the cluster's link that carries it; default: 0"},
     {"router", WIRE_TYPE_STRING, false, .choices = "node|external", .label = "Router",
-     .help =
-         "who is gateway, DHCP and DNS; default: node, but external for a VLAN without NAT"},
+     .help = "what provides the gateway, DHCP and DNS; default: node, but external for a VLAN "
+             "without NAT"},
     {"gateway", WIRE_TYPE_STRING, false, 0, 45, .label = "Gateway",
      .help = "the router's address; default: the subnet's first, if the node is the router"},
     {"gateway6", WIRE_TYPE_STRING, false, 0, 45, .label = "IPv6 gateway",
-     .help = "the same for IPv6"},
+     .help = "the router's IPv6 address, as for the IPv4 gateway"},
     {"routed", WIRE_TYPE_BOOLEAN, false, .label = "Routed",
-     .help = "route it to and from the outside without NAT; with NAT, only its IPv6"},
+     .help = "route the network to and from the outside without NAT; with NAT, only its IPv6 "
+             "traffic"},
     MTU,
     COMMENT,
     END_OF_PARAMETERS};
@@ -87,7 +87,8 @@ static const WireParameter assign_parameters[] = {
     {"nics", WIRE_TYPE_OBJECT, true,
      .help =
          "its NICs by name, each with bridge, mac, address, address6, changed and writable"},
-    {"starts", WIRE_TYPE_BOOLEAN, false, .help = "it is about to start, so it has no others"},
+    {"starts", WIRE_TYPE_BOOLEAN, false,
+     .help = "the guest is about to start, so these are all of its NICs"},
     END_OF_PARAMETERS};
 
 static const WireParameter zone_parameters[] = {
@@ -108,7 +109,7 @@ static const WireParameter pair_parameters[] = {
      .help = "the zone at the other end, in both directions"},
     END_OF_PARAMETERS};
 
-#define APPLIED "warnings, of the nodes that could not apply it or have not answered"
+#define APPLIED "warnings, for the nodes that could not apply the change or did not answer"
 
 const WireMethod wire_methods_vnet[] = {
     READ_STORE(
@@ -134,7 +135,7 @@ const WireMethod wire_methods_vnet[] = {
         "vnet.apply", ADMIN, NULL,
         "repairs the node's virtual networks now, and checks that all nodes have them"),
     ROW("vnet.sync", ADMIN, false, false, NULL,
-        "does the work of the task that applies networks", APPLIED),
+        "applies the virtual networks on behalf of the vnet.apply task", APPLIED),
     ROW("vnet.assign", ADMIN, false, false, assign_parameters,
         "reserves a guest's addresses, for a task that creates, changes or starts it",
         "nics by name, each with address, address6, mtu and problem"),

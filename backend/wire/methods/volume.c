@@ -48,12 +48,12 @@ static const WireParameter rollback_parameters[] = {
     VOLUME,
     SNAPSHOT,
     {"discard_newer", WIRE_TYPE_BOOLEAN, false, .since = "0.2.0",
-     .help = "on ZFS, delete the newer snapshots that stand in the way"},
+     .help = "on ZFS, delete the newer snapshots that block the rollback"},
     END_OF_PARAMETERS};
 
 static const WireParameter delete_parameters[] = {
     VOLUME,
-    {"confirm", WIRE_TYPE_STRING, true, 1, 1024, .help = "the volume once more, to be sure"},
+    {"confirm", WIRE_TYPE_STRING, true, 1, 1024, .help = "the volume again, to confirm"},
     END_OF_PARAMETERS};
 
 static const WireParameter list_parameters[] = {
@@ -80,7 +80,7 @@ const WireMethod wire_methods_volume[] = {
     TASK_COMMAND("volume.snapshot_delete", ADMIN, snapshot_parameters, "removes a snapshot",
                  .loses = LOSES_SNAPSHOT),
     TASK_COMMAND("volume.delete", ADMIN, delete_parameters,
-                 "deletes a volume that nobody needs, with its snapshots",
+                 "deletes a volume that no guest needs, with its snapshots",
                  .loses = "the volume's data and snapshots are deleted for good"),
     {.name = NULL},
 };

@@ -31,7 +31,7 @@ gboolean vm_files_check_inside(const char *folder, const char *path, const char 
     return (g_str_has_prefix(path, folder) && (!*below || *below == '/') &&
             !strstr(below, "/.")) ||
            wire_fail(error, WIRE_ERROR_PARAMS,
-                     "%s is not read, since it is hidden or leads out of the folder %s", name,
+                     "%s is not read, since it is hidden or points outside the folder %s", name,
                      folder);
 }
 
@@ -47,8 +47,8 @@ gboolean vm_files_check_part(const char *folder, const char *path, const char *n
                          name);
     return vm_files_is_part(path) ||
            wire_fail(error, WIRE_ERROR_PARAMS,
-                     "%s is not read, since its name is not that of a disk: if it is one, "
-                     "rename it to end in .img, also in the file that names it",
+                     "%s is not read, since its name does not look like a disk image: if it is "
+                     "one, rename it to end in .img, and update the file that refers to it",
                      name);
 }
 

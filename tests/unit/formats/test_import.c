@@ -89,7 +89,7 @@ static void test_vma_refusals(void)
         {"FAULT=missing" PACK, "cut short"},
         {"FAULT=outside" PACK, "outside of its disks"},
         {"FAULT=stranger" PACK, "another archive"},
-        {"FAULT=blocks" PACK, "not the size"},
+        {"FAULT=blocks" PACK, "size does not match its header"},
         {"FAULT=huge" PACK, "64 TiB"},
         {"FAULT=path" PACK, "no proper name"},
         {"cp image bad", "not a VMA archive"},

@@ -75,7 +75,7 @@ static void test_find_and_check(void)
         {"0403:6001", "0403:6001", "2 USB devices"},
         {"0bda:8153", "0bda:8153", "enx0 is up"},
         {"1d6b:0002", NULL, "no USB device"},
-        {"1:2", NULL, "is no PCI address"},
+        {"1:2", NULL, "is not a PCI address"},
         {"/usr//share/", "/usr/share", NULL},
         {"/sys/online", NULL, "neither a directory nor a device"},
         {"/nowhere", NULL, "No such file"},

@@ -118,9 +118,9 @@ static void test_versions(void)
     kvm_move_check_versions(offer, 0, 0, verdict);
     check_obstacles(verdict, 0, "");
     kvm_move_check_versions(offer, 8010000, 7002000, verdict);
-    check_obstacles(verdict, 1, "libvirt there is 8.10, older than the 9.0");
+    check_obstacles(verdict, 1, "has libvirt 8.10, older than the 9.0");
     kvm_move_check_versions(offer, 9000000, 7001000, verdict);
-    check_obstacles(verdict, 1, "QEMU there is 7.1, older than the 7.2");
+    check_obstacles(verdict, 1, "has QEMU 7.1, older than the 7.2");
     offer->mode = MIGRATION_RESTART;
     kvm_move_check_versions(offer, 8000000, 6000000, verdict);
     check_obstacles(verdict, 0, "");
@@ -155,7 +155,7 @@ static void test_idmap(void)
     lxc_check_idmap(maps, ids, ids, verdict);
     check_obstacles(verdict, 1, "/etc/subgid");
     lxc_check_idmap(maps, "", "", verdict);
-    check_obstacles(verdict, 2, "does not give to root");
+    check_obstacles(verdict, 2, "does not delegate to root");
     lxc_check_idmap(maps, NULL, NULL, verdict); /* no newuidmap: root may */
     lxc_check_idmap(NULL, "", "", verdict);
     check_obstacles(verdict, 0, "");

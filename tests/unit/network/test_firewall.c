@@ -43,7 +43,7 @@ static void test_refusals(void)
         {"[RULES]\nIN ACCEPT -i eth0", "such as net0"},
         {"[RULES]\nIN SSH(ACCEPT) -p udp", "its own protocols"},
         {"[RULES]\nFORWARD DROP", "for the cluster and for nodes"},
-        {"[OPTIONS]\nips: 1", "does not have it"},
+        {"[OPTIONS]\nips: 1", "does not support it"},
         {"[OPTIONS]\nlayer2_protocols: ARP,nope", "must be a list"},
         {"[group web]", "no security groups"},
         {"[IPSET a\"b]", "a name is"},

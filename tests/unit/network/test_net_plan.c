@@ -119,7 +119,7 @@ static void test_refused(void)
         {STATIC, NET_SET, "eth0", "gateway=2001:db8::1", "needs a static address"},
         {STATIC, NET_SET, "eth0", "address=192.0.2.2/24", "not of the family inet6", "inet6"},
         {STATIC, NET_SET, "eth0", "method=dhcp,address=192.0.2.2/24", "exclude each other"},
-        {STATIC, NET_SET, "eth0", "address=192.0.2.1/24", "like that already"},
+        {STATIC, NET_SET, "eth0", "address=192.0.2.1/24", "already has these settings"},
         {"iface eth0 inet dhcp\r\n", NET_ADD, "eth0", "mtu=1400", "a network eth0 already"},
         {STATIC, NET_BRIDGE, "eth7", "", "no link eth7"},
         {STATIC, NET_BRIDGE, "eth2", "", "10.0.0.2/8, which is in no interfaces file"},

@@ -543,7 +543,7 @@ static void test_taking_down(void)
         json_of("{'disks': [{'disk': 'sdb'}], 'pools': [{'kind': 'lvm', 'pool': 'mixed', "
                 "'disks': ['sdb', 'dm-3']}]}");
     g_assert_null(disk_layout_find(&(DiskLayout){"lvm", "mixed"}, survey, &error));
-    assert_has(error->message, "lies on dm-3");
+    assert_has(error->message, "it is on dm-3");
 }
 
 int main(int argc, char **argv)

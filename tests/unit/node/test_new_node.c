@@ -185,7 +185,7 @@ static void test_limits(void)
     g_assert_true(
         io_write_text(sockets[1], "HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n"));
     g_assert_null(open_side(sockets[0], INVITATION_JOINER, CODE, &foreign));
-    assert_refused(foreign, WIRE_ERROR_PARSE, "no agent of Gantry");
+    assert_refused(foreign, WIRE_ERROR_PARSE, "not a Gantry agent");
     close(sockets[1]);
 }
 

@@ -161,7 +161,7 @@ static void test_run(void)
     check_run("echo it is full >&2; exit 3", 10, WIRE_ERROR_FAILED, "it is full");
     check_run("sleep 1000", 1, WIRE_ERROR_TIMEOUT, "not done after 1 s");
     check_run("exec >&- 2>&-; exec sleep 1000", 1, WIRE_ERROR_TIMEOUT, "not done");
-    check_run("exec cat /dev/zero", 60, WIRE_ERROR_LIMIT, "says more");
+    check_run("exec cat /dev/zero", 60, WIRE_ERROR_LIMIT, "printed more");
     static const char *const missing[] = {"no-such-program-anywhere", NULL};
     g_assert_false(program_run(missing, 10, NULL, &error));
     g_assert_error(error, WIRE_ERROR, WIRE_ERROR_UNAVAILABLE);

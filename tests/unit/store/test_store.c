@@ -488,7 +488,8 @@ static void test_no_migration_without_copy(Fixture *fixture, gconstpointer data)
     g_assert_cmpint(fixture->health, ==, DATABASE_READABLE);
     g_assert_true(store_knows(fixture->store, NULL));
     g_assert_cmpuint(put(fixture, "a", "2"), ==, 0);
-    g_assert_nonnull(strstr(fixture->message, "is not upgraded before it is copied"));
+    g_assert_nonnull(
+        strstr(fixture->message, "was not upgraded, because it could not be copied"));
     g_assert_cmpint(number_in(fixture->path, "SELECT revision FROM former"), ==, 7);
     g_assert_cmpint(g_rmdir(copy), ==, 0);
     WAIT_FOR(fixture->health == DATABASE_WRITABLE);

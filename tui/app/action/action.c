@@ -114,14 +114,14 @@ static const Action table[] = {
        "show the guest's libvirt XML or LXC configuration", .synonyms = "xml configuration"),
     DO("syslog", "log", "L", ON_NODE, SYSLOG, "show the end of the node's system log",
        .synonyms = "logs journal dmesg"),
-    DO("retry", "connect now", "Ctrl-R", IN_ANY, RETRY, "try lost nodes again at once"),
+    DO("retry", "connect now", "Ctrl-R", IN_ANY, RETRY, "reconnect to lost nodes now"),
     {"guest.create", "create a guest", "+", NULL, IN_ANY, DO_FORM, -1, DANGER_NONE,
      "guest.create", NULL, NULL, NULL,
      "create a VM or container on the selected node, or the best one", AT_NODE,
      .synonyms = "new", .places = true, .usual = USUAL_OF_GUESTS},
 
     {"storage.add", "add a storage", NULL, "A", ON_STORAGE | IN_ANY, DO_FORM, -1, DANGER_NONE,
-     "storage.add", NULL, NULL, NULL, "add a place for disks, images and backups", AT_NODE,
+     "storage.add", NULL, NULL, NULL, "add storage for disks, images and backups", AT_NODE,
      .rare = "mountpoint options config limit nodes unchecked replace"},
 
     {"pool.add", "add a pool", NULL, NULL, IN_ANY, DO_FORM, -1, DANGER_NONE, "pool.add", NULL,
@@ -131,7 +131,7 @@ static const Action table[] = {
      "backup.job_add", NULL, NULL, NULL, "back up guests on a schedule", AT_NODE,
      .usual = USUAL_OF_JOBS},
     {"backup.restore", "restore a lost guest", NULL, NULL, IN_ANY, DO_FORM, -1, DANGER_NONE,
-     "backup.restore", NULL, NULL, NULL, "restore any backup that the node sees", AT_NODE,
+     "backup.restore", NULL, NULL, NULL, "restore any backup available on the node", AT_NODE,
      .only = RESTORE_FIELDS, .usual = "name to", .confirms = "over"},
     {"backup.verify", "verify backups", NULL, NULL, IN_ANY, DO_FORM, -1, DANGER_NONE,
      "backup.verify", NULL, NULL, NULL, "read every backup and list the damaged ones",
@@ -163,7 +163,7 @@ static const Action table[] = {
     ACT("guest.save", "save", "w", SAVE, ASK, NULL,
         "save the VM's memory to disk and stop the VM"),
     ACT("guest.discard", "discard saved memory", NULL, DISCARD, ASK, NULL,
-        "drop the saved memory; the guest boots afresh next time"),
+        "delete the saved memory; the next start is a cold boot"),
     ACT("guest.stop", "stop", "t", STOP, ASK, NULL, "like a power cut: unwritten data is lost",
         .synonyms = "kill destroy power off"),
     ACT("guest.reset", "reset", NULL, RESET, ASK, NULL,
@@ -173,15 +173,17 @@ static const Action table[] = {
     ACT("guest.autostart.off", "do not start with the node", "O", AUTOSTART, NONE,
         "{\"enable\":false}", "leave the guest off when its node boots"),
     ACT("guest.cad", "send Ctrl-Alt-Del", NULL, SENDKEY, ASK,
-        "{\"keys\":[\"KEY_LEFTCTRL\",\"KEY_LEFTALT\",\"KEY_DELETE\"]}", "many systems reboot"),
-    ACT("guest.nmi", "send an NMI", NULL, NMI, ASK, NULL, "many systems write a crash dump"),
+        "{\"keys\":[\"KEY_LEFTCTRL\",\"KEY_LEFTALT\",\"KEY_DELETE\"]}",
+        "reboots many guest operating systems"),
+    ACT("guest.nmi", "send an NMI", NULL, NMI, ASK, NULL,
+        "triggers a crash dump in many systems"),
     {"guest.migrate", "migrate", "m", "m", ON_GUEST, DO_MOVE, GUEST_ACT_MIGRATE, DANGER_NONE,
      "guest.migrate", NULL, NULL, NULL, "migrate to another node; shows a plan first",
      .synonyms = "move"},
     RUN("guest.take", "take it over", NULL, ON_GUEST,
         RUN_ON_NODE | RUN_ON_GUEST | RUN_MISSING | QUORATE, "guest.take", NULL,
-        "another node takes the guest; its node must be off: if that still runs the guest, its "
-        "disks are destroyed",
+        "take the guest over on another node; its old node must be off: running the guest "
+        "twice destroys its disks",
         .confirms = "node", .button = "Take over"),
     FORM("guest.turn", "set the start order", "r", AUTOSTART, "guest.autostart",
          "set the guest's start order and delay at boot"),
@@ -222,15 +224,15 @@ static const Action table[] = {
          "set a disk's cache, discard and SSD emulation", RUN_ON_VM,
          .usual = "cache discard ssd"),
     OF_TAB("guest.disk_backup", "include in backups, or not", FORM, "guest.disk_backup",
-           "whether the guest's backups have this disk", .button = "Save"),
+           "include this disk in backups, or exclude it", .button = "Save"),
     DISK("guest.disk_import", "import a disk", NULL, "add a copy of an image as a new disk",
          RUN_ON_VM, .usual = "storage"),
-    DISK("guest.nic_add", "add a network interface", NULL, "a running VM gets it at once", 0,
-         .usual = USUAL_OF_NICS, .synonyms = "nic card"),
+    DISK("guest.nic_add", "add a network interface", NULL, "hot-plugged if the VM is running",
+         0, .usual = USUAL_OF_NICS, .synonyms = "nic card"),
     DISK("guest.nic_set", "change a network interface", NULL,
          "set its bridge, VLAN and address", 0, .usual = USUAL_OF_NICS, .synonyms = "nic card"),
-    DISK("guest.nic_remove", "remove a network interface", NULL, "the guest loses that network",
-         RUN_TAKES, .synonyms = "nic card"),
+    DISK("guest.nic_remove", "remove a network interface", NULL,
+         "disconnects the guest from that network", RUN_TAKES, .synonyms = "nic card"),
     DISK("guest.drive_add", "add a CD drive", NULL, "add a drive, e.g. for Windows drivers",
          RUN_ON_VM),
     DISK("guest.insert", "insert a CD", "i", "put an ISO into the VM's drive", RUN_ON_VM),
@@ -242,16 +244,16 @@ static const Action table[] = {
     DISK("guest.device_remove", "remove a device", NULL,
          "the node keeps it, and no data is deleted", RUN_TAKES),
     FORM("guest.revert", "undo pending changes", NULL, CONFIGURE, "guest.revert",
-         "discard what waits for the next start", .synonyms = "revert"),
+         "discard changes pending a restart", .synonyms = "revert"),
     RUN("guest.view", "screen in a pane", "W", ON_GUEST, AT_GUEST | RUN_ON_VM | RUN_IN_PANE,
         "guest.display", "-H {at} guest view {guest}",
         "use the VM's screen and keyboard in this terminal"),
     RUN("guest.display", "show its screen", "V", ON_GUEST, AT_GUEST | RUN_ON_VM,
         "guest.display", "-H {at} guest display {guest}",
-        "open the VM's screen in your VNC viewer",
-        .outcome = "The VNC viewer has closed the screen", .synonyms = "vnc"),
+        "open the VM's screen in your VNC viewer", .outcome = "The VNC viewer has disconnected",
+        .synonyms = "vnc"),
     FORM("guest.snapshot", "take a snapshot", "v", SNAPSHOT, "guest.snapshot",
-         "keep the disks' state, and optionally the memory"),
+         "save the disks' state, and optionally the memory"),
     FORM("guest.rollback", "roll back", "R", ROLLBACK, "guest.rollback",
          "return to a snapshot; later writes are lost", .only = "start", .button = "Roll back",
          .plan = "guest.rollback_plan"),
@@ -280,15 +282,15 @@ static const Action table[] = {
     OF_GUEST("guest.backup.delete", "delete a backup", NULL, "backup.delete",
              "the next clean-up reclaims the backup's space", 0, .only = ""),
     OF_TAB("guest.restore.new", "restore as a new guest", FORM, "backup.restore",
-           "this guest stays as it is", .only = "name number to disks unique salvage trust",
+           "leaves this guest unchanged", .only = "name number to disks unique salvage trust",
            .usual = "name to"),
     OF_TAB("guest.restore.over", "restore over this guest", FORM, "backup.restore",
-           "it must be stopped, and gets the backup's disks", .only = "to disks salvage trust",
+           "replace the stopped guest's disks from backup", .only = "to disks salvage trust",
            .usual = "to", .confirms = "over"),
     OF_TAB("guest.unused.delete", "delete the unused disk", NONE, "volume.delete",
            "its data is lost"),
     OF_TAB("guest.revert.row", "undo the pending change", NONE, "guest.revert",
-           "the guest keeps what it has now"),
+           "keep the guest's current setting"),
     OF_GUEST("ha.add", "make highly available", "H", "ha.add",
              "enable failover; needs 3 nodes and shared disks", RUN_SEVERAL, .keys = "H",
              .usual = "priority", .button = "Enable", .synonyms = "ha high availability"),
@@ -308,15 +310,15 @@ static const Action table[] = {
         "destroys its disks",
         .synonyms = "take lost dead failover"),
     RUN("cluster.create", "make a cluster", "c", ON_NODE | IN_CLUSTER, AT_NODE | RUN_ALONE,
-        "cluster.create", NULL, "make a cluster of this node, which others can join",
+        "cluster.create", NULL, "create a cluster on this node, which others can join",
         .form = cluster_form_create, .button = "Create"),
     RUN("cluster.join", "join nodes", "n", IN_CLUSTER, QUORATE, "cluster.add",
         "-H {member} cluster join {nodes} --link0={link0} --link1={link1}",
-        "let nodes into this cluster; shows a plan, then asks", .form = cluster_form_join,
+        "add nodes to this cluster; shows a plan, then asks", .form = cluster_form_join,
         .rare = "link0 link1"),
     RUN("cluster.enter", "join another cluster", "o", ON_NODE | IN_CLUSTER, AT_NODE | RUN_ALONE,
         "cluster.accept", "-H {host} cluster join {at}",
-        "let this node into another cluster; shows a plan, then asks",
+        "join this node to another cluster; shows a plan, then asks",
         .form = cluster_form_enter),
     RUN("cluster.leave", "leave the cluster", NULL, ON_NODE | IN_CLUSTER,
         RUN_TAKES | AT_NODE | RUN_CLUSTERED, "cluster.leave", NULL,
@@ -324,31 +326,31 @@ static const Action table[] = {
     RUN("cluster.remove", "remove a dead node", NULL, ON_NODE | IN_CLUSTER,
         RUN_TAKES | RUN_ON_NODE | RUN_MISSING | QUORATE, "cluster.remove",
         "-H {member} cluster remove {node} --confirm={confirm}",
-        "remove a node that is off for good"),
+        "remove a permanently offline node"),
     RUN("cluster.expected", "expect fewer votes", "e", IN_CLUSTER, RUN_TAKES | RUN_BY_MEMBER,
-        "cluster.expected", NULL, "let the cluster go on while nodes are off",
+        "cluster.expected", NULL, "regain quorum while some nodes are off",
         .form = cluster_form_expected, .button = "Go on"),
     RUN("cluster.address", "change an address", "a", ON_NODE | IN_CLUSTER,
         RUN_ON_NODE | RUN_CLUSTERED | QUORATE, "cluster.address",
         "-H {member} cluster address {node} {link} {address}",
-        "give a node another address on a link of the cluster", .form = cluster_form_address),
+        "change a node's address on a cluster link", .form = cluster_form_address),
     RUN("cluster.link.add", "add a link", "l", IN_CLUSTER, QUORATE, "cluster.link_add",
         "-H {member} cluster link add {addresses}", "add another link between all nodes",
         .form = cluster_form_link_add),
     RUN("cluster.link.remove", "remove a link", "L", IN_CLUSTER, RUN_TAKES | QUORATE,
         "cluster.link_remove", "-H {member} cluster link remove {link}",
-        "the cluster uses the links that are left", .form = cluster_form_link_remove),
+        "the cluster uses the remaining links", .form = cluster_form_link_remove),
     RUN("cluster.device.add", "add a quorum device", "d", IN_CLUSTER, QUORATE,
         "cluster.device_add",
         "-H {member} cluster device add {host} --address={address} --algorithm={algorithm}",
-        "add an outside vote, for an even number of nodes", .form = cluster_form_device),
+        "add an external vote, for an even number of nodes", .form = cluster_form_device),
     /* The command finds the cluster's device, whatever it is told, and names it in its plan. */
     RUN("cluster.device.remove", "remove the quorum device", "D", IN_CLUSTER,
         RUN_TAKES | QUORATE, "cluster.device_remove",
         "-H {member} cluster device remove present",
-        "the nodes decide without the outside vote again"),
+        "quorum then counts only the nodes' votes"),
     RUN("cluster.rename", "rename the cluster", "r", IN_CLUSTER, QUORATE, "cluster.rename",
-        "-H {member} cluster rename {name}", "corosync restarts on one node after the other",
+        "-H {member} cluster rename {name}", "restarts corosync on one node at a time",
         .form = cluster_form_rename),
     RUN("cluster.rekey", "make a new key", "k", IN_CLUSTER, QUORATE, "cluster.rekey",
         "-H {member} cluster rekey",
@@ -374,7 +376,7 @@ static const Action table[] = {
     NODE_FORM("node.key.remove", "remove an SSH key", "node.key_remove", RUN_TAKES,
               "revoke a key's root login"),
     {"task.cancel", "cancel", NULL, "c", ON_TASK, DO_NONE, -1, DANGER_ASK, "task.cancel", NULL,
-     NULL, NULL, "stop the task, and undo or finish what it began"},
+     NULL, NULL, "stop the task; its work is undone or completed"},
 
     DO("up", "up", "k Up", IN_TABLE, UP, "go up a row"),
     DO("down", "down", "j Down", IN_TABLE, DOWN, "go down a row"),
@@ -406,10 +408,10 @@ static const Action table[] = {
          .synonyms = "high availability"),
     VIEW("rules", NULL, IN_ANY, "list the rules for where guests run",
          .synonyms = "affinity failback placement"),
-    VIEW("preview", NULL, IN_ANY, "show whether each node's loss can be borne"),
+    VIEW("preview", NULL, IN_ANY, "show the effect of each node's failure"),
     VIEW("balance", NULL, IN_ANY, "show the migrations that would even out the load",
          .synonyms = "rebalance drs crs"),
-    VIEW("audit", "A", IN_ANY, "show who did what, on all nodes", .synonyms = "who history"),
+    VIEW("audit", "A", IN_ANY, "show the audit log of all nodes", .synonyms = "who history"),
     VIEW("messages", "M", IN_ANY, "show earlier status messages, and their logs"),
     VIEW("setup", "I", IN_ANY, "set up a node: name, network, time, keys, storage"),
     VIEW("settings", ",", IN_ANY, "open the console's settings",
@@ -419,7 +421,7 @@ static const Action table[] = {
        "go back to the last console, with its menu"),
     DO("help", "keys", "? F1", IN_ANY, HELP, "explain the keys that work here",
        .synonyms = "help manual"),
-    DO("repaint", "repaint", "Ctrl-L", IN_ANY, REPAINT, "paint the whole screen again"),
+    DO("repaint", "repaint", "Ctrl-L", IN_ANY, REPAINT, "redraw the whole screen"),
     DO("mouse", "mouse", NULL, IN_ANY, MOUSE, "turn the mouse on or off"),
     DO("charts", "chart style", NULL, IN_ANY, CHARTS,
        "draw charts in braille, blocks or ASCII"),
@@ -534,11 +536,12 @@ static bool parse_keys(const char *text, Key *keys, GError **error)
         if (!**word)
             continue;
         if (count == ACTION_KEYS_MAX || !key_parse(*word, &keys[count]))
-            return wire_fail(error, WIRE_ERROR_CONFIG,
-                             count == ACTION_KEYS_MAX
-                                 ? "%s is one key too many"
-                                 : "%s is not a key: g, G, F5, Ctrl-P, Alt-x, Enter, PgDn ...",
-                             *word);
+            return wire_fail(
+                error, WIRE_ERROR_CONFIG,
+                count == ACTION_KEYS_MAX
+                    ? "too many keys for one action: %s"
+                    : "invalid key %s: use g, G, F5, Ctrl-P, Alt-x, Enter, PgDn ...",
+                *word);
         count++;
     }
     return true;
@@ -554,10 +557,11 @@ ActionKeys *action_keys_new(const ActionBinding *bindings, guint count, GError *
         const Action *action = action_find(bindings[i].action);
         if (!action)
             return wire_fail_null(error, WIRE_ERROR_CONFIG,
-                                  "there is no action %s to give a key to", bindings[i].action);
+                                  "cannot bind a key to unknown action %s", bindings[i].action);
         if (action->danger == DANGER_NAME && bindings[i].keys && *bindings[i].keys)
             return wire_fail_null(error, WIRE_ERROR_CONFIG,
-                                  "%s destroys and may not be on one key", action->name);
+                                  "%s is destructive and cannot be bound to a key",
+                                  action->name);
         if (!parse_keys(bindings[i].keys, keys->keys[action - table], error))
             return NULL;
     }
@@ -623,15 +627,15 @@ static char *refusal_of_asked(const Action *action, const ModelNode *asked)
     const WireMethod *method = wire_method_find(action->method);
     bool by_member = (action->needs & RUN_BY_MEMBER) != 0;
     if (!asked)
-        return g_strdup("no node is reached");
+        return g_strdup("no node is reachable");
     if (asked->connection != MODEL_CONNECTION_UP)
-        return g_strdup_printf("%s is not reached", asked->name);
+        return g_strdup_printf("%s is unreachable", asked->name);
     if (by_member && !asked->cluster)
         return g_strdup("there is no cluster yet");
     if (action->needs & RUN_QUORATE && asked->quorate != TRUE)
         return g_strdup("the cluster is not quorate");
     if (method && asked->role < (gint8)method->role)
-        return g_strdup_printf("needs the role %s, here you are %s",
+        return g_strdup_printf("needs the role %s, your role is %s",
                                wire_role_name(method->role),
                                wire_role_name((WireRole)asked->role));
     return NULL;
@@ -644,12 +648,12 @@ static char *refusal_of_run(const Action *action, const Model *model, const Mode
     char *why = refusal_of_asked(
         action, action->needs & RUN_AT_NODE ? node : action_member(model, node));
     if (!why && action->needs & RUN_CLUSTERED && !node->cluster)
-        why = g_strdup("it is in no cluster");
+        why = g_strdup("it is not in a cluster");
     if (!why && action->needs & RUN_MISSING && node->connection == MODEL_CONNECTION_UP &&
         !node->lost)
         why = g_strdup(action->needs & RUN_ON_GUEST
-                           ? "its node is there: migrate it"
-                           : "it is there: it can leave the cluster by itself");
+                           ? "its node is online: migrate it"
+                           : "it is online: use 'leave the cluster' instead");
     return why;
 }
 
@@ -676,7 +680,7 @@ static char *refusal_of_nodes(const Action *action, const Model *model)
     for (guint i = 0; i < nodes->len; i++)
         if (!add_refusal(&first, refusal_of_run(action, model, nodes->pdata[i])))
             return NULL;
-    return first ? first : g_strdup("no node is reached");
+    return first ? first : g_strdup("no node is reachable");
 }
 
 /* The method whose role the person needs; NULL: none. */
@@ -718,7 +722,7 @@ char *action_refusal(const Action *action, const Model *model, const ModelObject
 {
     /* An act without a place belongs to a view, which chooses its node. */
     if (object && action->where && !(action->where & (IN_ANY | 1u << object->kind)))
-        return g_strdup("not for this");
+        return g_strdup("not applicable");
     const ModelNode *node = object ? model_node(model, object->node) : NULL;
     if (!action->method && (!action_opens_object(action) || action->command == DO_OPEN))
         return NULL;
@@ -729,17 +733,17 @@ char *action_refusal(const Action *action, const Model *model, const ModelObject
         (action->method || action->command == DO_CONSOLE || action->command == DO_SHELL))
         return g_strdup("the console was started with --readonly");
     if (!node)
-        return g_strdup("nothing is chosen");
+        return g_strdup("nothing is selected");
     /* A definition is known to the other nodes of the cluster, too. */
     const ModelNode *asked = action->command == DO_DEFINITION
                                  ? model_node(model, model_node_spokesman(model, object->node))
                                  : node;
     if (asked->connection != MODEL_CONNECTION_UP)
-        return g_strdup_printf("%s is not reached", node->name);
+        return g_strdup_printf("%s is unreachable", node->name);
     const char *method_name = method_of(action, object);
     const WireMethod *method = method_name ? wire_method_find(method_name) : NULL;
     if (method && asked->role < (gint8)method->role)
-        return g_strdup_printf("needs the role %s, here you are %s",
+        return g_strdup_printf("needs the role %s, your role is %s",
                                wire_role_name(method->role),
                                wire_role_name((WireRole)asked->role));
     if (object->kind == OBJECT_GUEST) {
@@ -747,7 +751,7 @@ char *action_refusal(const Action *action, const Model *model, const ModelObject
         if (action->act >= 0)
             return refusal_of_guest(action, guest);
         if (action->command == DO_SHELL && guest->kind == GUEST_KIND_VM)
-            return g_strdup("a VM has no shell of its own; its console is on c");
+            return g_strdup("a VM has no shell; press c for its console");
         if (action->command == DO_CONSOLE || action->command == DO_SHELL) {
             const char *why = guest_act_refusal((GuestKind)guest->kind,
                                                 (GuestState)guest->state, GUEST_ACT_CONSOLE);

@@ -200,7 +200,7 @@ static bool menu_picked(PickerWhat what, const PickerItem *item, gpointer user)
     g_autoptr(GPtrArray) targets = subjects_find(menu->subjects, console_model(console));
     const Action *action = item->id < ID_OWN ? &actions()[item->id] : NULL;
     if (targets->len < menu->subjects->len) {
-        console_say(console, ROLE_WARNING, "%u of %u are gone since they were chosen",
+        console_say(console, ROLE_WARNING, "%u of %u selected objects no longer exist",
                     menu->subjects->len - targets->len, menu->subjects->len);
         return true;
     }

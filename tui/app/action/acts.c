@@ -169,7 +169,7 @@ static void carry_out(Order *order)
         const Subject *subject = &g_array_index(order->subjects, Subject, i);
         ModelObject *object = subject_find(subject, console_model(console));
         if (!object) {
-            result_end(order->result, subject->id, "it is gone since it was chosen");
+            result_end(order->result, subject->id, "it no longer exists");
             continue;
         }
         Call *call = g_new(Call, 1);
@@ -246,7 +246,7 @@ static void ask_person(Order *order)
         g_string_append_printf(text, "\n\n%u of them %s hidden by the filter.", hidden,
                                hidden == 1 ? "is" : "are");
     if (*refusals)
-        g_string_append_printf(text, "\n\nLeft out:%s", refusals);
+        g_string_append_printf(text, "\n\nSkipped:%s", refusals);
     if (order->paths->len)
         g_string_append_printf(text, "\n%s", order->paths->str);
     if (word)
@@ -316,7 +316,7 @@ static void ask_removal(Order *order)
     Console *console = order->console;
     Model *model = console_model(console);
     order->waiting = order->subjects->len;
-    console_say(console, ROLE_TEXT, "%s: finding out what would go", order->action->label);
+    console_say(console, ROLE_TEXT, "%s: checking what would be deleted", order->action->label);
     for (guint i = 0, count = order->subjects->len; i < count; i++) {
         const Subject *subject = &g_array_index(order->subjects, Subject, i);
         const ModelObject *object = subject_find(subject, model);
@@ -402,7 +402,7 @@ void console_act(Console *console, const Action *action, GPtrArray *targets)
         return;
     }
     if (action->field && !takes_several(action) && count > 1) {
-        console_say(console, ROLE_WARNING, "%s: one at a time", action->label);
+        console_say(console, ROLE_WARNING, "%s: select only one", action->label);
         order_free(order);
         return;
     }

@@ -18,8 +18,8 @@ void answers_show_key(Console *console, const json_t *result)
     g_autoptr(Page) page = page_new(screen_glyphs(console->screen));
     g_auto(GStrv) lines = g_strsplit(wire_get_string(result, "file", ""), "\n", -1);
     page_line(page, ROLE_WARNING,
-              "Keep this text outside the cluster: without it, the backups are lost with the "
-              "cluster.");
+              "Keep a copy outside the cluster: if the cluster is lost, the backups cannot be "
+              "read without it.");
     page_section(page, NULL);
     for (char **line = lines; *line; line++)
         page_line(page, ROLE_TEXT, *line);
@@ -42,7 +42,7 @@ void answers_show_pruned(Console *console, const json_t *result)
     }
     page_table_put(page, table);
     if (index > 0)
-        list_show_page(console, "What the rules keep", page);
+        list_show_page(console, "Pruning preview", page);
 }
 
 guint answers_list_pruned(const json_t *preview, GString *text)
@@ -85,7 +85,7 @@ void answers_show_loss(Console *console, const json_t *result)
         g_strdup_printf("If %s is lost", wire_get_string(node, "node", "?"));
     g_autoptr(Page) page = page_new(screen_glyphs(console->screen));
     PageTable *table = page_table_new(titles);
-    page_fact(page, "Can be borne", wire_get_string(node, "borne", NULL));
+    page_fact(page, "Tolerated", wire_get_string(node, "borne", NULL));
     page_line(page, ROLE_TEXT, wire_get_string(node, "reason", ""));
     page_section(page, NULL);
     JSON_EACH (guest, json_object_get(result, "guests"))

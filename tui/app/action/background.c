@@ -54,8 +54,8 @@ static bool add_word(GPtrArray *argv, const char *word, const json_t *values, GE
     g_autofree char *text = wire_parameter_to_text(&(WireParameter){0}, value);
     if (json_is_null(value))
         return wire_fail(error, WIRE_ERROR_UNREACHABLE,
-                         "the node is reached only through another one: open the console on "
-                         "that node, or with -H and its name");
+                         "the node is reachable only through another node: open the console on "
+                         "it, or with -H and its name");
     /* No shell comes between the form and the command. */
     if (g_str_equal(name, "file") && text && g_str_has_prefix(text, "~/")) {
         g_ptr_array_add(argv, g_build_filename(g_get_home_dir(), text + 2, NULL));
@@ -160,7 +160,7 @@ static void on_hidden(const char *const *answers, gpointer user)
 {
     Background *self = user;
     self->dialog = NULL;
-    console_say(self->console, ROLE_TEXT, "%s: this goes on in the background", self->title);
+    console_say(self->console, ROLE_TEXT, "%s: continues in the background", self->title);
 }
 
 static void on_interrupted(gpointer user)
@@ -367,7 +367,7 @@ static void on_reaped(GPid pid, int status, gpointer user)
     (void)read_lines(self);
     if (status != 0)
         wire_error_set(&error, self->declined ? WIRE_ERROR_CANCELLED : WIRE_ERROR_FAILED, "%s",
-                       self->complaint ? self->complaint : "it has ended without saying why");
+                       self->complaint ? self->complaint : "it ended without an error message");
     finish(self, error);
 }
 

@@ -19,7 +19,7 @@
 
 enum { HELD_KEYS_MAX = 16384 };
 
-#define KEPT ". The form has kept what you typed"
+#define KEPT ". Your input is kept in the form"
 
 Asking *asking_new(Console *console, const Action *action, const ModelNode *node)
 {
@@ -130,7 +130,7 @@ bool console_hold_key(Console *console, Key key)
         return false;
     if (key == K_ESC || key == K_CTRL('c')) {
         console->opening = NULL;
-        if (!form_fall_back(asking, "no answer has come"))
+        if (!form_fall_back(asking, "no reply received"))
             console_say(console, ROLE_TEXT, "%s: nothing was done", asking->action->label);
         return true;
     }
@@ -139,7 +139,7 @@ bool console_hold_key(Console *console, Key key)
         console->pasting = key == K_PASTE_BEGIN;
     if (key != K_MOUSE && (asking->held->len < HELD_KEYS_MAX || key == K_PASTE_END))
         g_array_append_val(asking->held, key);
-    console_say(console, ROLE_TEXT, "The form waits for %s. Esc gives up.", asking->node);
+    console_say(console, ROLE_TEXT, "Waiting for %s. Esc cancels.", asking->node);
     return true;
 }
 
@@ -182,7 +182,7 @@ static void on_task_end(const json_t *task, const GError *error, gpointer user)
     if (asking->console->screen && error) { /* it may still end well, so the form stays away */
         wire_error_set(
             &asking->problem, WIRE_ERROR_FAILED,
-            "the connection was lost while the task ran: see whether the task has failed");
+            "the connection was lost while the task ran: check its result in the task list");
         keep_as_draft(asking);
     } else if (asking->console->screen && task_state_of(task) == TASK_FAILED) {
         wire_error_set_field(&problem, WIRE_ERROR_FAILED, wire_get_string(task, "field", NULL),
@@ -414,8 +414,8 @@ char *console_run_refusal(Console *console, const Action *action, const GPtrArra
     const ModelObject *object = object_of(action, targets);
     const ModelNode *node = node_of(console, action, targets);
     if (!object && (action->where & ON_GUEST || action->needs & RUN_ON_LINK))
-        return g_strdup(action->needs & RUN_ON_LINK ? "no network interface is chosen"
-                                                    : "no guest is chosen");
+        return g_strdup(action->needs & RUN_ON_LINK ? "no network interface is selected"
+                                                    : "no guest is selected");
     if (object && action->needs & RUN_SEVERAL)
         return action_refusal_of_all(action, console_model(console), targets,
                                      console->options->readonly);
@@ -437,7 +437,7 @@ static GPtrArray *node_items(const char *typed, gpointer user)
     GPtrArray *items = picker_items_new();
     PTR_EACH (const ModelNode, node, nodes) {
         PickerItem *item = picker_add(items, (int)node->base.node, node->name,
-                                      node->cluster ? node->cluster : "in no cluster");
+                                      node->cluster ? node->cluster : "standalone");
         item->refusal = action_refusal(choice->action, model, &node->base,
                                        choice->console->options->readonly);
     }
@@ -498,7 +498,7 @@ void console_fill_in(Console *console, const Action *action, const GPtrArray *ta
                    (object || (action->command == DO_RUN && action->needs & RUN_ON_NODE &&
                                first_of(targets, OBJECT_NODE)));
     g_autofree char *why = several && !(action->needs & RUN_SEVERAL)
-                               ? g_strdup("one at a time")
+                               ? g_strdup("select only one")
                                : console_run_refusal(console, action, targets);
     if (refuse(console, action, why))
         return;

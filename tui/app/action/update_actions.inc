@@ -2,15 +2,15 @@
 
 #define YES_OR_NO(name, words, text) {name, WIRE_TYPE_BOOLEAN, false, .label = (words), .help = (text)}
 #define WITH_DISKS_FIELD YES_OR_NO("with_disks", "With disks", "also migrate guests with local disks")
-#define REPAIR_FIELD YES_OR_NO("repair", "Repair", "first finish what an interrupted dpkg has left")
+#define REPAIR_FIELD YES_OR_NO("repair", "Repair", "first complete an interrupted dpkg run")
 #define REMOVAL_FIELD \
-    YES_OR_NO("allow_removal", "Allow removal", "even if Gantry, libvirt or the kernel would go")
-#define RELEASE_FIELD YES_OR_NO("force", "Force", "even if that leads to another Debian release")
+    YES_OR_NO("allow_removal", "Allow removal", "even if it removes Gantry, libvirt or the kernel")
+#define RELEASE_FIELD YES_OR_NO("force", "Force", "even if it upgrades to another Debian release")
 #define POWER_WORDS " {node} --migrate={migrate} --with-disks={with_disks} --force={force}"
 #define POWER_FORM (const WireParameter[]){ \
     YES_OR_NO("migrate", "Migrate", "migrate the running guests away, and back after the boot"), \
     WITH_DISKS_FIELD, \
-    YES_OR_NO("force", "Force", "go on though tasks are cut off, or the quorum is lost"), \
+    YES_OR_NO("force", "Force", "proceed even if tasks are interrupted or quorum is lost"), \
     {.name = NULL}}
 #define ROLLING_WORDS " --reboot={reboot} --with-disks={with_disks} --skip={skip} " \
     "--repair={repair} --allow-removal={allow_removal} --force={force} --no-ceph={no_ceph}"
@@ -31,18 +31,18 @@ RUN("node.upgrade", "install updates", "U", ON_NODE, AT_NODE, "node.upgrade",
     .form = (const WireParameter[]){REPAIR_FIELD, REMOVAL_FIELD, RELEASE_FIELD, {.name = NULL}}),
 RUN("node.upgrade.all", "upgrade all nodes", NULL, ON_NODE | IN_CLUSTER, RUN_BY_MEMBER,
     "cluster.upgrade", "-H {member} node upgrade --all" ROLLING_WORDS,
-    "drain, upgrade and reboot one after the other; shows a plan, then asks", .button = "Plan",
+    "drain, upgrade and reboot each node in turn; shows a plan, then asks", .button = "Plan",
     .synonyms = "rolling updates", .form = ROLLING_FORM, .rare = "repair allow_removal force no_ceph"),
 RUN("node.upgrade.resume", "resume the upgrade of all", NULL, IN_CLUSTER, RUN_BY_MEMBER,
     "cluster.upgrade_resume", "-H {member} node upgrade --all --resume" ROLLING_WORDS,
-    "go on with a rolling upgrade at the step that failed", .button = "Resume",
+    "resume a rolling upgrade at the step that failed", .button = "Resume",
     .form = ROLLING_FORM),
 RUN("node.upgrade.abandon", "abandon the upgrade of all", NULL, IN_CLUSTER,
     RUN_TAKES | RUN_BY_MEMBER, "cluster.upgrade_abandon", NULL,
-    "end a rolling upgrade after the step that it is at", .danger = DANGER_ASK),
+    "end a rolling upgrade after its current step", .danger = DANGER_ASK),
 RUN("node.reboot", "reboot the node", "b", ON_NODE, RUN_TAKES | AT_NODE, "node.reboot",
-    "-H {at} node reboot" POWER_WORDS, "shows what becomes of the guests, then asks",
+    "-H {at} node reboot" POWER_WORDS, "shows the effect on the guests, then asks",
     .button = "Plan", .synonyms = "restart host machine", .form = POWER_FORM),
 RUN("node.shutdown", "power the node off", "P", ON_NODE, RUN_TAKES | AT_NODE, "node.shutdown",
-    "-H {at} node shutdown" POWER_WORDS, "shows what becomes of the guests, then asks",
+    "-H {at} node shutdown" POWER_WORDS, "shows the effect on the guests, then asks",
     .button = "Plan", .synonyms = "halt poweroff host machine", .form = POWER_FORM),

@@ -25,31 +25,30 @@
 const WireParameter cluster_form_create[] = {
     NAME("the cluster's name: letters, digits, dots and dashes"),
     ADDRESS("link0", false, "Address on link 0",
-            "where the other nodes reach this one; default: chosen by its networks"),
+            "where the other nodes reach this one; default: chosen from its networks"),
     ADDRESS("link1", false, "Address on link 1",
-            "a second way, for when the first fails; default: chosen by its networks"),
+            "a fallback if the first link fails; default: chosen from its networks"),
     END};
 
 const WireParameter cluster_form_join[] = {
     {"nodes", WIRE_TYPE_STRINGS, true, 1, 31, .label = "Nodes",
-     .help = "the machines that join, as you would name them to ssh: node2, root@192.0.2.13"},
+     .help = "the joining machines, as SSH targets: node2, root@192.0.2.13"},
     ADDRESS("link0", false, "Address on link 0",
-            "of the one node that joins; default: chosen by its networks"),
+            "only if a single node joins; default: chosen from its networks"),
     ADDRESS("link1", false, "Address on link 1",
-            "of the one node that joins; default: chosen by its networks"),
+            "only if a single node joins; default: chosen from its networks"),
     END};
 
 const WireParameter cluster_form_enter[] = {
-    ADDRESS("host", true, "Member", "any node of that cluster, as you would name it to ssh"),
-    END};
+    ADDRESS("host", true, "Member", "any node of that cluster, as an SSH target"), END};
 
 /* The command asks for the code itself, so that it is not among its arguments. */
 const WireParameter cluster_form_code[] = {
     ADDRESS("host", true, "Member", "the address that is shown with the code"),
     ADDRESS("link0", false, "Address on link 0",
-            "of this machine; default: chosen by its networks"),
+            "this machine's address; default: chosen from its networks"),
     ADDRESS("link1", false, "Address on link 1",
-            "of this machine; default: chosen by its networks"),
+            "this machine's address; default: chosen from its networks"),
     END};
 
 /* Unlike a program, a person must type it twice. */
@@ -57,12 +56,12 @@ const WireParameter node_form_password[] = {
     {"password", WIRE_TYPE_STRING, true, 1, 1024, .secret = true, .label = "New password",
      .help = "at least 8 characters"},
     {"again", WIRE_TYPE_STRING, true, 1, 1024, .secret = true, .label = "Once more",
-     .help = "the same once more"},
+     .help = "repeat the password"},
     END};
 
 const WireParameter cluster_form_expected[] = {
     {"votes", WIRE_TYPE_INTEGER, true, 1, 8192, .label = "Votes",
-     .help = "how many votes to expect: those of the nodes that are left"},
+     .help = "the expected votes: the total of the remaining nodes"},
     {"confirm", WIRE_TYPE_STRINGS, true, 1, 32, .label = "Nodes that are off",
      .help = "the names of all missing nodes. If one of them still runs, its guests may run "
              "twice and destroy their disks"},
@@ -81,9 +80,9 @@ const WireParameter cluster_form_link_remove[] = {LINK, END};
 
 const WireParameter cluster_form_device[] = {
     ADDRESS("host", true, "Machine",
-            "one outside the cluster that runs corosync-qnetd, as you would name it to ssh"),
+            "the SSH target of a machine outside the cluster that runs corosync-qnetd"),
     ADDRESS("address", false, "Address",
-            "where the nodes reach it; default: chosen by its networks"),
+            "where the nodes reach it; default: chosen from its networks"),
     {"algorithm", WIRE_TYPE_STRING, false, .choices = "ffsplit|lms", .label = "Algorithm",
      .initial = "ffsplit",
      .help = "who gets the vote: one half (ffsplit), or the last node left (lms)"},

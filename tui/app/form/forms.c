@@ -112,7 +112,7 @@ static void on_next_node(json_t *typed, gpointer user)
     g_free(asking->only);
     asking->only = g_strdup(previous->only);
     asking->previous = previous;
-    console_say(asking->console, ROLE_TEXT, "The form waits for %s. Esc gives up.", node->name);
+    console_say(asking->console, ROLE_TEXT, "Waiting for %s. Esc cancels.", node->name);
     form_open(asking);
 }
 
@@ -122,7 +122,7 @@ bool form_fall_back(Asking *asking, const char *why)
     if (!previous)
         return false;
     g_clear_error(&previous->problem);
-    wire_error_set(&previous->problem, WIRE_ERROR_FAILED, "The form stays here. %s: %s",
+    wire_error_set(&previous->problem, WIRE_ERROR_FAILED, "Cannot switch the form to %s: %s",
                    asking->node, why);
     form_show(previous);
     return true;
@@ -274,7 +274,7 @@ static void on_placed(const json_t *result, const GError *error, gpointer user)
     g_autofree char *refusal =
         node ? action_refusal(asking->action, model, &node->base, false) : NULL;
     asking->notice =
-        error     ? g_strconcat("The cluster has chosen no node: ", error->message, NULL)
+        error     ? g_strconcat("Automatic placement found no node: ", error->message, NULL)
         : refusal ? g_strdup_printf("The cluster would choose %s: %s", placed.node, refusal)
                   : g_strdup(placed.reason);
     if (node && !refusal) {

@@ -23,7 +23,7 @@ enum { TEXT_MAX = 1024 };
      .label = "Ports",                                                                         \
      .when = "type=bridge",                                                                    \
      .initial = "none",                                                                        \
-     .help = "the links that are plugged into it, with blanks between; none for guests only"}, \
+     .help = "the bridge's ports, separated by spaces; none for a guest-only bridge"},         \
         {"bridge-vlan-aware",                                                                  \
          WIRE_TYPE_BOOLEAN,                                                                    \
          false,                                                                                \
@@ -31,10 +31,10 @@ enum { TEXT_MAX = 1024 };
          .when = "type=bridge",                                                                \
          .help = "guests on it can have VLANs of their own"},                                  \
         TEXT("vlan-raw-device", "type=vlan", "On link",                                        \
-             "the link that carries it; a name as vmbr0.20 says it, too"),                     \
-        TEXT("vlan-id", "type=vlan", "Tag", "1 to 4094; a name as vmbr0.20 says it, too"),     \
+             "the parent interface; a name like vmbr0.20 implies it"),                         \
+        TEXT("vlan-id", "type=vlan", "Tag", "1 to 4094; a name like vmbr0.20 implies it"),     \
         TEXT("bond-slaves", "type=bond", "Links",                                              \
-             "the links that it is made of, with blanks between"),                             \
+             "the member interfaces, separated by spaces"),                                    \
         {"bond-mode",                                                                          \
          WIRE_TYPE_STRING,                                                                     \
          false,                                                                                \
@@ -43,12 +43,12 @@ enum { TEXT_MAX = 1024 };
          .label = "Mode",                                                                      \
          .when = "type=bond",                                                                  \
          .initial = "active-backup",                                                           \
-         .help = "active-backup needs nothing of the switch, 802.3ad needs LACP there"},       \
+         .help = "active-backup works with any switch; 802.3ad needs LACP on the switch"},     \
         TEXT("vxlan-id", "type=vxlan", "Number", "1 to 16777215, the same on all its nodes"),  \
         TEXT("vxlan-local-tunnelip", "type=vxlan", "From address",                             \
-             "this node's own address, from which the tunnel goes"),                           \
+             "the tunnel's local address on this node"),                                       \
         TEXT("vxlan-remoteip", "type=vxlan", "To addresses",                                   \
-             "the other nodes' addresses, with blanks between"),                               \
+             "the other nodes' addresses, separated by spaces"),                               \
         {"method",                                                                             \
          WIRE_TYPE_STRING,                                                                     \
          false,                                                                                \
@@ -56,19 +56,19 @@ enum { TEXT_MAX = 1024 };
          .label = "Configured",                                                                \
          .page = "Addresses",                                                                  \
          .initial = "static",                                                                  \
-         .help = "by an address below, by DHCP, or without any address"},                      \
+         .help = "a static address (below), DHCP, or no address"},                             \
         {"address",                                                                            \
          WIRE_TYPE_STRINGS,                                                                    \
          false,                                                                                \
          0,                                                                                    \
          64,                                                                                   \
          .label = "Addresses",                                                                 \
-         .help = "with prefix, as 192.0.2.10/24; several with commas between"},                \
-        TEXT("gateway", NULL, "Gateway", "the way to everywhere else; on one network only"),   \
-        TEXT("dns-nameservers", NULL, "Name servers", "their addresses, with blanks between"), \
-        TEXT("mtu", NULL, "MTU", "bytes of a packet; 1500 when absent"),                       \
+         .help = "with prefix length, e.g. 192.0.2.10/24; comma-separated"},                   \
+        TEXT("gateway", NULL, "Gateway", "the default gateway; on one network only"),          \
+        TEXT("dns-nameservers", NULL, "Name servers", "their addresses, separated by spaces"), \
+        TEXT("mtu", NULL, "MTU", "maximum packet size in bytes; 1500 if empty"),               \
         TEXT("post-up", NULL, "Run when up",                                                   \
-             "a command, for routes: ip route add 10.0.0.0/8 via 192.0.2.1; only for root"),   \
+             "a command, e.g. ip route add 10.0.0.0/8 via 192.0.2.1; only root may set it"),   \
     {                                                                                          \
         .name = NULL                                                                           \
     }
@@ -78,9 +78,8 @@ const WireParameter network_form_add[] = {
      .help = "vmbr1, vmbr0.20, bond0: up to 15 letters, digits, dots and dashes"},
     {NETWORK_FORM_TYPE, WIRE_TYPE_STRING, false, .choices = "bridge|vlan|bond|vxlan|card",
      .label = "Type", .initial = "bridge",
-     .help =
-         "a bridge takes guests; a bond joins links; VLAN and VXLAN share one; a card is one "
-         "of the machine's that is not set up yet"},
+     .help = "a bridge connects guests; a bond combines links; VLAN and VXLAN share a link; a "
+             "card is a physical NIC not yet configured"},
     FIELDS};
 
 const WireParameter network_form_set[] = {{"network", WIRE_TYPE_STRING, true, 1, 15,

@@ -11,7 +11,7 @@
 
 #include <string.h>
 
-#define NO_SETTINGS "it does not say what it is set to"
+#define NO_SETTINGS "its current settings are unknown"
 
 /* Takes the note over; it and the label may be NULL. Returns the offer, borrowed. */
 static json_t *offer(const Asking *asking, const char *parameter, const char *word,
@@ -317,13 +317,13 @@ static const Source sources[] = {
     {WIRE_NAMES_DIGEST, "guest.fields", "guest", take_fields, NO_SETTINGS, true},
     {WIRE_NAMES_NIC, "guest.fields", "guest", take_devices, NO_SETTINGS, true},
     {WIRE_NAMES_VM_DISK, "guest.fields", "guest", take_devices, NO_SETTINGS, true},
-    {WIRE_NAMES_BACKUP, "backup.list", "of", take_backups, "the node sees no backup for this"},
+    {WIRE_NAMES_BACKUP, "backup.list", "of", take_backups, "no matching backup on this node"},
     {WIRE_NAMES_DISK, "guest.disks", "guest", take_disks, "it has no disk"},
     {WIRE_NAMES_UNUSED, "guest.disks", "guest", take_disks},
     {WIRE_NAMES_DRIVE, "guest.disks", "guest", take_disks},
     {WIRE_NAMES_MEDIUM, "guest.media", NULL, take_media},
     {WIRE_NAMES_NETWORK, "network.list", NULL, take_network,
-     "/etc/network/interfaces does not have it: add a network of that name", true},
+     "not in /etc/network/interfaces: add a network of that name", true},
 };
 
 typedef struct {

@@ -226,7 +226,7 @@ bool list_page_do(Console *console, const Action *action, const GPtrArray *targe
     if (!row->view || action->where & ~(unsigned)ON_STORAGE)
         return false;
     if (targets->len > 1 && action->where) {
-        console_refuse(console, action, NULL, "one at a time");
+        console_refuse(console, action, NULL, "select only one");
         return true;
     }
     if (!find_entry(view->class, action))

@@ -74,7 +74,7 @@ static void ask(ListPage *page, const ListSource *source, const ModelNode *node)
     if (!node || node->connection != MODEL_CONNECTION_UP) {
         page->outdated |= !answer->trouble;
         g_free(answer->trouble);
-        answer->trouble = g_strdup_printf("%s is not reached", node ? node->name : "The node");
+        answer->trouble = g_strdup_printf("%s is unreachable", node ? node->name : "The node");
         answer->due = true;
         return;
     }
@@ -372,7 +372,7 @@ void list_rows_put_troubles(const ListPage *page, Page *out)
                      !g_str_has_prefix(answer->trouble, node->name);
         g_autofree char *text =
             g_strconcat(named ? node->name : "", named ? ": " : "", answer->trouble,
-                        answer->value ? ". What is listed may be old." : "", NULL);
+                        answer->value ? ". The list may be out of date." : "", NULL);
         page_line(out, ROLE_WARNING, text);
     }
 }

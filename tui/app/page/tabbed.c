@@ -80,11 +80,11 @@ static char *doubt_about(const Model *model, const ModelObject *object)
     if (!model_is_stale(model, object, &since))
         return NULL;
     if (since == 0)
-        return g_strdup("the node is not reached: this is what the cluster knows");
+        return g_strdup("the node is unreachable: showing the cluster's data");
     units_duration((double)g_get_real_time() / G_USEC_PER_SEC - (double)since, age, sizeof age);
-    return g_strdup_printf("these figures are %s old: %s", age,
+    return g_strdup_printf("these metrics are %s old: %s", age,
                            node && node->connection != MODEL_CONNECTION_UP
-                               ? "the node is not reached"
+                               ? "the node is unreachable"
                                : "its driver does not answer");
 }
 

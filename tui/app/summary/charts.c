@@ -105,7 +105,7 @@ static void draw_chart(const Console *console, Box box, const Chart *chart,
     draw_scale(screen, inside, chart->unit, top);
     chart_draw(screen, plot, ROLE_CHART, console->charts, values, wanted, top);
     if (source_count && !seconds)
-        panel_say_empty(screen, plot, "no figures");
+        panel_say_empty(screen, plot, "no data");
 }
 
 /* How many stand side by side, so that their shape is the best that fits. */

@@ -76,7 +76,7 @@ static void put_limits(Page *page, const json_t *detail)
                used ? used : "-", rss ? rss : "-");
     page_fact(page, "Swap", swap ? swap : none);
     page_factf(page, "Processors", "%s%s", quota ? quota : none,
-               page_number(detail, "vcpus") > 0 && !quota ? " but those of the node" : "");
+               page_number(detail, "vcpus") > 0 && !quota ? " (all of the node's)" : "");
     if (cpuset)
         page_fact(page, "On cores", cpuset);
     if (shares)

@@ -382,7 +382,7 @@ void describe_guest_facts(Page *page, const ModelGuest *guest, const json_t *sho
     if (guest->pending == TRUE)
         put_pending(page, json_object_get(detail, "pending_changes"));
     if (guest->persistent == FALSE)
-        page_fact_in(page, ROLE_WARNING, "Transient", "it is gone once it stops");
+        page_fact_in(page, ROLE_WARNING, "Transient", "removed when it stops");
     if (guest->reason)
         page_fact(page, "Reason", guest->reason);
     put_addresses(page, guest, detail);
@@ -407,7 +407,7 @@ void describe_guest_facts(Page *page, const ModelGuest *guest, const json_t *sho
     }
     units_bytes(guest->mem_rss, rss, sizeof rss);
     if (!isnan(guest->mem_rss))
-        page_factf(page, "On the node", "takes %s of memory", rss);
+        page_factf(page, "On the node", "uses %s of memory", rss);
     put_autostart(page, guest, detail);
     put_short_list(page, json_object_get(detail, "disks"), "Disks", short_disk);
     put_short_list(page, json_object_get(detail, "nics"), "Network", short_nic);

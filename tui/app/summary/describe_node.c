@@ -58,9 +58,9 @@ void describe_node_facts(Page *page, const ModelNode *node)
                node->qemu ? node->qemu : "-", node->lxc ? node->lxc : "-");
     if (node->updates > 0)
         page_factf(page, "Updates", "%d %s", node->updates,
-                   node->updates == 1 ? "package waits" : "packages wait");
+                   node->updates == 1 ? "available" : "available");
     else
-        page_fact(page, "Updates", node->updates == 0 ? "none wait" : NULL);
+        page_fact(page, "Updates", node->updates == 0 ? "none" : NULL);
     put_time(page, node);
     page_fact(page, "Reached by", node->target);
 }
@@ -78,7 +78,7 @@ static void put_processor(Page *page, const json_t *node)
         page_factf(page, "Made of", "sockets %.0f, cores %.0f, threads %.0f", sockets, real,
                    threads);
     if (!isnan(waits))
-        page_factf(page, "Waits for disk", "%.1f%%", waits);
+        page_factf(page, "I/O wait", "%.1f%%", waits);
     g_autoptr(GString) line = g_string_new(NULL);
     json_array_foreach(cores, i, core)
     {
@@ -206,7 +206,7 @@ static void put_software(Page *page, const json_t *node)
     double updates = page_number(node, "updates");
     if (!isnan(updates))
         page_factf(page, "Updates", "%.0f %s", updates,
-                   (int)updates == 1 ? "package waits" : "packages wait");
+                   (int)updates == 1 ? "available" : "available");
 }
 
 void describe_machine(Page *page, const json_t *node)

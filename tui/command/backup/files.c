@@ -78,7 +78,7 @@ static gboolean receive(const Download *download, void *data, size_t length, GEr
         const ssize_t got = read(download->stream, (char *)data + done, length - done);
         if (got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR))
             return wire_fail(error, WIRE_ERROR_UNREACHABLE,
-                             "the transfer has broken off, so the file is not complete");
+                             "the transfer was interrupted, so the file is incomplete");
         done += (size_t)MAX(got, 0);
     }
     return TRUE;
@@ -90,7 +90,8 @@ static gboolean deliver(Download *download, const char *data, size_t length, GEr
         g_string_append_len(download->shown, data, (gssize)length);
         return (download->shown->len <= SHOWN_MAX && !memchr(data, 0, length)) ||
                wire_fail(error, WIRE_ERROR_PARAMS,
-                         "the file is no short text: redirect the output, or give --to FILE");
+                         "the file is binary or too long for a terminal: redirect the output, "
+                         "or use --to FILE");
     }
     if (io_write_all(download->output, data, length))
         return TRUE;
@@ -153,7 +154,7 @@ static gboolean save(const Act *act, const char *to, GError **error)
         return wire_fail_field(error, WIRE_ERROR_STATE, "to", "%s %s", to,
                                g_file_test(to, G_FILE_TEST_IS_DIR)
                                    ? "is a directory: name a new file in it"
-                                   : "is there already: choose another name");
+                                   : "already exists: choose another name");
     Download download = {act, .output = g_mkstemp_full(part, O_WRONLY | O_CLOEXEC, 0600),
                          .to = to};
     if (download.output < 0)

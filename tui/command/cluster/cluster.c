@@ -35,7 +35,7 @@ static void append_head(GString *text, const json_t *status)
     if (!g_str_equal(state, "up")) {
         g_string_append(text, "not known");
         if (json_object_get(status, "nodes"))
-            g_string_append_printf(text, ", what follows is %.0f s old",
+            g_string_append_printf(text, ", the status below is %.0f s old",
                                    wire_get_number(status, "age", 0));
         g_string_append_c(text, '\n');
         return;
@@ -60,7 +60,7 @@ static void append_ring(GString *text, const json_t *ring)
     g_string_append_printf(
         text,
         "ring: the token times out after %d ms; since corosync started, %d tokens were lost, "
-        "%d messages were sent again, and the ring formed anew %d times\n",
+        "%d messages were retransmitted, and the ring re-formed %d times\n",
         (int)wire_get_integer(ring, "token_timeout_ms", 0),
         (int)wire_get_integer(ring, "lost_tokens", 0),
         (int)wire_get_integer(ring, "retransmitted", 0),

@@ -116,5 +116,5 @@ gboolean act_console_settings(const Act *act, GError **error)
     if (strcmp(verb, "remove") == 0)
         return put(act, connection, "", -1, error);
     return wire_fail_field(error, WIRE_ERROR_PARAMS, "act",
-                           "say show, edit, set FILE or remove, not %s", verb);
+                           "expected show, edit, set FILE or remove, not %s", verb);
 }

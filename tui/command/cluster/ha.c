@@ -29,8 +29,8 @@ gboolean act_ha_preview(const Act *act, GError **error)
     const char *borne = wire_get_string(node, "borne", "");
     return (json_array_size(guests) == 0 || act_print(&listing, guests)) &&
            act_line(act, "The loss of %s %s: %s", wire_get_string(node, "node", "?"),
-                    g_str_equal(borne, "no")    ? "can't be borne"
-                    : g_str_equal(borne, "yes") ? "can be borne"
-                                                : "can be borne in part",
+                    g_str_equal(borne, "no")    ? "cannot be tolerated"
+                    : g_str_equal(borne, "yes") ? "can be tolerated"
+                                                : "is only partly tolerated",
                     wire_get_string(node, "reason", ""));
 }

@@ -28,7 +28,8 @@ static gboolean end_invitation(const Act *act, Connection *member, const char *t
     g_autoptr(json_t) ended = cancelled ? act_wait_task(act, member, task, error) : NULL;
     if (!ended || task_state_of(ended) != TASK_DONE)
         return ended != NULL;
-    return wire_fail(error, WIRE_ERROR_STATE, "it is too late to withdraw it: %s has joined",
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "too late to withdraw the invitation: %s has joined",
                      wire_get_string(json_object_get(ended, "result"), "joined", "a machine"));
 }
 
@@ -46,11 +47,11 @@ static gboolean withdraw(const Act *act, Connection *member, GError **error)
             return end_invitation(act, member, id, error) &&
                    steps_end(
                        act, json_pack("{s:s,s:s}", "node", connection_name(member), "task", id),
-                       "The invitation is withdrawn: its code opens nothing any more\n");
+                       "The invitation is withdrawn: its code is no longer valid\n");
     }
     return wire_fail(
         error, WIRE_ERROR_NOT_FOUND,
-        "%s has no open invitation; for one of another member, name it with --node",
+        "%s has no open invitation; if another member issued it, name that member with --node",
         connection_name(member));
 }
 

@@ -7,7 +7,7 @@
 #include "tui/command/table.h"
 
 /* clang-format off */
-#define INVITE(X) X(BOOLEAN, withdraw, .help = "end the node's open invitation")
+#define INVITE(X) X(BOOLEAN, withdraw, .help = "withdraw the node's open invitation")
 WIRE_STRUCT(InviteArguments, invite_arguments, INVITE)
 
 #define ENTER(X) \

@@ -177,9 +177,9 @@ static gboolean look_at_member(Join *join, GError **error)
     join->cluster = wire_get_string(join->status, "cluster", "");
     if (json_is_object(json_object_get(join->status, "device")))
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "cluster %s has a quorum device, which suits its number of nodes and "
-                         "whose certificates a new node does not have: remove it first (gantry "
-                         "cluster device remove), and add it again for an even number of nodes",
+                         "cluster %s has a quorum device, which depends on the node count and "
+                         "whose certificates a new node lacks: remove it first (gantry cluster "
+                         "device remove), and add it again for an even number of nodes",
                          join->cluster);
     join->guests = ask_guests(join, join->member, NULL);
     numbers_take(join->taken, join->guests);
@@ -200,11 +200,10 @@ static gboolean has_free_name(const Join *join, const char *name, GError **error
             whose = "would get two nodes of that name";
     if (!whose)
         return TRUE;
-    return wire_fail(
-        error, WIRE_ERROR_STATE,
-        "a machine that is called %s can't join, as the cluster %s %s: give it another "
-        "name with gantry node rename NAME there",
-        name, join->cluster, whose);
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "machine %s cannot join, because the cluster %s %s: run gantry node "
+                     "rename NAME on the machine first",
+                     name, join->cluster, whose);
 }
 
 static gboolean look_at_joiner(Join *join, Connection *connection, GError **error)
@@ -262,9 +261,8 @@ static void append_numbers(GString *text, const Join *join)
     PTR_EACH (const Joiner, joiner, join->joiners) {
         PTR_EACH (const NumberChange, change, joiner->changes) {
             if (first)
-                g_string_append(text,
-                                "\nGuests whose numbers are taken get others; tags, notes "
-                                "and all else stay:\n\n");
+                g_string_append(text, "\nGuests whose numbers are taken are renumbered; tags, "
+                                      "notes and everything else are kept:\n\n");
             first = FALSE;
             g_string_append_printf(text, "  %-16s %s %s becomes number %d\n", joiner->name,
                                    change->id, change->name, change->number);
@@ -285,14 +283,12 @@ static void print_plan(const Join *join)
                                    i ? "" : joiner->name, join->links[i], joiner->addresses[i],
                                    join->addresses[i]);
     }
-    g_string_append(
-        text, "\nOn each of them the cluster's key and corosync.conf are written and corosync "
-              "is started anew; guests go on running. On the members corosync reads the "
-              "changed corosync.conf; nothing restarts there.\n");
+    g_string_append(text, "\nEach joining node gets the cluster's key and corosync.conf, and "
+                          "restarts corosync; its guests keep running. The existing members "
+                          "reload corosync.conf; nothing restarts there.\n");
     if (size == 1)
-        g_string_append(text,
-                        "Until the first of them has joined, the cluster of one node is not "
-                        "quorate for seconds.\n");
+        g_string_append(text, "The single-node cluster loses quorum for a few seconds, until "
+                              "the first node has joined.\n");
     gsize usual = text->len;
     append_numbers(text, join);
     steps_say(join->act, "%s", text->str);
@@ -335,11 +331,10 @@ static gboolean join_one(const Join *join, const Joiner *joiner, GError **error)
     }
     if (!task || steps_finish(join->act, join->member, task, error))
         return TRUE;
-    return wire_fail_prefix(
-        error,
-        "%s has the files of the cluster, but is no member (gantry -H %s cluster leave "
-        "--alone makes it forget them): ",
-        joiner->name, joiner->name);
+    return wire_fail_prefix(error,
+                            "%s has the cluster's files but is not a member (gantry -H %s "
+                            "cluster leave --alone removes them): ",
+                            joiner->name, joiner->name);
 }
 
 static gboolean join_all(const Join *join, GError **error)

@@ -65,7 +65,7 @@ static char *choose_address(const Device *device, const char *line, GError **err
     if (known[0] && *known[0])
         return g_strdup(known[0]);
     return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "address",
-                                "%s says no address of its own: give one with --address",
+                                "%s reports no address of its own: specify one with --address",
                                 device->host);
 }
 
@@ -93,18 +93,17 @@ static void print_plan(const Device *device)
     size_t size = json_array_size(json_object_get(device->status, "nodes"));
     gboolean half = g_str_equal(device->algorithm, "ffsplit");
     int votes = half ? 1 : (int)size - 1;
-    steps_say(device->act,
-              "Quorum device for the cluster %s, of %zu nodes:\n\n"
-              "  host        %s, which the nodes reach at %s (TCP port 5403)\n"
-              "  algorithm   %s: %s\n"
-              "  votes       %d, so %zu in all, of which %zu are needed\n\n"
-              "The nodes get certificates that %s signs. corosync on the nodes reads the "
-              "changed corosync.conf and corosync-qdevice is started beside it; nothing else "
-              "restarts. It stays only when the device votes on all nodes.\n",
-              device->cluster, size, device->host, device->address, device->algorithm,
-              half ? "when the nodes lose each other, one half goes on"
-                   : "the last node standing goes on, but without the device none may be lost",
-              votes, size + (size_t)votes, (size + (size_t)votes) / 2 + 1, device->host);
+    steps_say(
+        device->act,
+        "Quorum device for the cluster %s, of %zu nodes:\n\n  host        %s, which the nodes "
+        "reach at %s (TCP port 5403)\n  algorithm   %s: %s\n  votes       %d, so %zu in all, "
+        "of which %zu are needed\n\nThe nodes get certificates signed by %s. They reload "
+        "corosync.conf and start corosync-qdevice; nothing else restarts. The change is "
+        "reverted unless the device votes on all nodes.\n",
+        device->cluster, size, device->host, device->address, device->algorithm,
+        half ? "if the cluster splits, one half keeps quorum"
+             : "the last node left keeps quorum, but while the device is down no node may fail",
+        votes, size + (size_t)votes, (size + (size_t)votes) / 2 + 1, device->host);
 }
 
 /* ---- doing it ---- */
@@ -149,12 +148,11 @@ static gboolean add(Device *device, GError **error)
     if (size % 2 != 0 && g_str_equal(device->algorithm, "ffsplit"))
         return wire_fail_field(
             error, WIRE_ERROR_STATE, "algorithm",
-            "a device is for an even number of nodes, here are %zu: they have "
-            "a majority by themselves. gantry help cluster device tells of "
-            "--algorithm lms",
+            "a quorum device is for an even number of nodes, and the cluster has %zu, which "
+            "form a majority without it. See gantry help cluster device for --algorithm lms",
             size);
     device->others = steps_others(device->act, device->status,
-                                  "all nodes get certificates of the device", error);
+                                  "all nodes need the device's certificates", error);
     if (!device->others || !look_at_host(device, error))
         return FALSE;
     print_plan(device);
@@ -169,11 +167,10 @@ static gboolean take_out(const Device *device, GError **error)
     const char *present =
         wire_get_string(json_object_get(device->status, "device"), "host", "");
     if (*present)
-        steps_say(
-            device->act,
-            "The quorum device %s leaves the cluster %s: corosync reads the changed "
-            "corosync.conf and corosync-qdevice ends on all nodes; nothing else restarts.\n",
-            present, device->cluster);
+        steps_say(device->act,
+                  "The quorum device %s is removed from the cluster %s: all nodes reload "
+                  "corosync.conf and stop corosync-qdevice; nothing else restarts.\n",
+                  present, device->cluster);
     /* Known by its address, or by the name that was typed when it was added. */
     ClusterDeviceRemoveParams params = {.confirm = *present ? present : device->host};
     return (!*present || steps_confirm(device->act, "changed", error)) &&

@@ -31,7 +31,7 @@ static gboolean has_address(const Act *act, const json_t *node, const char *addr
     if (network_has(connections, address) || !g_hostname_is_ip_address(address))
         return TRUE;
     return wire_fail_field(error, WIRE_ERROR_STATE, "address",
-                           "%s does not have the address %s: give it to the machine first",
+                           "%s does not have the address %s: configure it on the machine first",
                            name, address);
 }
 
@@ -47,8 +47,8 @@ static gboolean has_connection(const json_t *node, int number, GError **error)
                              "the cluster has no link %d: see gantry cluster status", number);
     else if (count < 2)
         wire_error_set(error, WIRE_ERROR_STATE,
-                       "link %d is the only one, and the cluster can't do without it: add "
-                       "another first, with gantry cluster link add NODE=ADDRESS...",
+                       "link %d is the only one and cannot be taken down: add another first, "
+                       "with gantry cluster link add NODE=ADDRESS...",
                        number);
     else
         return TRUE;
@@ -60,19 +60,17 @@ static void plan_address(const Act *act, const json_t *node, int number, const c
     const char *before =
         json_string_value(json_array_get(json_object_get(node, "addresses"), (size_t)number));
     gboolean member = wire_get_boolean(node, "member", FALSE);
-    steps_say(
-        act,
-        "%s, link %d: %s instead of %s\n\n"
-        "Each member first checks that it has its address on the link. "
-        "corosync takes another address only on a new link: so link %d goes at all "
-        "nodes, while the others carry the cluster, then it comes back with the new address. "
-        "Nothing restarts. When not all members are connected over it then, it is put back "
-        "as it was.\n"
-        "%s",
-        wire_get_string(node, "name", ""), number, address, before ? before : "none", number,
-        member ? ""
-               : "The node is not seen now: it needs the new file before it gets in again, by "
-                 "gantry cluster join.\n");
+    steps_say(act,
+              "%s, link %d: %s instead of %s\n\nEach member first checks that it has its "
+              "address on the link. corosync accepts a new address only on a new link, so link "
+              "%d is removed on all nodes and added again with the new address; the other "
+              "links carry the traffic meanwhile. Nothing restarts. The change is reverted "
+              "unless all members then connect over the link.\n%s",
+              wire_get_string(node, "name", ""), number, address, before ? before : "none",
+              number,
+              member ? ""
+                     : "The node is offline: it needs the new corosync.conf to rejoin, so run "
+                       "gantry cluster join for it.\n");
 }
 
 /* NODE=ADDRESS of further nodes. */
@@ -127,7 +125,7 @@ static gboolean read_number(WireStrings words, guint64 *number, GError **error)
         g_ascii_string_to_unsigned(wire_strings_at(words, 0), 10, 0, 7, number, NULL))
         return TRUE;
     return wire_fail_field(error, WIRE_ERROR_PARAMS, "what",
-                           "which link is to go: a number of gantry cluster status");
+                           "specify the link to remove by its number in gantry cluster status");
 }
 
 static void plan_link(const Act *act, WireStrings words, gboolean adding)
@@ -135,10 +133,10 @@ static void plan_link(const Act *act, WireStrings words, gboolean adding)
     g_autoptr(GString) text = g_string_new(adding ? "A new link:\n\n" : "Removing link ");
     for (gsize i = 0; i < words.count; i++)
         g_string_append_printf(text, adding ? "  %s\n" : "%s:", wire_strings_at(words, i));
-    g_string_append(text, adding ? "\ncorosync on all nodes reads the changed corosync.conf; "
-                                   "nothing restarts. When not all members are connected over "
-                                   "it then, it is taken back.\n"
-                                 : " the cluster goes over what is left. Nothing restarts.\n");
+    g_string_append(text, adding
+                              ? "\nAll nodes reload corosync.conf; nothing restarts. The link "
+                                "is removed again unless all members connect over it.\n"
+                              : " the cluster uses the remaining links. Nothing restarts.\n");
     steps_say(act, "%s", text->str);
 }
 
@@ -173,11 +171,10 @@ static gboolean restart_all(const Act *act, const json_t *status, const char *na
         const char *node_name = wire_get_string(node, "name", "");
         Connection *connection = steps_member(act, node_name, NULL, error);
         if (!steps_do(act, connection, "cluster.restart", NULL, error))
-            return wire_fail_prefix(
-                error,
-                "the cluster is called %s, but not yet at all nodes (gantry -H NODE "
-                "cluster restart): ",
-                name);
+            return wire_fail_prefix(error,
+                                    "the cluster is renamed to %s, but not yet on all nodes "
+                                    "(gantry -H NODE cluster restart): ",
+                                    name);
         steps_say(act, "%s knows the new name\n", node_name);
     }
     return TRUE;
@@ -188,16 +185,16 @@ gboolean act_cluster_rename(const Act *act, GError **error)
     Connection *connection;
     const char *name = cluster_rename_params(act->params).name;
     g_autoptr(json_t) status = steps_cluster(act, &connection, error);
-    if (!status || !steps_check_whole(status, "it would keep the earlier name", error))
+    if (!status || !steps_check_whole(status, "it would keep the old name", error))
         return FALSE;
     size_t size = json_array_size(json_object_get(status, "nodes"));
-    steps_say(
-        act,
-        "%s is to be called %s.\n\n"
-        "First corosync.conf is changed on all nodes. Then corosync is started anew on one "
-        "node after the other, each waits until it is back; guests go on running.%s\n",
-        wire_get_string(status, "cluster", ""), name,
-        size < 3 ? "\nWhile it starts, for seconds, the cluster is not quorate." : "");
+    steps_say(act,
+              "%s will be renamed to %s.\n\ncorosync.conf is changed on all nodes. Then "
+              "corosync restarts on one node at a time, each after the previous one is back; "
+              "guests keep running.%s\n",
+              wire_get_string(status, "cluster", ""), name,
+              size < 3 ? "\nThe cluster loses quorum for a few seconds during each restart."
+                       : "");
     return steps_confirm(act, "changed", error) &&
            steps_do(act, connection, "cluster.rename", act_params(act, act->method), error) &&
            restart_all(act, status, name, error) &&

@@ -14,7 +14,8 @@ static char *make_key(GError **error)
 {
     guint8 key[KEY_BYTES];
     if (getrandom(key, sizeof key, 0) != (ssize_t)sizeof key)
-        return wire_fail_null(error, WIRE_ERROR_FAILED, "this machine gives no random numbers");
+        return wire_fail_null(error, WIRE_ERROR_FAILED,
+                              "cannot get random bytes on this machine");
     char *text = g_base64_encode(key, sizeof key);
     explicit_bzero(key, sizeof key);
     return text;
@@ -52,17 +53,15 @@ gboolean act_cluster_rekey(const Act *act, GError **error)
     Connection *member;
     g_autoptr(json_t) status = steps_cluster(act, &member, error);
     g_autoptr(GPtrArray) others =
-        status ? steps_others(act, status, "it would not find it with the old key", error)
-               : NULL;
+        status ? steps_others(act, status, "its old key would lock it out", error) : NULL;
     if (!others)
         return FALSE;
     const char *cluster = wire_get_string(status, "cluster", "");
-    steps_say(
-        act,
-        "A new key for the cluster %s, of %u nodes.\n\n"
-        "Each node gets it over a session of yours, then all take it at once. Nothing restarts "
-        "and no guest notices. Whoever has a copy of the old key gets in no more.\n",
-        cluster, others->len + 1);
+    steps_say(act,
+              "A new key for the cluster %s, of %u nodes.\n\nThe key is sent to each node over "
+              "your own session, then all nodes switch to it at once. Nothing restarts and "
+              "guests are not affected. Copies of the old key no longer give access.\n",
+              cluster, others->len + 1);
     return steps_confirm(act, "changed", error) && change_key(act, member, others, error) &&
            steps_end(act, json_pack("{s:s}", "cluster", cluster),
                      "the cluster has a new key\n");
@@ -75,9 +74,10 @@ gboolean act_cluster_remove(const Act *act, GError **error)
         return FALSE;
     if (act->no_wait || !act_is_table(act) || *act->status != 0)
         return TRUE;
-    steps_say(act,
-              "%s still has the cluster's key, and so has whoever gets hold of its disk.\n",
-              node);
+    steps_say(
+        act,
+        "%s still has the cluster's key, and anyone with access to its disk can read it.\n",
+        node);
     if (act_agrees(act, "Make a new key? [y/N] ")) {
         (void)json_object_update_new(act->params,
                                      confirm_arguments_json(&(ConfirmArguments){.yes = true}));

@@ -19,8 +19,8 @@ static void show_difference(const char *before, const char *after)
     g_autofree char *old = edit_keep(before, "gantry-before-XXXXXX");
     g_autofree char *new = edit_keep(after, "gantry-after-XXXXXX");
     g_autofree char *text = NULL;
-    const char *words[] = {"diff", "-u", "--label", "as it is", "--label", "as you wrote it",
-                           old,    new,  NULL};
+    const char *words[] = {"diff",   "-u", "--label", "current", "--label",
+                           "edited", old,  new,       NULL};
     if (old && new &&g_spawn_sync(NULL, (char **)(gintptr)words, NULL, G_SPAWN_SEARCH_PATH,
                                   NULL, NULL, &text, NULL, NULL, NULL))
         fputs(text, stdout);
@@ -46,7 +46,7 @@ static gboolean define(const Act *act, Connection *connection, const json_t *sho
 static gboolean keep(const char *text, const char *name, GError **error)
 {
     g_autofree char *path = edit_keep(text, name);
-    return wire_fail_prefix(error, "what you wrote is kept in %s: ", path ? path : "no file");
+    return wire_fail_prefix(error, "your edits are saved in %s: ", path ? path : "no file");
 }
 
 gboolean act_guest_edit(const Act *act, GError **error)
@@ -64,7 +64,7 @@ gboolean act_guest_edit(const Act *act, GError **error)
     if (!text || act_is_unchanged(before, text))
         return text != NULL;
     show_difference(before, text);
-    if (!act_agrees(act, "Shall it be so? [y/N] "))
+    if (!act_agrees(act, "Apply these changes? [y/N] "))
         wire_error_set(error, WIRE_ERROR_CANCELLED, "nothing was changed");
     else if (define(act, connection, shown, text, error))
         return TRUE;

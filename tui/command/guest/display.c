@@ -42,7 +42,7 @@ static int listen_here(int *port, GError **error)
         *port = ntohs(address.sin_port);
         return listener;
     }
-    wire_error_set(error, WIRE_ERROR_FAILED, "no port for the viewer can be had: %s",
+    wire_error_set(error, WIRE_ERROR_FAILED, "cannot open a port for the viewer: %s",
                    g_strerror(errno));
     if (listener >= 0)
         (void)close(listener);
@@ -83,7 +83,8 @@ static int wait_for_viewer(const Act *act, int listener, GError **error)
         }
     int viewer = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
     if (viewer < 0)
-        wire_error_set(error, WIRE_ERROR_FAILED, "the viewer went away: %s", g_strerror(errno));
+        wire_error_set(error, WIRE_ERROR_FAILED, "the viewer did not connect: %s",
+                       g_strerror(errno));
     return viewer;
 }
 
@@ -125,7 +126,7 @@ static gboolean join(const Act *act, Joined joined, GError **error)
     (void)close(joined.own);
     (void)close(joined.stream);
     return good && (!joined.failure ||
-                    wire_fail(error, WIRE_ERROR_FAILED, "the picture can't be written: %s",
+                    wire_fail(error, WIRE_ERROR_FAILED, "cannot write the screenshot: %s",
                               g_strerror(joined.failure)));
 }
 
@@ -160,7 +161,7 @@ gboolean act_screenshot(const Act *act, GError **error)
     int existing = ask_is_dialog() ? O_EXCL : O_TRUNC;
     int file = open(path, O_WRONLY | O_CREAT | existing | O_CLOEXEC, 0644);
     if (file < 0) {
-        wire_error_set(error, WIRE_ERROR_FAILED, "%s can't be made: %s", path,
+        wire_error_set(error, WIRE_ERROR_FAILED, "cannot create %s: %s", path,
                        g_strerror(errno));
         (void)close(stream);
         return FALSE;

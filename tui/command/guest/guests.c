@@ -207,7 +207,7 @@ GArray *guests_select(const Act *act, GError **error)
         groups |= is_group(word);
     }
     for (guint i = 0; groups && i < failures->len; i++) {
-        g_prefix_error((GError **)&failures->pdata[i], "the guests of a node are left out: ");
+        g_prefix_error((GError **)&failures->pdata[i], "skipping the guests of a node: ");
         *act->status = act_complain(failures->pdata[i]);
     }
     return g_steal_pointer(&selected);

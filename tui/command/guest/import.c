@@ -61,15 +61,15 @@ static gboolean find_source(Import *import, GError **error)
                    import_list_params_json(&(ImportListParams){.source = path})) == 0;
     if (!here && fits(far, given.source))
         return wire_fail(error, WIRE_ERROR_PARAMS,
-                         "%s is a file of another machine: fetch it with scp first. To take "
+                         "%s is a file on another machine: fetch it with scp first. To import "
                          "the guests of a Proxmox VE or ESXi host, name only %.*s",
                          given.source, (int)strcspn(given.source, ":"), given.source);
     if (!here && (*given.source == '/' || fits(volume, given.source)))
         return TRUE;
     if (!here && (fits(file, given.source) || import_arguments(act->params).on_node))
         return wire_fail(error, WIRE_ERROR_NOT_FOUND,
-                         "there is no file %s: name one of this machine, or one of the node by "
-                         "its whole path",
+                         "there is no file %s: name a file on this machine, or one on the node "
+                         "by its absolute path",
                          given.source);
     /* The files that it names lie beside it, and not beside a link to it. */
     g_autofree char *real = here ? realpath(path, NULL) : NULL;
@@ -79,8 +79,8 @@ static gboolean find_source(Import *import, GError **error)
     if (!import->relayed && !here && !strchr(given.source, '@') && error &&
         wire_error_code(*error) == WIRE_ERROR_UNREACHABLE)
         return wire_fail_prefix(error,
-                                "there is no file %s (a name with spaces needs quotes), so "
-                                "it is taken for a host: ",
+                                "there is no file %s (a name with spaces needs quotes), so it "
+                                "was tried as a host name: ",
                                 given.source);
     return import->relayed &&
            json_object_update_new(import->params, import_list_params_json(&(ImportListParams){

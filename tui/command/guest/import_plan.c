@@ -131,8 +131,8 @@ static void put_guest(const Act *act, const json_t *plan)
     put_each(act, "Note", json_object_get(plan, "changes"));
     if (wire_get_boolean(plan, "convertible", FALSE))
         put(act, "Offer",
-            "virt-v2v is installed: --convert gives it VirtIO, which is faster than the "
-            "devices that it has");
+            "virt-v2v is installed: --convert switches the guest to VirtIO, which is faster "
+            "than its current devices");
 }
 
 /* Obstacles are what is read first in a dialog, and last in a terminal. */
@@ -149,7 +149,7 @@ void import_plan_print(const Act *act, const json_t *plan)
 {
     const char *was = text_of(plan, "was");
     if (*text_of(plan, "present"))
-        act_line(act, "%s is here already, as %s; with --name it is imported once more", was,
+        act_line(act, "%s is here already, as %s; use --name to import another copy", was,
                  text_of(plan, "present"));
     else if (*text_of(plan, "task"))
         act_line(act, "%s is being imported already, by task %s", was, text_of(plan, "task"));
@@ -231,7 +231,7 @@ static void add_questions(Questions *questions, const json_t *plans, const json_
     JSON_EACH (plan, plans)
         running |= wire_get_boolean(plan, "running", FALSE);
     if (running)
-        add_question(questions, "Shut down there", "shutdown", NULL,
+        add_question(questions, "Stop the source", "shutdown", NULL,
                      import_plan_params(params).shutdown ? "yes" : "no");
     JSON_EACH (plan, plans) {
         convertible |= wire_get_boolean(plan, "convertible", FALSE);
@@ -283,9 +283,9 @@ gboolean import_plan_change(const json_t *plans, json_t *params)
 {
     g_autoptr(Prompt) prompt =
         prompt_new(PROMPT_QUESTIONS, "Change the plan",
-                   "An empty answer keeps what is in brackets. A bridge may have a VLAN, as "
-                   "vmbr0:20, and 'none' leaves a card out. Settings are as memory=4G,cores=2, "
-                   "and replace those in brackets; '-' is none.");
+                   "An empty answer keeps the value in brackets. A bridge may have a VLAN, as "
+                   "in vmbr0:20; 'none' omits the NIC. Settings look like memory=4G,cores=2 "
+                   "and replace those in brackets; '-' clears them.");
     Questions questions = {prompt};
     add_questions(&questions, plans, params);
     char **answers = ask_on_terminal(prompt);

@@ -62,7 +62,7 @@ static void append_one(GString *text, const json_t *plan)
         g_string_append_printf(text, "      why: %s\n", reason);
     /* Copied, and yet to stay where it is. */
     JSON_EACH (entry, json_object_get(plan, "kept"))
-        g_string_append_printf(text, "      stays there, too: %s: %s\n",
+        g_string_append_printf(text, "      also kept on the source: %s: %s\n",
                                wire_get_string(entry, "path", "?"),
                                wire_get_string(entry, "why", ""));
     JSON_EACH (obstacle, json_object_get(plan, "obstacles")) {

@@ -30,7 +30,7 @@ static gboolean take_end(const Act *act, Connection *connection, const json_t *a
     g_autoptr(json_t) ended = act_end_stream(act, connection, answer, error);
     const json_t *status = json_object_get(ended, "exit");
     if (ended && program && !json_is_integer(status))
-        return wire_fail(error, WIRE_ERROR_FAILED, "the program's end was not seen");
+        return wire_fail(error, WIRE_ERROR_FAILED, "the program's exit status is unknown");
     *act->status = (int)(json_integer_value(status) & 0xff);
     return ended != NULL;
 }
@@ -38,9 +38,9 @@ static gboolean take_end(const Act *act, Connection *connection, const json_t *a
 gboolean act_console(const Act *act, GError **error)
 {
     if (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO))
-        return wire_fail(error, WIRE_ERROR_PARAMS,
-                         "guest console and guest shell need a terminal; for programs there is "
-                         "guest exec");
+        return wire_fail(
+            error, WIRE_ERROR_PARAMS,
+            "guest console and guest shell need a terminal; in scripts, use guest exec");
     Connection *connection = act_find_connection(act, error);
     GuestConsoleParams params = guest_console_params(act->params);
     int rows, columns;

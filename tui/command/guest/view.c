@@ -42,7 +42,7 @@ static gboolean show(const Act *act, int screen, GError **error)
     terminal_size(&view.size.rows, &view.size.columns);
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
         return wire_fail(error, WIRE_ERROR_FAILED,
-                         "the screen can't be joined to the terminal");
+                         "cannot connect the VM's display to the terminal");
     view.terminal = pair[1];
     (void)g_unix_set_fd_nonblocking(screen, FALSE, NULL); /* a thread of its own may wait */
     GThread *thread = g_thread_new("view", run_view, &view);

@@ -77,10 +77,9 @@ static gboolean await_in_force(const Act *act, Connection *connection, const Tri
         if (!there || !client_pause(act->client, LOOK_EVERY, error))
             return FALSE;
     }
-    return wire_fail(
-        error, WIRE_ERROR_TIMEOUT,
-        "the new rules did not come into force on %s: see 'gantry firewall status'",
-        connection_name(connection));
+    return wire_fail(error, WIRE_ERROR_TIMEOUT,
+                     "the new rules did not take effect on %s: see 'gantry firewall status'",
+                     connection_name(connection));
 }
 
 static double read_seconds(const char *path, int field)
@@ -105,17 +104,16 @@ static gboolean is_new_login(const Trial *trial)
 static gboolean is_vouched_for(const Act *act, const Trial *trial, GError **error)
 {
     g_autofree char *question = g_strdup_printf(
-        "The new rules are in force. Whether you can still log in cannot be seen from the node "
-        "itself: try it from another terminal.\nKeep them? [y/N] (undone in %d s) ",
+        "The new rules are in force. The node itself cannot check that you can still log in: "
+        "try it from another terminal.\nKeep them? [y/N] (undone in %d s) ",
         (int)trial->left);
     if (confirm_arguments(act->params).yes || is_new_login(trial))
         return TRUE;
     if (!ask_is_possible())
-        return wire_fail(
-            error, WIRE_ERROR_STATE,
-            "the new rules are undone in %d s, unless you log in anew and run 'gantry "
-            "firewall confirm'",
-            (int)trial->left);
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "the new rules are undone in %d s, unless you log in again and run "
+                         "'gantry firewall confirm'",
+                         (int)trial->left);
     g_autofree char *answer = ask_yes_or_no(question, (int)trial->left);
     return (answer && g_ascii_tolower(*answer) == 'y') ||
            wire_fail(error, WIRE_ERROR_CANCELLED, "the change was not confirmed here");
@@ -140,11 +138,12 @@ static gboolean confirm_anew(const Act *act, Connection *first, const Trial *tri
             return FALSE;
         if (!find_node(fresh, name) && (trial->nodes.count == 1 || !is_lost(first, name)))
             return wire_fail(error, WIRE_ERROR_UNREACHABLE,
-                             "%s takes no new connection under the new rules", name);
+                             "%s accepts no new connection under the new rules", name);
         witness = witness ? witness : find_node(fresh, name);
     }
     if (fresh && !witness)
-        return wire_fail(error, WIRE_ERROR_UNREACHABLE, "none of the changed nodes is reached");
+        return wire_fail(error, WIRE_ERROR_UNREACHABLE,
+                         "none of the changed nodes is reachable");
     g_autoptr(json_t) done =
         fresh ? client_call(fresh, witness, "firewall.confirm",
                             firewall_confirm_params_json(
@@ -166,10 +165,10 @@ static gboolean undo(const Act *act, Connection *connection, const Trial *trial,
     g_autoptr(json_t) done =
         act_call(act, connection, "firewall.revert",
                  firewall_revert_params_json(&(FirewallRevertParams){trial->id}), NULL);
-    return wire_fail(
-        error, code, "%s: %s", (*failure)->message,
-        done ? "the earlier rules are back"
-             : "unless it was confirmed elsewhere, the earlier rules come back by themselves");
+    return wire_fail(error, code, "%s: %s", (*failure)->message,
+                     done ? "the earlier rules are back"
+                          : "the earlier rules are restored automatically, unless the change "
+                            "was confirmed elsewhere");
 }
 
 static gboolean confirm(const Act *act, Connection *connection, GError **error)
@@ -383,8 +382,9 @@ gboolean act_firewall_edit(const Act *act, GError **error)
         return finish(act, answer);
     g_autofree char *kept = edit_keep(text, "gantry-rules-XXXXXX.fw");
     if (kept)
-        act_remark("what you wrote is kept: 'gantry firewall import %s --target %s' takes it",
-                   kept, params.target);
+        act_remark(
+            "your edits are saved: apply them with 'gantry firewall import %s --target %s'",
+            kept, params.target);
     return wire_pass(error, &failure);
 }
 
@@ -435,10 +435,9 @@ static char *target_of(const char *path, Connection *connection, GError **error)
             NULL);
     if (kind_of(path) == OF_CLUSTER || (digits && g_str_equal(name + digits, SUFFIX)))
         return g_strndup(name, strcspn(name, "."));
-    return wire_fail_null(
-        error, WIRE_ERROR_PARAMS,
-        "its name is not cluster.fw, host.fw or a guest's number and .fw: say "
-        "whose it is with --target");
+    return wire_fail_null(error, WIRE_ERROR_PARAMS,
+                          "the file is not named cluster.fw, host.fw or VMID.fw: specify its "
+                          "target with --target");
 }
 
 static json_t *import_file(const Act *act, const char *path, Connection **connection,

@@ -7,15 +7,15 @@
 
 /* clang-format off */
 #define FIREWALL_TRIAL(X) \
-    X(BOOLEAN, trial, .help = "leave a change to nodes on trial, for 'gantry firewall confirm'")
+    X(BOOLEAN, trial, .help = "leave a change to node rules unconfirmed, for 'gantry firewall confirm'")
 #define FIREWALL_FILES(X) \
     X(STRINGS, files, true, 1, 4096, \
       .help = "cluster.fw, host.fw or VMID.fw, or directories with such files") \
-    X(STRING, target, false, 1, 140, .help = "whose rules one file has; default: as it is named") \
+    X(STRING, target, false, 1, 140, .help = "the target of a single file's rules; default: from the file name") \
     FIREWALL_TRIAL(X)
 WIRE_STRUCT(FirewallArguments, firewall_arguments, FIREWALL_FILES)
 
-#define FIREWALL_FOLLOW(X) X(BOOLEAN, follow, .help = "go on printing drops, until interrupted")
+#define FIREWALL_FOLLOW(X) X(BOOLEAN, follow, .help = "keep printing dropped packets until interrupted")
 WIRE_STRUCT(FollowArguments, follow_arguments, FIREWALL_FOLLOW)
 /* clang-format on */
 

@@ -41,7 +41,7 @@ static json_t *list_with_hits(const Act *act, GError **error)
         g_autoptr(json_t) there = act_call_node(act, i, "firewall.list",
                                                 firewall_list_params_json(&params), &failure);
         if (!there)
-            act_remark("the hits of a node are missing: %s", failure->message);
+            act_remark("a node's hit counts are missing: %s", failure->message);
         firewall_add_hits(listed, there);
     }
     return g_steal_pointer(&listed);
@@ -118,7 +118,7 @@ static json_t *gather_drops(const Act *act, GError **error)
         if (!answer && (i == 0 || wire_error_code(failure) == WIRE_ERROR_CANCELLED))
             return wire_pass_null(error, &failure);
         if (!answer && !follow_arguments(act->params).follow)
-            act_remark("the drops of a node are missing: %s", failure->message);
+            act_remark("a node's dropped packets are missing: %s", failure->message);
         (void)json_array_extend(all, json_object_get(answer, "drops"));
     }
     return g_steal_pointer(&all);

@@ -62,8 +62,8 @@ static void show_plan(const Act *act, Connection *connection, const json_t *plan
                                "network: then --yes confirms it.\n",
                                seconds);
     else
-        g_string_append(text, "--yes also confirms it. Whether others still reach this node "
-                              "can't be seen from here.\n");
+        g_string_append(text, "--yes also confirms it. This node cannot check whether others "
+                              "can still reach it.\n");
     steps_say(act, "%s", text->str);
 }
 
@@ -131,11 +131,10 @@ static gboolean wait_in_force(Trial *trial, gboolean *open, GError **error)
         if (!fresh && !client_pause(trial->act->client, LOOK_EVERY, error))
             return FALSE;
     }
-    return wire_fail(
-        error, WIRE_ERROR_UNREACHABLE,
-        "%s is not reached, neither over the new network nor over the earlier one, "
-        "which it has put back by itself by now: look at it from another machine",
-        connection_name(trial->connection));
+    return wire_fail(error, WIRE_ERROR_UNREACHABLE,
+                     "%s is unreachable over both the new network and the previous one, which "
+                     "it should have restored by now: check it from another machine",
+                     connection_name(trial->connection));
 }
 
 static gboolean is_kept(const Trial *trial)
@@ -145,7 +144,7 @@ static gboolean is_kept(const Trial *trial)
     g_autofree char *question = g_strdup_printf(
         "\n%s%s.\nKeep it? [y/N] (undone in %d s) ", name,
         remote ? " answers over the new network"
-               : " has the new network; whether others reach it can't be seen from here",
+               : " has the new network, but cannot check whether others can reach it",
         trial->left);
     g_autofree char *answer = confirm_arguments(trial->act->params).yes
                                   ? g_strdup("y")
@@ -175,7 +174,7 @@ static gboolean follow(Trial *trial, GError **error)
     return steps_end(trial->act,
                      json_pack("{s:s,s:s}", "node", connection_name(trial->connection),
                                "network", trial->network),
-                     "%s is changed, and stays so\n", trial->network);
+                     "the change to %s is confirmed\n", trial->network);
 }
 
 /* planner: the method that tells the plan; its params are stolen. */

@@ -141,7 +141,7 @@ gboolean act_doctor(const Act *act, GError **error)
              errors, plural(errors), warnings, plural(warnings), accepted, report.checks,
              report.nodes, plural(report.nodes));
     if (warnings && report.nodes)
-        act_line(act, "To accept one that is meant: %s doctor accept FINDING --reason TEXT",
+        act_line(act, "To accept a finding as intended: %s doctor accept FINDING --reason TEXT",
                  gantry);
     return TRUE;
 }

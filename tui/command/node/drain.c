@@ -103,7 +103,7 @@ static void print_loads(const Act *act, const json_t *plan)
     }
     if (json_is_false(json_object_get(plan, "even")))
         act_line(act, "That is not within the tolerance: rules, local disks, the limit or the "
-                      "guests' sizes allow no better.");
+                      "guests' sizes prevent a better balance.");
 }
 
 gboolean act_arrange(const Act *act, GError **error)

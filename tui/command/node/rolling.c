@@ -32,9 +32,9 @@ static gboolean may_reboot(const Act *act)
 static const char *fate_of_staying(const json_t *guest, gboolean reboots, gboolean skip)
 {
     if (!reboots)
-        return "stays, and goes on running";
+        return "stays, and keeps running";
     if (!skip)
-        return "stands in the way";
+        return "blocks the upgrade";
     return wire_get_boolean(guest, "ha", FALSE) ? NULL : "is shut down, and started again";
 }
 
@@ -76,7 +76,7 @@ static void plan_ceph(const Act *act, json_t *plan)
         return;
     if (cluster_upgrade_params(act->params).no_ceph)
         json_array_append_new(json_object_get(plan, "notices"),
-                              json_string("Ceph's health is not waited for"));
+                              json_string("Ceph's health check is skipped"));
     else
         json_array_append(json_object_get(plan, "obstacles"), unread);
 }
@@ -137,7 +137,7 @@ static json_t *plan_all(const Act *act, Connection *asked, GError **error)
 {
     g_autoptr(json_t) plans = json_array();
     g_autoptr(json_t) status = steps_ask(act, asked, "cluster.status", NULL, error);
-    if (!status || !steps_check_whole(status, "it could not take its turn", error) ||
+    if (!status || !steps_check_whole(status, "it could not be upgraded", error) ||
         !client_add_peers(act->client, act->options, error))
         return NULL;
     const guint count = client_count(act->client);
@@ -182,8 +182,8 @@ static gboolean conclude(const Act *act, const json_t *run, GError **error)
     if (!act_is_table(act))
         act_print(act, run);
     if (overdue)
-        return wire_fail(error, WIRE_ERROR_TIMEOUT, "%s. The upgrade goes on when it is back",
-                         overdue);
+        return wire_fail(error, WIRE_ERROR_TIMEOUT,
+                         "%s. The upgrade continues when the node is back", overdue);
     if (has_state(run, "stopped"))
         return wire_fail(error, WIRE_ERROR_FAILED,
                          "the rolling upgrade has stopped at %s: %s. Remove the cause, then "
@@ -198,7 +198,7 @@ static gboolean follow(const Act *act, Connection *connection, GError **error)
 {
     g_autoptr(GHashTable) told = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     if (act->no_wait)
-        return steps_end(act, json_object(), "'" COMMAND " --status' shows how far it is.\n");
+        return steps_end(act, json_object(), "'" COMMAND " --status' shows the progress.\n");
     for (;;) {
         g_autoptr(json_t) run = updates_ask_patiently(act, connection, "cluster.upgrade_status",
                                                       json_object(), PATIENCE, error);
@@ -206,7 +206,7 @@ static gboolean follow(const Act *act, Connection *connection, GError **error)
         if (run && (!has_state(run, "running") || json_object_get(run, "overdue")))
             return conclude(act, run, error);
         if (!run || !client_pause(act->client, LOOK_INTERVAL, error))
-            return wire_fail_prefix(error, "the nodes go on by themselves, see '" COMMAND
+            return wire_fail_prefix(error, "the upgrade continues on the nodes, see '" COMMAND
                                            " --status': ");
     }
 }
@@ -298,6 +298,6 @@ gboolean act_node_upgrade_all(const Act *act, GError **error)
                          "a rolling upgrade is %s at %s: '" COMMAND
                          " --resume' %s, and --abandon ends it",
                          wire_get_string(run, "state", ""), wire_get_string(run, "node", "?"),
-                         has_state(run, "running") ? "follows it" : "goes on");
+                         has_state(run, "running") ? "follows it" : "continues it");
     return begin(act, connection, error);
 }

@@ -170,7 +170,7 @@ gboolean act_node_updates(const Act *act, GError **error)
             act_line(act, "dpkg was interrupted: run 'gantry node upgrade %s --repair'", node);
     }
     if (act_is_table(act) && json_array_size(all) && !updates_arguments(act->params).refresh)
-        act_line(act, "By the package lists as last fetched; --refresh fetches them now.");
+        act_line(act, "Based on the cached package lists; --refresh updates them.");
     return act_is_table(act) || act_print(act, all);
 }
 
@@ -192,7 +192,7 @@ static gboolean follow_log(const Act *act, Connection *connection, const char *t
             return TRUE;
         if (!piece || (!*text && !client_pause(act->client, LOG_INTERVAL, error)))
             return wire_fail_prefix(
-                error, "the upgrade goes on, see 'gantry task log %s --follow': ", task);
+                error, "the upgrade continues, see 'gantry task log %s --follow': ", task);
     }
 }
 

@@ -10,9 +10,9 @@ WIRE_STRUCT(UpdatesArguments, updates_arguments, UPDATES)
 
 #define UPGRADE(X) \
     X(BOOLEAN, all, .help = "a rolling upgrade: all nodes, one after the other") \
-    X(BOOLEAN, status, .help = "with --all: show the one that runs, or the last one") \
-    X(BOOLEAN, resume, .help = "with --all: go on after a failure, or follow it again") \
-    X(BOOLEAN, abandon, .help = "with --all: end it after the step that it is at")
+    X(BOOLEAN, status, .help = "with --all: show the current or last rolling upgrade") \
+    X(BOOLEAN, resume, .help = "with --all: resume after a failure, or follow the upgrade again") \
+    X(BOOLEAN, abandon, .help = "with --all: end the upgrade after its current step")
 WIRE_STRUCT(UpgradeArguments, upgrade_arguments, UPGRADE)
 /* clang-format on */
 

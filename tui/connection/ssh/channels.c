@@ -39,7 +39,7 @@ int connection_open_stream(Connection *connection, const char *stream, GError **
         return -1;
     if (!is_stream_id(stream))
         return wire_fail_negative(error, WIRE_ERROR_PARSE,
-                                  "%s: the agent gave a stream no proper name",
+                                  "%s: the agent returned an invalid stream identifier",
                                   connection_name(connection));
     int agent =
         connection->tunnel
@@ -49,7 +49,7 @@ int connection_open_stream(Connection *connection, const char *stream, GError **
         return local_join_stream(agent, connection_name(connection), connection->target->relay,
                                  stream, error);
     if (connection->tunnel)
-        wire_error_set(error, WIRE_ERROR_FAILED, "%s: no more descriptors",
+        wire_error_set(error, WIRE_ERROR_FAILED, "%s: out of file descriptors",
                        connection_name(connection));
     return -1;
 }
@@ -70,7 +70,7 @@ ConnectionShell *connection_open_shell(Connection *connection, const char *term,
         descriptor = local_open_shell(term, rows, columns, &pid, error);
     if (descriptor < 0) {
         if (error && !*error)
-            wire_error_set(error, WIRE_ERROR_FAILED, "%s: no more descriptors",
+            wire_error_set(error, WIRE_ERROR_FAILED, "%s: out of file descriptors",
                            connection_name(connection));
         return NULL;
     }

@@ -238,11 +238,11 @@ static gboolean open_jumps(Tunnel *tunnel, const char *config, const char *jumps
 {
     const char *last = strrchr(jumps, ',');
     g_autofree char *before = last ? g_strndup(jumps, (gsize)(last - jumps)) : NULL;
-    g_autofree char *what = g_strdup_printf("on the way there, %s", last ? last + 1 : jumps);
+    g_autofree char *what = g_strdup_printf("jump host %s", last ? last + 1 : jumps);
     if (depth > JUMPS_MAX)
         return wire_fail(
             error, WIRE_ERROR_CONFIG,
-            "%s: more than %d jump hosts, or they go in circles: see ProxyJump of %s",
+            "%s: more than %d jump hosts, or a loop: check the ProxyJump setting of %s",
             tunnel->target->name, JUMPS_MAX, jumps);
     if (!before) {
         g_autoptr(Target) target = target_parse(jumps, error);
@@ -274,7 +274,7 @@ static int dial_jumps(Tunnel *tunnel, const char *jumps, GError **error)
         return -1;
     g_autofree char *place = g_strdup_printf(
         strchr(place_of(tunnel), ':') ? "[%s]:%d" : "%s:%d", place_of(tunnel), tunnel->port);
-    g_autofree char *what = g_strdup_printf("%s by way of %s", place, jumps);
+    g_autofree char *what = g_strdup_printf("%s via %s", place, jumps);
     g_autoptr(GPtrArray) command = jump_command(config, jumps);
     return helper_open(tunnel, with_words(command, "-W", place), what, tunnel->patience,
                        &tunnel->proxy, error);

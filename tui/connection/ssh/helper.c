@@ -128,9 +128,9 @@ static Prompt *make_prompt(const Helper *helper, char *text)
     }
     const char *above = label == text ? "" : text;
     g_autofree char *title =
-        g_strdup_printf("%s: %s on the way there", helper->tunnel->target->name,
+        g_strdup_printf("%s: %s from a jump host", helper->tunnel->target->name,
                         host_key ? "unknown host key" : "a question");
-    g_autofree char *instruction = g_strconcat(again ? "That was not it; once more." : "",
+    g_autofree char *instruction = g_strconcat(again ? "Incorrect, try again." : "",
                                                again && *above ? "\n" : "", above, NULL);
     Prompt *prompt =
         prompt_new(host_key ? PROMPT_HOST_KEY : PROMPT_QUESTIONS, title, instruction);
@@ -305,7 +305,7 @@ int helper_open(Tunnel *tunnel, const char *const *arguments, const char *what, 
             tell_failure(&helper, status, error);
         else if (event == HELPER_LATE)
             wire_error_set(error, WIRE_ERROR_UNREACHABLE,
-                           "%s: %s: nobody answered within %d s: is the machine up?",
+                           "%s: %s: no response within %d s: is the machine up?",
                            tunnel->target->name, what, limit);
     }
     clear(&helper);

@@ -164,7 +164,7 @@ static gboolean read_config(Tunnel *tunnel, GError **error)
         return FALSE;
     if (!ssh_config_is_real(tunnel->config))
         tunnel_warn(tunnel,
-                    "%s: OpenSSH's client is not installed here: ~/.ssh/config does not hold; "
+                    "%s: OpenSSH's client is not installed here, so ~/.ssh/config is ignored: "
                     "install openssh-client",
                     tunnel->target->name);
     tunnel->host = ssh_config_get(tunnel->config, "hostname");

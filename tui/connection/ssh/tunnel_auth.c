@@ -188,8 +188,8 @@ static int on_passphrase(const char *prompt, char *buffer, size_t size, int echo
 {
     Auth *auth = user;
     g_autofree char *heading = title(auth, "passphrase of a key");
-    g_autofree char *text = g_strconcat(
-        auth->asked ? "That was not the passphrase; once more.\n" : "", auth->file, NULL);
+    g_autofree char *text =
+        g_strconcat(auth->asked ? "Incorrect passphrase, try again.\n" : "", auth->file, NULL);
     Prompt *question = prompt_new(PROMPT_PASSPHRASE, heading, text);
     prompt_add(question, "Passphrase", FALSE);
     char **answers = tunnel_ask(auth->tunnel, question);
@@ -347,7 +347,7 @@ static AuthResult answer_questions(Auth *auth, gboolean again)
     g_autofree char *asked = g_strjoin(name && *name && instruction && *instruction ? "\n" : "",
                                        name ? name : "", instruction ? instruction : "", NULL);
     g_autofree char *text =
-        again ? g_strconcat("That was not it; once more.", *asked ? "\n" : "", asked, NULL)
+        again ? g_strconcat("Incorrect, try again.", *asked ? "\n" : "", asked, NULL)
               : g_steal_pointer(&asked);
     Prompt *prompt = prompt_new(PROMPT_QUESTIONS, heading, text);
     for (int i = 0; i < count; i++) {
@@ -392,8 +392,7 @@ static AuthResult try_password(Auth *auth)
     note(auth, "password");
     for (int i = 0; i < auth->tries; i++) {
         g_autofree char *heading = title(auth, "password");
-        Prompt *prompt =
-            prompt_new(PROMPT_PASSWORD, heading, i ? "That was not it; once more." : "");
+        Prompt *prompt = prompt_new(PROMPT_PASSWORD, heading, i ? "Incorrect, try again." : "");
         prompt_add(prompt, "Password", FALSE);
         char **answers = tunnel_ask(auth->tunnel, prompt);
         if (!answers) {
@@ -470,7 +469,8 @@ static char *accepted_methods(ssh_session session)
     if (accepted & SSH_AUTH_METHOD_HOSTBASED)
         g_ptr_array_add(names, (gpointer) "hostbased");
     g_ptr_array_add(names, NULL);
-    return names->len > 1 ? g_strjoinv(", ", (char **)names->pdata) : g_strdup("nothing known");
+    return names->len > 1 ? g_strjoinv(", ", (char **)names->pdata)
+                          : g_strdup("no supported method");
 }
 
 static void tell_refusal(const Auth *auth, GError **error)
@@ -486,15 +486,15 @@ static void tell_refusal(const Auth *auth, GError **error)
                        tunnel->login, tried, ssh_get_error(tunnel->session));
     } else {
         g_autofree char *accepted = accepted_methods(tunnel->session);
-        wire_error_set(
-            error, WIRE_ERROR_AUTH,
-            "%s does not let %s in; tried: %s; the server takes: %s%s. Add your public "
-            "key to ~%s/.ssh/authorized_keys there, load it with ssh-add, or name it "
-            "with IdentityFile in ~/.ssh/config",
-            name, tunnel->login, tried, accepted,
-            tunnel->unattended ? "; there is no terminal to ask for a password or passphrase"
-                               : "",
-            tunnel->login);
+        wire_error_set(error, WIRE_ERROR_AUTH,
+                       "%s denied access to %s; tried: %s; the server accepts: %s%s. Add your "
+                       "public key to ~%s/.ssh/authorized_keys there, load it with ssh-add, or "
+                       "name it with IdentityFile in ~/.ssh/config",
+                       name, tunnel->login, tried, accepted,
+                       tunnel->unattended
+                           ? "; there is no terminal to ask for a password or passphrase"
+                           : "",
+                       tunnel->login);
     }
 }
 

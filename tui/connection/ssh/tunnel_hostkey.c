@@ -43,7 +43,7 @@ static gboolean take_shown(Tunnel *tunnel, Shown *shown, GError **error)
     if (ssh_get_server_publickey(tunnel->session, &key) != SSH_OK ||
         ssh_pki_export_pubkey_base64(key, &text) != SSH_OK) {
         ssh_key_free(key);
-        return wire_fail(error, WIRE_ERROR_AUTH, "%s: the server shows no host key",
+        return wire_fail(error, WIRE_ERROR_AUTH, "%s: the server sent no host key",
                          tunnel->target->name);
     }
     shown->type = g_strdup(ssh_key_type_to_char(ssh_key_type(key)));
@@ -57,25 +57,23 @@ static gboolean take_shown(Tunnel *tunnel, Shown *shown, GError **error)
 static gboolean refuse_changed(Tunnel *tunnel, const Shown *shown, const char *place,
                                GError **error)
 {
-    return wire_fail(
-        error, WIRE_ERROR_AUTH,
-        "%s: THE HOST KEY OF %s HAS CHANGED. Somebody may be listening in, or the "
-        "machine was installed anew. It now shows the %s key %s; known is another "
-        "one, at %s. Ask its administrator; if the new key is right, remove the old one "
-        "with: ssh-keygen -R '%s'",
-        tunnel->target->name, tunnel->known_name, shown->type, shown->print, place,
-        tunnel->known_name);
+    return wire_fail(error, WIRE_ERROR_AUTH,
+                     "%s: THE HOST KEY OF %s HAS CHANGED. Someone may be intercepting the "
+                     "connection, or the machine was reinstalled. It now presents the %s key "
+                     "%s; a different key is recorded at %s. Ask its administrator; if the new "
+                     "key is right, remove the old one with: ssh-keygen -R '%s'",
+                     tunnel->target->name, tunnel->known_name, shown->type, shown->print, place,
+                     tunnel->known_name);
 }
 
 static gboolean refuse_revoked(Tunnel *tunnel, const Shown *shown, const char *place,
                                GError **error)
 {
-    return wire_fail(
-        error, WIRE_ERROR_AUTH,
-        "%s: THE HOST KEY OF %s IS REVOKED, by %s. Whoever has this key (%s %s) is "
-        "not to be trusted: somebody may pretend to be that machine. Ask its "
-        "administrator",
-        tunnel->target->name, tunnel->known_name, place, shown->type, shown->print);
+    return wire_fail(error, WIRE_ERROR_AUTH,
+                     "%s: THE HOST KEY OF %s IS REVOKED, by %s. Do not trust this key (%s %s): "
+                     "someone may be impersonating that machine. Ask its administrator",
+                     tunnel->target->name, tunnel->known_name, place, shown->type,
+                     shown->print);
 }
 
 /* Accepts the word yes or the fingerprint, as ssh does. */
@@ -111,8 +109,8 @@ static void remember(Tunnel *tunnel, const Shown *shown)
     if (files[0] && !known_hosts_add(files[0], tunnel->known_name,
                                      ssh_config_is_on(tunnel->config, "hashknownhosts"),
                                      shown->type, shown->key, &failure))
-        tunnel_warn(tunnel, "%s: %s; it will be unknown again", tunnel->target->name,
-                    failure->message);
+        tunnel_warn(tunnel, "%s: %s; the key will still be unknown next time",
+                    tunnel->target->name, failure->message);
 }
 
 static gboolean accept_unknown(Tunnel *tunnel, const Shown *shown, GError **error)
@@ -365,8 +363,8 @@ gboolean tunnel_check_host_key(Tunnel *tunnel, GError **error)
                     tunnel->target->name, fault);
     if (!allowed && verdict != KNOWN_REVOKED)
         return wire_fail(error, WIRE_ERROR_AUTH,
-                         "%s: HostKeyAlgorithms does not allow its %s key, and it shows no "
-                         "certificate of a known authority for that key",
+                         "%s: HostKeyAlgorithms does not allow its %s key, and the host has no "
+                         "certificate from a known authority for that key",
                          tunnel->target->name, shown.type);
     switch (verdict) {
     case KNOWN_GOOD:

@@ -41,7 +41,7 @@ static const ListColumn columns[] = {
     {"state", "State", LIST_STATE},
     {"old", "Age", LIST_NUMBER},
     {"interval", "Every", LIST_NUMBER},
-    {"loss", "Most lost", LIST_NUMBER},
+    {"loss", "Max loss", LIST_NUMBER},
     {"bytes", "Last sent", LIST_BYTES},
     {"volumes", "Volumes", .detail = true},
     {"kept_since", "Keeps all since", LIST_WHEN, .detail = true},
@@ -63,8 +63,7 @@ static const ListSetup replicas = {
     .identity = "guest node",
     .name = "name",
     .guest = "guest",
-    .empty =
-        "No guest has a replica. Press + to keep a copy of a guest's local disks on another "
-        "node: it can then start there when its own is lost."};
+    .empty = "No guest has a replica. Press + to keep a copy of a guest's local disks on "
+             "another node, where it can start if its node fails."};
 
 LIST_VIEW(view_replicas, replicas, .name = "replicas", .title = "Replicas", .top = true);

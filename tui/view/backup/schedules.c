@@ -58,11 +58,11 @@ static const ListAction actions_of_schedules[] = {
     {"R", "run now", "schedule.run", "name"},
     {0}};
 
-static const ListSetup schedules = {
-    .sources = sources,
-    .columns = columns,
-    .actions = actions_of_schedules,
-    .empty = "No schedules yet. Press + to start a task by the clock, such as a nightly "
-             "snapshot. Backup jobs are under b Backup."};
+static const ListSetup schedules = {.sources = sources,
+                                    .columns = columns,
+                                    .actions = actions_of_schedules,
+                                    .empty =
+                                        "No schedules yet. Press + to schedule a task, such as "
+                                        "a nightly snapshot. Backup jobs are under b Backup."};
 
 LIST_VIEW(view_schedules, schedules, .name = "schedules", .title = "Schedules", .top = true);

@@ -77,6 +77,6 @@ static const ListSetup ha = {
     .guest = "id",
     .head = put_notices,
     .empty = "No guest is under high availability. Press + to add one, or H on a guest: it "
-             "then starts on another node when its own is lost."};
+             "then restarts on another node if its node fails."};
 
 LIST_VIEW(view_ha, ha, .name = "ha", .title = "High availability", .top = true);

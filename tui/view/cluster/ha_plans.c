@@ -63,7 +63,7 @@ static void shape_losses(const ListPage *page, const json_t *answer, json_t *row
 static const ListSource loss_sources[] = {{.method = "ha.preview", .shape = shape_losses}, {0}};
 
 static const ListColumn loss_columns[] = {
-    {"node", "Node"}, {"borne", "Can be borne"}, {"reason", "What would happen"}, {0}};
+    {"node", "Node"}, {"borne", "Tolerated"}, {"reason", "What would happen"}, {0}};
 
 static const ListAction loss_actions[] = {{"Enter", "guest by guest", "ha.preview", "node"},
                                           {0}};
@@ -71,7 +71,7 @@ static const ListAction loss_actions[] = {{"Enter", "guest by guest", "ha.previe
 static const ListSetup losses = {.sources = loss_sources,
                                  .columns = loss_columns,
                                  .actions = loss_actions,
-                                 .empty = "No node of a cluster is seen."};
+                                 .empty = "No cluster node is online."};
 
 LIST_VIEW(view_preview, losses, .name = "preview", .title = "If a node is lost", .top = true);
 

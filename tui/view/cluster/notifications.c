@@ -27,7 +27,7 @@ static void shape(const ListPage *page, const json_t *answer, json_t *rows)
 static const ListSource sources[] = {{.method = "notify.list", .shape = shape}, {0}};
 
 static const ListColumn columns[] = {
-    {"name", "Name"}, {"to", "To"}, {"told", "Is told of"}, {"format", "Format"}, {0}};
+    {"name", "Name"}, {"to", "To"}, {"told", "Severity"}, {"format", "Format"}, {0}};
 
 static const ListAction actions_of_targets[] = {
     {"Enter", "change", "notify.set", "name", .now = "settings", .whole = true},
@@ -41,8 +41,7 @@ static const ListSetup targets = {
     .sources = sources,
     .columns = columns,
     .actions = actions_of_targets,
-    .empty =
-        "Nobody is told when something fails. Press + to add a mail address or a webhook."};
+    .empty = "Nobody is notified of failures. Press + to add a mail address or a webhook."};
 
 LIST_VIEW(view_notifications, targets, .name = "notifications", .title = "Notifications",
           .top = true);

@@ -60,13 +60,13 @@ static char *refusal_of(const Choice *choice, const ModelNode *node)
 {
     const ModelNode *source = source_of(choice);
     if (all_are_on(choice, node->base.node))
-        return g_strdup(choice->subjects->len == 1 ? "it is there" : "they are there");
+        return g_strdup(choice->subjects->len == 1 ? "its own node" : "their own node");
     if (!source || !source->cluster)
-        return g_strdup("only nodes of one cluster give guests to each other");
+        return g_strdup("guests can migrate only within one cluster");
     if (node->lost)
-        return g_strdup("its cluster lost it");
+        return g_strdup("lost from cluster");
     if (node->connection != MODEL_CONNECTION_UP)
-        return g_strdup("it is not reached");
+        return g_strdup("it is unreachable");
     if (g_strcmp0(node->cluster, source->cluster) != 0)
         return node->cluster ? g_strdup_printf("it is in the cluster %s", node->cluster)
                              : g_strdup("it is in no cluster");
@@ -240,14 +240,14 @@ void console_move(Console *console, const Action *action, GPtrArray *targets)
         g_array_append_val(subjects, subject);
     }
     if (subjects->len == 0) {
-        console_refuse(console, action, NULL, refusal ? refusal : "nothing is chosen");
+        console_refuse(console, action, NULL, refusal ? refusal : "nothing is selected");
         g_array_unref(subjects);
         return;
     }
     char *title = subjects->len == 1
-                      ? g_strdup_printf("Where shall %s %s go", model_object_id(last),
+                      ? g_strdup_printf("Migrate %s %s to", model_object_id(last),
                                         model_object_name(model, last))
-                      : g_strdup_printf("Where shall %u guests go", subjects->len);
+                      : g_strdup_printf("Migrate %u guests to", subjects->len);
     Choice *choice = g_rc_box_new0(Choice);
     *choice =
         (Choice){.console = console, .action = action, .subjects = subjects, .title = title};

@@ -94,7 +94,7 @@ static const char *target_of(const Row *row)
 
 static void add_row(PageTable *table, const Row *row)
 {
-    static const char *const states[] = {"waits", "is checked", "", "can't"};
+    static const char *const states[] = {"waits", "checking", "", "can't"};
     char text[32];
     bool ready = row->state == PLAN_READY;
     bool stays = json_array_size(json_object_get(row->plan, "obstacles")) > 0;
@@ -145,7 +145,7 @@ static void put_memory(Page *page, const MovePlan *plan, const ModelNode *node)
         return;
     double percent = ((double)node->mem_used + more) / (double)node->mem_total * 100;
     g_autofree char *line = g_strdup_printf(
-        "%s has %.0f%% of its memory in use, and up to %.0f%% then.", node->name,
+        "%s uses %.0f%% of its memory now, and up to %.0f%% afterwards.", node->name,
         (double)node->mem_used / (double)node->mem_total * 100, percent);
     page_line(page, percent > 90 ? ROLE_WARNING : ROLE_TEXT, line);
 }
@@ -161,7 +161,7 @@ static void put_end(Page *page, const MovePlan *plan)
     else if (plan->rows->len == 0)
         page_line(
             page, ROLE_TEXT,
-            "There is no guest to move; the node's maintenance begins or ends all the same.");
+            "There is no guest to move; the node still enters or leaves maintenance mode.");
     for (guint i = 0; i < nodes->len; i++)
         put_memory(page, plan, nodes->pdata[i]);
     PTR_EACH (const Row, row, plan->rows) {
@@ -298,7 +298,7 @@ static void ask_more(MovePlan *plan)
         if (row->state != PLAN_WAITS)
             continue;
         if (!object) {
-            row_failed(row, "it is gone since it was chosen");
+            row_failed(row, "it no longer exists");
             continue;
         }
         row->state = PLAN_ASKED;
@@ -410,7 +410,7 @@ static bool begin(const MovePlan *plan)
     if (count_open(plan) || (ready == 0 && !is_empty(plan))) {
         console_say(plan->console, ROLE_WARNING, "%s: %s", plan->action->label,
                     count_open(plan) ? "the plan is not ready"
-                                     : "none can go; see what stands in the way");
+                                     : "no guest can migrate; see the obstacles");
         return false;
     }
     if (plan->head)
@@ -474,7 +474,7 @@ static bool place_picked(PickerWhat what, const PickerItem *item, gpointer user)
 
 static void choose_place(MovePlan *plan, const char *id, const char *title)
 {
-    g_autofree char *text = id ? g_strdup_printf("Where shall %s go", title) : g_strdup(title);
+    g_autofree char *text = id ? g_strdup_printf("Migrate %s to", title) : g_strdup(title);
     Place *place = g_new(Place, 1);
     *place = (Place){plan, g_strdup(id)};
     console_push(plan->console, picker_new(&(PickerSetup){.title = text,
@@ -495,7 +495,7 @@ static bool plan_key(Overlay *overlay, Key key)
     } else if (key == K_ENTER) {
         return !begin(plan);
     } else if (key == 'e' && plan->rows->len && !count_open(plan)) {
-        choose_place(plan, NULL, "Another node for which guest");
+        choose_place(plan, NULL, "Change which guest's target");
     } else if (key == 'd') {
         plan->with_disks = !plan->with_disks;
         begin_anew(plan);

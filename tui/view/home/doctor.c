@@ -15,7 +15,7 @@ static json_t *answers_of(const ListPage *page)
     PTR_EACH (const ModelNode, node, nodes) {
         const json_t *answer = list_page_answer_of(page, CHECKED, node->base.node);
         g_autoptr(GError) silence = NULL;
-        wire_error_set(&silence, WIRE_ERROR_UNREACHABLE, "the console has no connection to it");
+        wire_error_set(&silence, WIRE_ERROR_UNREACHABLE, "the console is not connected to it");
         if (node->connection == MODEL_CONNECTION_UP)
             json_array_append(answers, (json_t *)(gintptr)answer);
         else if (node->connection != MODEL_CONNECTION_CONNECTING)

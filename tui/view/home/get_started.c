@@ -74,11 +74,11 @@ static const struct {
 } steps[] = {
     {"Network", "make a bridge, so that guests can join your network", say_network, NULL,
      "setup"},
-    {"Storage", "add a place for disks, images and backups", say_storage, "storage.add", NULL},
+    {"Storage", "add storage for disks, images and backups", say_storage, "storage.add", NULL},
     {"Image", "download or upload a system to install", say_images, NULL, "images"},
     {"Guest", "create a virtual machine or a container", say_guests, "guest.create", NULL},
     {"Backups", "add a job that backs up your guests", say_jobs, "backup.job.add", NULL},
-    {"Alerts", "nobody is told when something fails: add a recipient", say_recipients, NULL,
+    {"Alerts", "nobody is notified of failures: add a recipient", say_recipients, NULL,
      "notifications"},
     {"Cluster", "make a cluster, to add more nodes", say_cluster, NULL, "cluster"},
 };

@@ -142,7 +142,7 @@ void home_facts_draw_losses(const HomeFacts *facts, Screen *screen, Box box)
     worst = worst ? worst : wire_array_find(facts->losses, "borne", "partly");
     if (!worst) {
         draw_signed(screen, box, ROLE_RUNNING, GLYPH_DONE,
-                    "The loss of any one node can be borne");
+                    "Any single node failure is tolerated");
         return;
     }
     g_autoptr(GString) text = g_string_new("The loss of");
@@ -151,7 +151,7 @@ void home_facts_draw_losses(const HomeFacts *facts, Screen *screen, Box box)
             g_string_append_printf(text, "%s %s", node == worst ? "" : " or",
                                    wire_get_string(node, "node", "?"));
     g_string_append_printf(text, " %s",
-                           is_grave ? "can't be borne: " : "stops guests without HA");
+                           is_grave ? "isn't tolerated: " : "stops guests without HA");
     if (is_grave)
         g_string_append(text, wire_get_string(worst, "reason", ""));
     draw_signed(screen, box, ROLE_WARNING, is_grave ? GLYPH_FAILED : GLYPH_ATTENTION,

@@ -65,10 +65,10 @@ static void add_node(GPtrArray *troubles, const ModelNode *node)
                 g_strdup_printf("node %s was lost %s ago: %s", node->name, age, why));
         else
             add(troubles, true, &node->base,
-                g_strdup_printf("node %s is not reached: %s", node->name, why));
+                g_strdup_printf("node %s is unreachable: %s", node->name, why));
     } else if (model_node_is_silent(node)) {
         add(troubles, false, &node->base,
-            g_strdup_printf("node %s has said nothing for %s: its figures are old", node->name,
+            g_strdup_printf("node %s has been silent for %s: its metrics are stale", node->name,
                             age));
     } else if (node->connection == MODEL_CONNECTION_UP && node->drivers) {
         add(troubles, false, &node->base,

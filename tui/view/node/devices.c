@@ -7,7 +7,7 @@ static const ListSource device_sources[] = {
     {.method = "node.devices", .member = "devices", .ask = LIST_ASK_SUBJECT}, {0}};
 
 static const ListColumn device_columns[] = {
-    {"source", "Device"},   {"kind", "Kind"},         {"description", "What it is"},
+    {"source", "Device"},   {"kind", "Kind"},         {"description", "Model"},
     {"mapping", "Mapping"}, {"used_by", "Used by"},   {"group", "IOMMU group", LIST_NUMBER},
     {"driver", "Driver"},   {"id", "Vendor:product"}, {0}};
 
@@ -17,7 +17,7 @@ static const ListAction device_actions[] = {{"+", "add a mapping", "mapping.add"
 static const ListSetup devices = {.sources = device_sources,
                                   .columns = device_columns,
                                   .actions = device_actions,
-                                  .empty = "This node has no device that a guest could get.",
+                                  .empty = "This node has no device to pass to a guest.",
                                   .again = 10};
 
 LIST_VIEW(view_node_devices, devices, .name = "node-devices", .title = "Devices");

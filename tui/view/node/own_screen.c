@@ -61,13 +61,13 @@ static void add_agent(Page *page, const ModelNode *node)
     char age[16], used[16], total[16];
     gboolean up = node->connection == MODEL_CONNECTION_UP && !model_node_is_silent(node);
     if (up ? !node->ready : node->connection == MODEL_CONNECTION_CONNECTING && !node->trouble) {
-        page_fact_in(page, ROLE_DIM, "Agent", "is asked how things stand");
+        page_fact_in(page, ROLE_DIM, "Agent", "waiting for its reply");
         return;
     }
     if (!up) {
         page_fact_in(page, ROLE_ERROR, "Agent",
-                     "gantryd does not answer, so nothing is known of guests and cluster. "
-                     "Guests that run go on. Log in and type: systemctl restart gantryd");
+                     "gantryd does not answer, so guest and cluster state are unknown. Running "
+                     "guests keep running. Log in and type: systemctl restart gantryd");
         return;
     }
     units_duration((double)g_get_real_time() / G_USEC_PER_SEC - (double)node->boot, age,
@@ -84,11 +84,11 @@ static void add_agent(Page *page, const ModelNode *node)
 static void add_cluster(Page *page, const ModelNode *node)
 {
     if (!node->cluster) {
-        page_fact(page, "Cluster", "none: this machine stands alone");
+        page_fact(page, "Cluster", "none: standalone node");
         return;
     }
     gboolean whole = node->quorate == TRUE && node->members == node->cluster_size;
-    g_autofree char *text = g_strdup_printf("%s: %s, %d of %d nodes are there", node->cluster,
+    g_autofree char *text = g_strdup_printf("%s: %s, %d of %d nodes online", node->cluster,
                                             node->quorate == TRUE ? "quorate" : "not quorate",
                                             node->members, node->cluster_size);
     page_fact_in(page,
@@ -119,7 +119,7 @@ static void add_state(Page *page, const Model *model)
 {
     const ModelNode *node = model_node(model, 0);
     ModelCounts counts;
-    page_section(page, "How it is");
+    page_section(page, "Status");
     add_agent(page, node);
     if (node->connection != MODEL_CONNECTION_UP || !node->ready)
         return;
@@ -284,6 +284,6 @@ gboolean console_own_screen(gboolean ascii, GError **error)
     g_free(own.system);
     g_main_loop_unref(own.loop);
     if (opened && !own.login)
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "nobody logged in: it was ended");
+        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "exited before anyone logged in");
     return own.login;
 }

@@ -11,12 +11,12 @@ static const struct {
     const char *step, *label, *does;
     const ViewClass *view; /* NULL: it has an action */
 } remedies[] = {
-    {"doctor", "Doctor", "find what is wrong, each with its remedy", &view_doctor},
-    {"network", "Network", "bring back the last one that worked"},
-    {"services", "Services", "see them, and restart one", &view_node_services},
+    {"doctor", "Doctor", "find problems and their remedies", &view_doctor},
+    {"network", "Network", "restore the last working network"},
+    {"services", "Services", "list and restart services", &view_node_services},
     {"log", "Log", "read what the system has logged", &view_node_log},
-    {"reboot", "Reboot", "shows first what becomes of the guests"},
-    {"shutdown", "Power off", "shows first what becomes of the guests"},
+    {"reboot", "Reboot", "first shows the effect on the guests"},
+    {"shutdown", "Power off", "first shows the effect on the guests"},
 };
 
 static void shape(const ListPage *page, const json_t *nothing, json_t *rows)

@@ -58,7 +58,7 @@ static char *say_storages(const Model *model, guint node)
 static char *say_cluster(const Model *model, guint node)
 {
     const ModelNode *own = model_node(model, node);
-    return g_strdup(own && own->cluster ? own->cluster : "none: this machine stands alone");
+    return g_strdup(own && own->cluster ? own->cluster : "none: standalone node");
 }
 
 /* Takes the value over. */
@@ -94,9 +94,9 @@ static void add_keyboard(json_t *rows, const json_t *setup)
 {
     const char *layout = wire_get_string(setup, "layout", setup ? "not set: us" : NULL);
     const char *variant = wire_get_string(setup, "variant", NULL);
-    json_t *row = add_step(
-        rows, "keyboard", "Keyboard", layout ? g_strjoin(" ", layout, variant, NULL) : NULL,
-        "Enter sets the layout of the keyboard at the machine's own screen.");
+    json_t *row = add_step(rows, "keyboard", "Keyboard",
+                           layout ? g_strjoin(" ", layout, variant, NULL) : NULL,
+                           "Enter sets the keyboard layout of the machine's local console.");
     wire_set_text(row, "layout", wire_get_string(setup, "layout", NULL));
     wire_set_text(row, "variant", variant);
 }
@@ -135,7 +135,7 @@ static void shape(const ListPage *page, const json_t *nothing, json_t *rows)
     (void)add_step(rows, "disks", "Disks", g_strdup("their use and health"),
                    "Enter lists the disks, and makes a storage of unused ones.");
     (void)add_step(rows, "storage", "Storage", say_storages(model, node),
-                   "Enter adds a place for disks, images and backups.");
+                   "Enter adds storage for disks, images and backups.");
     if (own && own->cluster)
         (void)add_step(rows, "member", "Cluster", say_cluster(model, node),
                        "Enter invites a machine by a code, or adds one by SSH.");
@@ -143,7 +143,7 @@ static void shape(const ListPage *page, const json_t *nothing, json_t *rows)
         (void)add_step(rows, "alone", "Cluster", say_cluster(model, node),
                        "Enter creates a cluster, or joins one.");
     (void)add_step(rows, "repair", "Repair", g_strdup("network, services, log, doctor, power"),
-                   "Enter lists what helps when the machine is in trouble.");
+                   "Enter lists the troubleshooting tools.");
 }
 
 /* ---- changes ---- */

@@ -85,4 +85,4 @@ static const ListSetup audit = {.sources = sources,
                                 .empty = "Nobody has changed anything yet.",
                                 .again = 10};
 
-LIST_VIEW(view_audit, audit, .name = "audit", .title = "Who did what", .top = true);
+LIST_VIEW(view_audit, audit, .name = "audit", .title = "Audit log", .top = true);

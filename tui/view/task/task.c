@@ -113,8 +113,7 @@ static void task_draw(gpointer data, Screen *screen, Box box)
     const ModelTask *task = find(view);
     int head = 1 + (task ? draw_head(view, task, screen, box) : 1);
     if (!task)
-        draw_text(screen, box.row, 3, box.columns - 4, ROLE_DIM,
-                  "this task is not kept any more");
+        draw_text(screen, box.row, 3, box.columns - 4, ROLE_DIM, "this task's record is gone");
     Box log = {box.row + head, 1, box.rows - head, box.columns - 2};
     if (view->trouble)
         draw_text(screen, log.row, 3, box.columns - 4, ROLE_ERROR, view->trouble);

@@ -160,7 +160,8 @@ static json_t *by_name(const ProxmoxCall *call, GError **error)
             g_str_equal(strrchr(named.row->path, '/') + 1, command))
             return named.row->answer(&named, error);
     return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "command",
-                                "Gantry passes no command '%s' on to a VM's agent", command);
+                                "Gantry does not support the guest agent command '%s'",
+                                command);
 }
 
 static json_t *shut_down(const ProxmoxCall *call, GError **error)
@@ -208,16 +209,17 @@ const ProxmoxRow proxmox_rows_agent[] = {
     AGENT("GET", "get-timezone", NULL, tell, "the time zone in a VM"),
     AGENT("GET", "get-vcpus", NULL, tell, "the processors in a VM"),
     AGENT("GET", "get-memory-blocks", NULL, tell, "the blocks of memory in a VM"),
-    AGENT("GET", "get-memory-block-info", NULL, tell, "the size of such a block"),
+    AGENT("GET", "get-memory-block-info", NULL, tell, "the size of a VM's memory blocks"),
     AGENT("POST", "fsfreeze-status", NULL, tell, "whether a VM's file systems are frozen"),
     AGENT("POST", "fsfreeze-freeze", NULL, order, "freezes a VM's file systems"),
-    AGENT("POST", "fsfreeze-thaw", NULL, order, "thaws them"),
+    AGENT("POST", "fsfreeze-thaw", NULL, order, "thaws a VM's file systems"),
     AGENT("POST", "fstrim", NULL, order, "discards the free blocks of a VM's file systems"),
     AGENT("POST", "shutdown", NULL, shut_down, "asks a VM to shut down"),
     {"POST", VM_PATH "/agent", name_parameters, .answer = by_name,
      .help = "one of the agent's commands that take no parameters", .needs = PROXMOX_RUNNING},
     AGENT("POST", "exec", exec_parameters, exec, "starts a program in a VM"),
-    AGENT("GET", "exec-status", status_parameters, exec_status, "what came of such a program"),
+    AGENT("GET", "exec-status", status_parameters, exec_status,
+          "the status of a program started with exec"),
     AGENT("GET", "file-read", read_parameters, file_read, "up to 1 MiB of a file in a VM"),
     AGENT("POST", "file-write", write_parameters, file_write, "writes a file in a VM"),
     AGENT("POST", "set-user-password", password_parameters, set_password,

@@ -110,6 +110,6 @@ const ProxmoxRow proxmox_rows_console[] = {
     {"POST", GUEST_PATH "/vncproxy", screen_parameters, .answer = open_screen,
      .help = "a ticket for a VM's screen", .needs = PROXMOX_RUNNING},
     {"GET", GUEST_PATH "/vncwebsocket", socket_parameters, .answer = check_ticket,
-     .help = "over HTTPS: the WebSocket that such a ticket opens"},
+     .help = "over HTTPS: the WebSocket for a console ticket"},
     {.verb = NULL},
 };

@@ -111,10 +111,9 @@ static const ProxmoxParameter template_parameters[] = {
     {"disk", PROXMOX_STRING, .refused = TRUE}, PROXMOX_END};
 
 const ProxmoxRow proxmox_rows_copy[] = {
-    {"POST", VM_PATH "/clone", vm_parameters, .answer = copy_guest,
-     .help = "makes a VM that is a copy of another"},
+    {"POST", VM_PATH "/clone", vm_parameters, .answer = copy_guest, .help = "clones a VM"},
     {"POST", CT_PATH "/clone", ct_parameters, .answer = copy_guest,
-     .help = "makes a container that is a copy of another"},
+     .help = "clones a container"},
     {"POST", GUEST_PATH "/template", template_parameters, .answer = template,
      .help = "makes a guest a template, which never starts"},
     {.verb = NULL},

@@ -59,7 +59,7 @@ static json_t *resize(const ProxmoxCall *call, GError **error)
                                     "the disk has no size to add to: give its new total size");
     if (!proxmox_size_parse(text, &size))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "size",
-                                    "'%s' is no size like +10G", text);
+                                    "'%s' is not a size like +10G", text);
     size += *text == '+' ? now : 0;
     if (now && size == now)
         return proxmox_steps_start(call, no_steps, "guest.disk_resize", error);

@@ -433,7 +433,7 @@ static json_t *find_obstacles(const ProxmoxCall *call, const char *target, gbool
         return wire_pass_null(error, &refusal);
     if (!json_object_get(plan, "obstacles"))
         return wire_fail_null(error, WIRE_ERROR_TIMEOUT,
-                              "%s has not said in time whether it can take %s", target,
+                              "%s did not report in time whether it can receive %s", target,
                               call->guest);
     json_t *reasons = json_array();
     JSON_EACH (obstacle, json_object_get(plan, "obstacles"))
@@ -584,10 +584,10 @@ static const ProxmoxParameter migration_parameters[] = {
 const ProxmoxRow proxmox_rows_guest[] = {
     {"GET", "/nodes/{node}/{kind}", list_parameters, .answer = list,
      .help = "the VMs or containers of a node"},
-    {"GET", GUEST_PATH, .answer = proxmox_children, .help = "what there is of a guest"},
+    {"GET", GUEST_PATH, .answer = proxmox_children, .help = "a guest's directory index"},
     {"GET", GUEST_PATH "/status", .answer = proxmox_children,
-     .help = "what can be done with a guest"},
-    {"GET", GUEST_PATH "/status/current", .answer = current, .help = "how a guest is"},
+     .help = "the index of a guest's status actions"},
+    {"GET", GUEST_PATH "/status/current", .answer = current, .help = "a guest's status"},
     {"POST", GUEST_PATH "/status/start", start_parameters, .answer = start,
      .help = "starts a guest", .needs = PROXMOX_STOPPED},
     {"POST", GUEST_PATH "/status/stop", stop_parameters, .answer = stop,
@@ -601,7 +601,7 @@ const ProxmoxRow proxmox_rows_guest[] = {
     {"POST", GUEST_PATH "/migrate", migrate_parameters, .answer = migrate,
      .help = "moves a guest to another node"},
     {"GET", GUEST_PATH "/migrate", migration_parameters, .answer = migration,
-     .help = "the nodes that a guest could go to"},
+     .help = "the nodes that a guest could migrate to"},
     {"GET", CT_PATH "/interfaces", .answer = container_interfaces,
      .help = "the network interfaces in a container"},
     {"POST", VM_PATH "/status/reset", skip_parameters, "guest.reset",
@@ -610,6 +610,6 @@ const ProxmoxRow proxmox_rows_guest[] = {
      .help = "pauses a guest, or writes a VM's memory to disk and stops it",
      .needs = PROXMOX_RUNNING},
     {"POST", GUEST_PATH "/status/resume", resume_parameters, "guest.resume",
-     .help = "lets a paused guest go on", .needs = PROXMOX_RUNNING},
+     .help = "resumes a paused guest", .needs = PROXMOX_RUNNING},
     {.verb = NULL},
 };

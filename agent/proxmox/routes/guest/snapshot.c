@@ -73,14 +73,15 @@ static const ProxmoxParameter rollback_parameters[] = {
 const ProxmoxRow proxmox_rows_snapshot[] = {
     {"GET", SNAPSHOTS, .answer = list, .help = "the snapshots of a guest"},
     {"POST", SNAPSHOTS, take_parameters, "guest.snapshot", .help = "takes a snapshot"},
-    {"GET", SNAPSHOTS "/{snapname}/config", .answer = show, .help = "what a snapshot is"},
+    {"GET", SNAPSHOTS "/{snapname}/config", .answer = show,
+     .help = "a snapshot's configuration"},
     {"PUT", SNAPSHOTS "/{snapname}/config", describe_parameters, .answer = describe,
      .help = "changes a snapshot's description"},
     {"GET", SNAPSHOTS "/{snapname}", .answer = proxmox_children,
-     .help = "what there is of a snapshot"},
+     .help = "a snapshot's directory index"},
     {"DELETE", SNAPSHOTS "/{snapname}", delete_parameters, "guest.snapshot_delete",
      .help = "deletes a snapshot"},
     {"POST", SNAPSHOTS "/{snapname}/rollback", rollback_parameters, "guest.rollback",
-     .help = "puts a guest back to a snapshot"},
+     .help = "rolls a guest back to a snapshot"},
     {.verb = NULL},
 };

@@ -140,8 +140,8 @@ static void decide(Live *live, const json_t *archives)
                 : live->backup->full ? "reads everything"
                 : index && index->chunk_size != live->backup->chunk_size
                     ? "reads everything, since the last backup has chunks of another size"
-                : index ? "reads everything, since QEMU has no list of what changed "
-                          "(the VM was off, moved, or its disk was resized)"
+                : index ? "reads everything, since QEMU has no dirty bitmap (the VM was off, "
+                          "migrated, or its disk was resized)"
                         : "reads everything: it has no earlier backup here");
         g_ptr_array_add(live->before, index);
         live->all += disk->size;
@@ -223,7 +223,8 @@ static gboolean has_to_end(gpointer user)
 static void let_go(gpointer user)
 {
     KvmFrozen *frozen = user;
-    job_log(frozen->backup->job, "%s does not answer: the VM goes on without its backup",
+    job_log(frozen->backup->job,
+            "%s does not answer: abandoning the backup so that the VM can continue",
             frozen->backup->writer->session->store->label);
     (void)kvm_frozen_end(frozen, FALSE, NULL);
 }
@@ -302,8 +303,8 @@ static gboolean save_image(GuestBackup *backup, KvmConnection *connection,
     if (disk->pool && !address.path)
         address.path = find_in_pool(connection, disk);
     if (!address.path && !address.network)
-        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "this node does not find the disk %s",
-                         disk->name);
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                         "the disk %s was not found on this node", disk->name);
     g_autoptr(BackupIndex) before = guest_backup_known(backup, archive);
     if (!image_server_start(&images, &address, disk->format ? disk->format : "raw", TRUE,
                             error))

@@ -165,7 +165,7 @@ static gboolean watch(BootTest *test, KvmDomain *domain, const char *path, GErro
     if (active == 0 || (active < 0 && virGetLastErrorCode() == VIR_ERR_NO_DOMAIN))
         boot_test_decide(test, FALSE, "it powered off");
     else if (active < 0 && !test->verdict.text)
-        kvm_error_set(error, "the copy can't be watched any more");
+        kvm_error_set(error, "cannot read the state of the test copy");
     if (console >= 0)
         (void)close(console);
     return active == 1 || test->verdict.text;

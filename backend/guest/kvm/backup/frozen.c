@@ -100,11 +100,10 @@ static gboolean survives(const KvmFrozen *frozen, const xmlNode *devices, GError
     gint64 major = wire_get_integer(json_object_get(version, "qemu"), "major", 0);
     if (major >= QEMU_WITH_IOTHREADS || !has_iothread(devices))
         return TRUE;
-    return wire_fail(
-        error, WIRE_ERROR_UNAVAILABLE,
-        "QEMU %d can't save disks with an iothread while the VM runs: shut it down "
-        "for its backup, or take the iothreads out of its definition",
-        (int)major);
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                     "QEMU %d cannot back up disks with an iothread while the VM runs: shut it "
+                     "down for the backup, or remove the iothreads from its definition",
+                     (int)major);
 }
 
 gboolean kvm_frozen_look(KvmFrozen *frozen, GError **error)
@@ -171,11 +170,10 @@ gboolean kvm_frozen_goes_on(const KvmFrozen *frozen, GError **error)
     if (statvfs(frozen->backup->scratch, &status) != 0 ||
         (guint64)status.f_bavail * status.f_frsize >= frozen->reserve)
         return TRUE;
-    return wire_fail(
-        error, WIRE_ERROR_STORAGE,
-        "%s is nearly full, and what the VM changes during its backup is kept there: "
-        "make room, or take the backup at a quieter time",
-        frozen->backup->scratch);
+    return wire_fail(error, WIRE_ERROR_STORAGE,
+                     "%s is nearly full, and holds the blocks that the VM overwrites during "
+                     "its backup: free some space, or back up at a quieter time",
+                     frozen->backup->scratch);
 }
 
 /* ---- the moment ---- */
@@ -285,11 +283,10 @@ KvmFreeze kvm_agent_freeze(KvmDomain *domain, guint seconds, const Job *job)
     limit_agent(domain, VIR_DOMAIN_AGENT_RESPONSE_TIMEOUT_BLOCK);
     if (done || g_get_monotonic_time() < deadline - G_USEC_PER_SEC / 10)
         return done ? KVM_FREEZE_DONE : KVM_FREEZE_NONE;
-    job_warn(
-        job,
-        "the guest's agent did not freeze its file systems within %u s, so they are copied "
-        "as after a power cut: check its freeze hooks",
-        seconds);
+    job_warn(job,
+             "the guest's agent did not freeze its file systems within %u s, so the copy is "
+             "only crash-consistent: check its freeze hooks",
+             seconds);
     return KVM_FREEZE_LATE;
 }
 
@@ -354,11 +351,11 @@ static gboolean freeze(KvmFrozen *frozen, GError **error)
     }
     if (answer == KVM_FREEZE_LATE || frozen->held)
         backup->thaw_later(backup);
-    job_log(backup->job, quiet ? "the guest's file systems were at rest"
-                         : !backup->freeze_seconds
-                             ? "the guest was not frozen: its files are as after a power cut"
-                             : "the guest's agent did not answer: its files are as after a "
-                               "power cut");
+    job_log(backup->job,
+            quiet ? "the guest's file systems were quiesced"
+            : !backup->freeze_seconds
+                ? "the guest was not frozen: its files are only crash-consistent"
+                : "the guest's agent did not answer: its files are only crash-consistent");
     return good && keep_note(frozen, error);
 }
 

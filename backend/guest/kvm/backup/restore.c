@@ -119,11 +119,10 @@ static gboolean may_replace(KvmDomain *domain, KvmXml *xml, GError **error)
         return wire_fail(error, WIRE_ERROR_STATE, "vm %s is not off: shut it down first", name);
     if (virDomainSnapshotNum(domain, 0) > 0 ||
         kvm_edit_find(kvm_edit_root(xml), "metadata/snapshots"))
-        return wire_fail(
-            error, WIRE_ERROR_STATE,
-            "vm %s has snapshots, which belong to its disks as they are: delete them "
-            "first, or restore the backup as a new VM",
-            name);
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "vm %s has snapshots, which depend on its current disks: delete them "
+                         "first, or restore the backup as a new VM",
+                         name);
     return TRUE;
 }
 
@@ -210,16 +209,16 @@ static char *find_privilege(const char *definition)
          "(/*/*[local-name()='commandline'])[2] | "
          "/*/*[local-name()='commandline']/*[local-name()!='arg' or position()>2]"},
         {"a file for the firmware", "/*/sysinfo/entry[@file]"},
-        {"a script of a device",
-         "/*/devices/*/*[self::script or self::downscript or self::binary]"},
+        {"a device script", "/*/devices/*/*[self::script or self::downscript or self::binary]"},
         {"a second emulator", "(/*/devices/emulator)[2] | /*/devices[2]"},
         {"seclabel", "/*/seclabel[@type!='dynamic' or baselabel]"},
         {"filesystem", "/*/devices/filesystem"},
         {"hostdev", "/*/devices/hostdev | /*/devices/interface[@type='hostdev']"},
         {"a shared disk", "/*/devices/disk[shareable or @device='lun']"},
         {"a disk of the node", "/*/devices/disk[@type='block' and @snapshot='no']"},
-        {"a device on a file", "/*/devices/*[not(self::disk)][@type='file' or @type='dev' or "
-                               "@type='pipe' or source/path]"},
+        {"a device backed by a host file",
+         "/*/devices/*[not(self::disk)][@type='file' or @type='dev' or "
+         "@type='pipe' or source/path]"},
         {"a log file",
          "/*/devices//log[contains(@file,'..') or not(starts-with(@file,'/var/log/'))]"},
         {"nvram", "/*/os/nvram[contains(.,'..') or (text() and "
@@ -227,7 +226,7 @@ static char *find_privilege(const char *definition)
     };
     g_autoptr(KvmXml) xml = kvm_xml_parse(definition, strlen(definition), NULL);
     if (!xml)
-        return g_strdup("a definition that is no XML");
+        return g_strdup("a definition that is not XML");
     const char *found =
         kvm_xml_text(kvm_xml_child(kvm_xml_child(kvm_xml_root(xml), "devices"), "emulator"));
     if (found && g_regex_match_simple(qemu, found, 0, 0))

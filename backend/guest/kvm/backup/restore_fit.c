@@ -133,7 +133,7 @@ static gboolean rehearse(KvmConnection *connection, GuestSource *source, const c
                             source->spec->cpu, virGetLastErrorMessage());
     return (code != VIR_ERR_CONFIG_UNSUPPORTED && code != VIR_ERR_XML_ERROR &&
             code != VIR_ERR_XML_DETAIL && code != VIR_ERR_OPERATION_FAILED) ||
-           kvm_fail(error, "libvirt does not take such a VM");
+           kvm_fail(error, "libvirt rejects the VM's definition");
 }
 
 char *kvm_restore_describe(const GuestRestore *restore, GError **error)

@@ -85,7 +85,7 @@ gboolean kvm_move_owner(KvmConnection *connection, uid_t *uid, gid_t *gid, GErro
     char *text = virConnectGetCapabilities(connection);
     guint64 user = 0, group = 0;
     if (!text)
-        return kvm_fail(error, "libvirt does not say who QEMU runs as");
+        return kvm_fail(error, "cannot get QEMU's user from libvirt");
     const char *model = strstr(text, "<model>dac</model>");
     const char *label = model ? strstr(model, "<baselabel") : NULL;
     label = label ? strstr(label, ">+") : NULL;
@@ -105,7 +105,7 @@ gboolean kvm_move_define(KvmConnection *connection, const char *xml, gboolean au
 {
     g_autoptr(KvmDomain) domain = kvm_define(connection, xml, 0);
     if (!domain)
-        return kvm_fail(error, "it can't be defined here");
+        return kvm_fail(error, "cannot define the VM on this node");
     if (autostart)
         (void)virDomainSetAutostart(domain, 1);
     return TRUE;
@@ -192,7 +192,7 @@ gboolean kvm_move_resume(KvmConnection *connection, const char *native, GError *
     int now = VIR_DOMAIN_NOSTATE;
     if (virDomainGetState(domain, &now, NULL, 0) == 0 && now == VIR_DOMAIN_RUNNING)
         return TRUE;
-    return kvm_domain_fail(error, domain, "", "can't be let go on");
+    return kvm_domain_fail(error, domain, "", "cannot be resumed");
 }
 
 gboolean kvm_move_remove(KvmConnection *connection, const char *native, GError **error)
@@ -207,7 +207,7 @@ gboolean kvm_move_remove(KvmConnection *connection, const char *native, GError *
         return FALSE;
     if (state.active && virDomainDestroy(domain) < 0 &&
         virGetLastErrorCode() != VIR_ERR_NO_DOMAIN) {
-        kvm_end_error_set(error, domain, "can't be ended");
+        kvm_end_error_set(error, domain, "cannot be stopped");
         return FALSE;
     }
     if (virDomainUndefineFlags(domain, VIR_DOMAIN_UNDEFINE_KEEP_NVRAM |

@@ -29,9 +29,10 @@ static void check_version(const MigrationOffer *offer, const char *what, guint64
     if (!here || !there || there / 1000 >= here / 1000)
         return;
     g_autofree char *ours = version_text(here), *theirs = version_text(there);
-    migration_verdict_add(verdict, "update it there, or move it by restart",
-                          "%s there is %s, older than the %s that it runs with on %s", what,
-                          theirs, ours, offer->from);
+    migration_verdict_add(
+        verdict, "update it on the target node, or migrate with a restart",
+        "the target node has %s %s, older than the %s that the VM runs with on %s", what,
+        theirs, ours, offer->from);
 }
 
 void kvm_move_check_versions(const MigrationOffer *offer, guint64 libvirt, guint64 qemu,
@@ -59,9 +60,9 @@ static void check_host(const KvmMoveCheck *check)
         return;
     migration_verdict_add(
         check->verdict,
-        "set another there: host_uuid in /etc/libvirt/libvirtd.conf (of uuidgen), and "
-        "restart libvirtd; or move it by restart",
-        "libvirt takes both nodes for one host, as they have the same UUID (%s)", own);
+        "set a new host_uuid (from uuidgen) in /etc/libvirt/libvirtd.conf on the target node "
+        "and restart libvirtd, or migrate with a restart",
+        "libvirt treats both nodes as one host, because they have the same UUID (%s)", own);
 }
 
 /* ---- the machine ---- */
@@ -80,8 +81,8 @@ static void check_file(const KvmMoveCheck *check, const xmlNode *parent, const c
 {
     const char *path = kvm_xml_text(kvm_xml_child(parent, element));
     if (path && *path == '/' && access(path, R_OK) != 0)
-        migration_verdict_add(check->verdict, "put the same file there", "%s, %s, is not there",
-                              what, path);
+        migration_verdict_add(check->verdict, "copy the file to the target node",
+                              "%s, %s, is missing on the target node", what, path);
 }
 
 /* Firmware is a file that the definition names, or of a kind for which libvirt finds one when
@@ -94,12 +95,12 @@ static void check_firmware(const KvmMoveCheck *check, const xmlNode *os, const c
     check_file(check, os, "loader", "its firmware");
     if (kind && known && !kvm_xml_child(os, "loader") &&
         !kvm_move_capable(known, "firmware", kind))
-        migration_verdict_add(check->verdict, "install it there: apt install ovmf",
-                              "there is no firmware of the kind %s there", kind);
+        migration_verdict_add(check->verdict, "install it on the target node: apt install ovmf",
+                              "the target node has no %s firmware", kind);
     if (template && *template == '/' && !has_variables &&
         check->offer->mode != MIGRATION_LIVE && access(template, R_OK) != 0)
-        migration_verdict_add(check->verdict, "install the same firmware there",
-                              "the template of its firmware's variables, %s, is not there",
+        migration_verdict_add(check->verdict, "install the same firmware on the target node",
+                              "its UEFI variables template, %s, is missing on the target node",
                               template);
 }
 
@@ -116,9 +117,10 @@ static void check_machine(const KvmMoveCheck *check)
         virConnectGetDomainCapabilities(check->connection, emulator, arch, machine, virtual, 0);
     if (!known)
         migration_verdict_add(
-            check->verdict, "update QEMU there, or give it an older machine type",
-            "QEMU there can't run it (machine %s, type %s): %s", machine ? machine : "?",
-            virtual ? virtual : "?", virGetLastErrorMessage());
+            check->verdict,
+            "update QEMU on the target node, or give the VM an older machine type",
+            "QEMU on the target node cannot run it (machine %s, type %s): %s",
+            machine ? machine : "?", virtual ? virtual : "?", virGetLastErrorMessage());
     check_file(check, os, "kernel", "its kernel");
     check_file(check, os, "initrd", "its initial RAM disk");
     check_firmware(check, os, known);
@@ -144,9 +146,9 @@ static void check_cpu(const KvmMoveCheck *check)
         migration_verdict_add(
             check->verdict,
             check->offer->mode == MIGRATION_LIVE
-                ? "give it a CPU model that both nodes have, or move it by restart"
+                ? "give it a CPU model that both nodes have, or migrate with a restart"
                 : "give it a CPU model that both nodes have",
-            "the CPU there lacks what it uses: %s", virGetLastErrorMessage());
+            "the target node's CPU lacks features that it uses: %s", virGetLastErrorMessage());
     xmlBufferFree(buffer);
 }
 
@@ -176,8 +178,9 @@ static void check_secrets(const KvmMoveCheck *check)
         if (secret)
             (void)virSecretFree(secret);
         else
-            migration_verdict_add(check->verdict, "see gantry storage ls for its state there",
-                                  "libvirt there has no key for the storage %s", storage);
+            migration_verdict_add(
+                check->verdict, "check the storage on the target node with gantry storage ls",
+                "libvirt on the target node has no key for the storage %s", storage);
     }
 }
 
@@ -197,8 +200,9 @@ static void check_memory(const KvmMoveCheck *check)
         return;
     g_autofree char *need = g_format_size_full(check->offer->memory, G_FORMAT_SIZE_IEC_UNITS);
     g_autofree char *have = g_format_size_full(free_bytes, G_FORMAT_SIZE_IEC_UNITS);
-    migration_verdict_add(check->verdict, "stop or move others there first",
-                          "it needs %s of memory, and %s are free there", need, have);
+    migration_verdict_add(check->verdict,
+                          "stop or migrate other guests on the target node first",
+                          "it needs %s of memory, and the target node has %s free", need, have);
 }
 
 /* ---- the network ---- */
@@ -209,9 +213,11 @@ static void check_network(const KvmMoveCheck *check, const char *name)
     int active = network ? virNetworkIsActive(network) : 0;
     if (active != 1)
         migration_verdict_add(check->verdict,
-                              network ? "start it: virsh net-start" : "define it there as here",
-                              network ? "the libvirt network %s is not started there"
-                                      : "there is no libvirt network %s there",
+                              network ? "start it: virsh net-start"
+                                      : "define the same network on the target node",
+                              network
+                                  ? "the libvirt network %s is not started on the target node"
+                                  : "the target node has no libvirt network %s",
                               name);
     if (network)
         (void)virNetworkFree(network);
@@ -230,10 +236,11 @@ static void check_networks(const KvmMoveCheck *check)
         if (network)
             check_network(check, network);
         else if (link && (strchr(link, '/') || !g_file_test(path, G_FILE_TEST_EXISTS)))
-            migration_verdict_add(check->verdict, "make it there, or connect it to another",
-                                  bridge ? "there is no bridge %s there"
-                                         : "there is no network link %s there",
-                                  link);
+            migration_verdict_add(
+                check->verdict, "create it on the target node, or connect the guest to another",
+                bridge ? "the target node has no bridge %s"
+                       : "the target node has no network link %s",
+                link);
     }
 }
 
@@ -244,12 +251,14 @@ static void check_names(const KvmMoveCheck *check)
     virDomainPtr same = virDomainLookupByUUIDString(check->connection, check->offer->native);
     virDomainPtr named = virDomainLookupByName(check->connection, check->offer->name);
     if (same)
-        migration_verdict_add(
-            check->verdict, "remove that definition, if it is a copy left over",
-            "libvirt there has a domain with its UUID (%s)", virDomainGetName(same));
+        migration_verdict_add(check->verdict,
+                              "remove that definition, if it is a copy left over",
+                              "the target node has a libvirt domain with the same UUID (%s)",
+                              virDomainGetName(same));
     else if (named)
         migration_verdict_add(check->verdict, "rename one of the two",
-                              "libvirt there has another domain named %s", check->offer->name);
+                              "the target node has another domain named %s",
+                              check->offer->name);
     if (same)
         (void)virDomainFree(same);
     if (named)

@@ -27,7 +27,7 @@ static gpointer migrate(gpointer data)
     virDomainPtr moved = virDomainMigrate3(move->domain, move->target, work->params,
                                            (unsigned)work->count, work->flags);
     if (!moved)
-        kvm_error_set(&error, "libvirt could not move it");
+        kvm_error_set(&error, "libvirt could not migrate the VM");
     /* A target with Gantry 0.1.0 does not, and all these files are the same here. */
     if (moved && !(work->flags & VIR_MIGRATE_NON_SHARED_DISK))
         kvm_move_reclaim_disks(moved);
@@ -78,7 +78,8 @@ static gboolean fill(Work *work, GError **error)
     }
     good = good && add_text(work, &room, VIR_MIGRATE_PARAM_DISKS_URI, copies ? disks : NULL);
     if (!good)
-        wire_error_set(error, WIRE_ERROR_INTERNAL, "libvirt takes no parameters");
+        wire_error_set(error, WIRE_ERROR_INTERNAL,
+                       "cannot build libvirt's migration parameters");
     /* Paused there: it runs when both sides have said so, see move.h. libvirt can't know
      * that a directory is shared in a way that it has no name for; here it was proved. */
     work->flags = VIR_MIGRATE_LIVE | VIR_MIGRATE_PAUSED | VIR_MIGRATE_AUTO_CONVERGE |
@@ -169,7 +170,7 @@ static gboolean follow(Work *work)
         g_mutex_unlock(&work->lock);
         if (!job_continue(work->move->job, NULL)) {
             if (!cancelled)
-                job_log(work->move->job, "asking libvirt to stop");
+                job_log(work->move->job, "asking libvirt to abort the migration");
             cancelled = TRUE;
             (void)virDomainAbortJob(work->move->domain);
         } else {

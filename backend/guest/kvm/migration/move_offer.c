@@ -152,7 +152,7 @@ static void look_at_profile(const Offering *work)
         (strlen(name) > KVM_MOVE_NAME_MAX ||
          name[strspn(name, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "._-")]))
         migration_verdict_add(
-            work->verdict, "move it by restart, or rename it",
+            work->verdict, "migrate with a restart, or rename it",
             "under AppArmor a live migration needs a name of at most %d letters, "
             "digits, '.', '-' and '_'",
             KVM_MOVE_NAME_MAX);
@@ -200,16 +200,16 @@ static void look_at_past(const Offering *work)
     int snapshots = virDomainSnapshotNum(work->domain, 0);
     if (snapshots > 0)
         migration_verdict_add(work->verdict, "delete them first",
-                              "it has %d snapshot%s, which libvirt does not move", snapshots,
+                              "it has %d snapshot%s, which libvirt does not migrate", snapshots,
                               snapshots == 1 ? "" : "s");
     if (virDomainHasManagedSaveImage(work->domain, 0) == 1)
-        migration_verdict_add(work->verdict, "start it, or discard what was saved",
+        migration_verdict_add(work->verdict, "start it, or discard its saved memory",
                               "its memory is saved on this node");
     int checkpoints = virDomainListAllCheckpoints(work->domain, NULL, 0);
     if (checkpoints > 0)
         migration_verdict_add(work->verdict,
                               "the next backup will be a full one: delete them first",
-                              "it has %d checkpoint%s of backups, which libvirt does not move",
+                              "it has %d backup checkpoint%s, which libvirt does not migrate",
                               checkpoints, checkpoints == 1 ? "" : "s");
 }
 
@@ -223,12 +223,14 @@ static gboolean choose_mode(const Offering *work, const GuestPresence *state, GE
     offer->paused = state->active && state->paused;
     if (state->active != (offer->mode != MIGRATION_OFFLINE))
         migration_verdict_add(work->verdict,
-                              state->active ? "shut it down, or move it live or by restart"
-                                            : "move it offline",
+                              state->active
+                                  ? "shut it down, or migrate it live or with a restart"
+                                  : "migrate it offline",
                               state->active ? "it is running" : "it is not running");
     if (!offer->persistent && offer->mode != MIGRATION_LIVE)
-        migration_verdict_add(work->verdict, "move it live, or define it",
-                              "it has no saved definition and would be gone when it stops");
+        migration_verdict_add(
+            work->verdict, "migrate it live, or define it",
+            "it has no persistent definition and would disappear when it stops");
     return TRUE;
 }
 

@@ -227,8 +227,8 @@ static gboolean watch_cancelled(gpointer user)
     Watch *watch = user;
     if (!watch->failure && !kvm_frozen_goes_on(watch->frozen, NULL))
         wire_error_set(&watch->failure, WIRE_ERROR_STORAGE,
-                       "%s is nearly full, and what the VM overwrites during a run is kept "
-                       "there: free some space",
+                       "%s is nearly full, and holds the blocks that the VM overwrites during "
+                       "replication: free some space",
                        watch->frozen->backup->scratch);
     return watch->failure || !job_continue(watch->frozen->backup->job, &watch->failure);
 }

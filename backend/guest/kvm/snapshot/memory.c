@@ -170,7 +170,7 @@ void kvm_memory_recover(KvmDomain *domain, const Job *job)
 {
     if (virDomainIsActive(domain) != 1)
         return;
-    job_log(job, "the save of its memory is given up, and it runs on");
+    job_log(job, "the memory save was aborted, and the VM keeps running");
     let_go_on(domain);
     (void)set_capability(domain, FALSE, NULL);
 }
@@ -204,11 +204,10 @@ static gboolean has_room(const KvmAct *act, const char *path, GError **error)
     if (statvfs(directory, &room) < 0 || (guint64)room.f_bavail * room.f_frsize > memory)
         return TRUE;
     g_autofree char *need = g_format_size_full(memory, G_FORMAT_SIZE_IEC_UNITS);
-    return wire_fail(
-        error, WIRE_ERROR_STORAGE,
-        "the memory of vm %s may need %s in %s, which has less free: make room, or "
-        "take the snapshot without memory",
-        act->name, need, directory);
+    return wire_fail(error, WIRE_ERROR_STORAGE,
+                     "the memory of vm %s may need %s in %s, which has less free: free some "
+                     "space, or take the snapshot without memory",
+                     act->name, need, directory);
 }
 
 static gboolean save_into(const KvmAct *act, int file, KvmStill still, gpointer user,
@@ -218,7 +217,7 @@ static gboolean save_into(const KvmAct *act, int file, KvmStill still, gpointer 
     if (!write_header(act->domain, file, error))
         return FALSE;
     if (pipe2(ends, O_CLOEXEC) < 0)
-        return wire_fail(error, WIRE_ERROR_LIMIT, "no pipe for its memory: %s",
+        return wire_fail(error, WIRE_ERROR_LIMIT, "cannot create a pipe to save its memory: %s",
                          g_strerror(errno));
     (void)fcntl(ends[0], F_SETPIPE_SZ, PIECE);
     Copy copy = {ends[0], file, 0};

@@ -75,8 +75,9 @@ gboolean kvm_overlay_merge(KvmDomain *domain, KvmXml *saved, const char *name,
         return FALSE;
     g_autofree char *text = kvm_edit_print(saved);
     g_autoptr(KvmDomain) defined = kvm_define(connection, text, 0);
-    return defined || kvm_fail(error, "libvirt does not take the disk %s of vm %s back", name,
-                               virDomainGetName(domain));
+    return defined ||
+           kvm_fail(error, "libvirt rejects the restored definition of the disk %s of vm %s",
+                    name, virDomainGetName(domain));
 }
 
 /* QEMU is asked too: a libvirtd that was killed may not have recorded what it told it. */
@@ -92,8 +93,8 @@ gboolean kvm_overlay_remove(KvmDomain *domain, const char *overlay, GError **err
     g_autofree char *text = kvm_edit_print(saved);
     if (strstr(text, base) || wire_array_find(nodes, "file", overlay))
         return wire_fail(error, WIRE_ERROR_BUSY,
-                         "%s stays: vm %s still uses it, see 'virsh domblklist'", overlay,
-                         virDomainGetName(domain));
+                         "%s was not deleted: vm %s still uses it, see 'virsh domblklist'",
+                         overlay, virDomainGetName(domain));
     return unlink(overlay) == 0 || errno == ENOENT ||
            wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be deleted: %s", overlay,
                      g_strerror(errno));

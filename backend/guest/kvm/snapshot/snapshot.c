@@ -135,12 +135,12 @@ static gboolean check_name(const Work *work, GError **error)
     else if (length > 40)
         why = "a name has 40 characters at the most";
     else if (work->entry)
-        why = "there is one of that name already";
+        why = "a snapshot of that name already exists";
     else if (xmlChildElementCount(kvm_edit_root(work->record)) >= KVM_SNAPSHOTS_MAX)
-        why = "it has too many; delete some first";
+        why = "it has too many snapshots; delete some first";
     if (why)
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "name",
-                             "vm %s gets no snapshot '%s': %s", work->act->name, name, why);
+                             "cannot snapshot vm %s as '%s': %s", work->act->name, name, why);
     return !why;
 }
 
@@ -149,17 +149,16 @@ static gboolean check_disks(const Work *work, GError **error)
     for (guint i = 0; i < work->disks->len; i++) {
         const KvmSnapshotDisk *disk = work->disks->pdata[i];
         if (!storage_snapshot_check(&disk->volume, disk->alias != NULL, error))
-            return wire_fail_prefix(error, "vm %s can have no snapshots of its disk %s: ",
+            return wire_fail_prefix(error, "cannot snapshot vm %s because of its disk %s: ",
                                     work->act->name, disk->target);
         if (storage_snapshot_find(&disk->volume, work->tag, NULL))
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
-                                   "vm %s gets no snapshot '%s': the volume of its disk %s has "
-                                   "one of that name already",
+                                   "cannot snapshot vm %s as '%s': the volume of its disk %s "
+                                   "already has a snapshot of that name",
                                    work->act->name, work->name, disk->target);
     }
     return work->disks->len ||
-           wire_fail(error, WIRE_ERROR_STATE,
-                     "vm %s can have no snapshots: it has no disk that it writes to",
+           wire_fail(error, WIRE_ERROR_STATE, "cannot snapshot vm %s: it has no writable disk",
                      work->act->name);
 }
 
@@ -177,7 +176,7 @@ static gboolean check_live(const Work *work, const KvmXml *live, gboolean memory
         if (memory)
             return wire_fail(
                 error, WIRE_ERROR_STATE,
-                "the memory of vm %s cannot be taken: its disk %s is not in its saved "
+                "cannot snapshot the memory of vm %s: its disk %s is not in its saved "
                 "definition. Restart the VM, or take the snapshot without memory",
                 act->name, disk->name);
         job_warn(act->job,
@@ -262,7 +261,7 @@ static gboolean take_paused(Work *work, GError **error)
         job_warn(act->job, "vm %s is still paused: run 'gantry guest resume %s'", act->name,
                  act->name);
     else
-        job_log(act->job, "it stood still for %" G_GINT64_FORMAT " ms",
+        job_log(act->job, "it was paused for %" G_GINT64_FORMAT " ms",
                 (g_get_monotonic_time() - began) / 1000);
     return taken &&
            (waits || kvm_snapshot_disks_take(act, work->disks, TRUE, work->tag, error));
@@ -278,9 +277,10 @@ static gboolean take_at_rest(Work *work, gboolean pauses, GError **error)
         job_warn(work->act->job, "the guest may be frozen: run 'gantry backup thaw %s'",
                  virDomainGetName(domain));
     if (taken)
-        job_log(work->act->job, quiet ? "the guest's file systems were at rest"
-                                      : "the guest's agent did not answer: its files are as "
-                                        "after a power cut");
+        job_log(work->act->job,
+                quiet
+                    ? "the guest's file systems were quiesced"
+                    : "the guest's agent did not answer: its files are only crash-consistent");
     return taken;
 }
 
@@ -328,8 +328,8 @@ gboolean kvm_act_snapshot(const KvmAct *act, GError **error)
     gboolean memory = live && params.memory;
     if (memory && state != GUEST_STATE_RUNNING)
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "the memory of vm %s can't be taken while it is paused: resume it, or "
-                         "take the snapshot without memory",
+                         "cannot snapshot the memory of vm %s while it is paused: resume it, "
+                         "or take the snapshot without memory",
                          act->name);
     if (!(saved = kvm_domain_xml(act->domain, VIR_DOMAIN_XML_INACTIVE, error)) ||
         !(work.disks = kvm_snapshot_disks(act, saved, live, error)) ||
@@ -338,7 +338,7 @@ gboolean kvm_act_snapshot(const KvmAct *act, GError **error)
     g_autoptr(GuestSpec) spec = kvm_spec_read(live ? live : saved);
     if (memory && !guest_passthrough_lets_save(spec, error))
         return FALSE;
-    guest_passthrough_warn(spec, TRUE, "a rollback leaves what is there as it is", act->job);
+    guest_passthrough_warn(spec, TRUE, "a rollback does not restore its contents", act->job);
     const Journal journal = {.runs = live != NULL,
                              .pauses =
                                  !memory && state != GUEST_STATE_PAUSED && needs_pause(&work)};
@@ -400,11 +400,10 @@ static gboolean check_entry(const Work *work, GError **error)
     const char *name =
         kvm_xml_text(kvm_xml_child(kvm_xml_child(work->entry, "domain"), "name"));
     if (!work->entry)
-        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "snapshot",
-                               "there is none of that name");
+        return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "snapshot", "no such snapshot");
     if (!is_in_state(work->entry, "made") && !is_in_state(work->entry, "rolling-back"))
         return wire_fail_field(error, WIRE_ERROR_STATE, "snapshot",
-                               "it is not whole; delete it");
+                               "the snapshot is incomplete; delete it");
     for (size_t i = 0; i < G_N_ELEMENTS(state_files); i++) {
         const char *path = file_of(work, state_files[i]);
         if (path && access(path, R_OK) != 0)
@@ -415,8 +414,7 @@ static gboolean check_entry(const Work *work, GError **error)
     return !file_of(work, "memory") || g_strcmp0(name, work->act->name) == 0 ||
            wire_fail_field(
                error, WIRE_ERROR_STATE, "snapshot",
-               "the VM was named %s then, and its memory knows that name: rename it "
-               "first",
+               "the snapshot's memory was saved when the VM was named %s: rename it back first",
                name);
 }
 
@@ -483,7 +481,7 @@ static gboolean put_disks_back(const Work *work, const GPtrArray *newer, GError 
         job_progress(work->act->job, 100.0 * i / work->disks->len, disk->target);
         if (!storage_roll_back(&disk->volume, work->tag, work->act->job, error))
             return FALSE;
-        job_log(work->act->job, "%s is as it was", disk->target);
+        job_log(work->act->job, "rolled back %s", disk->target);
     }
     return TRUE;
 }
@@ -503,7 +501,7 @@ static gboolean put_definition_back(const Work *work, GError **error)
     g_autofree char *text = kvm_edit_print(then);
     g_autoptr(KvmDomain) defined = kvm_define(act->connection, text, 0);
     if (!defined)
-        kvm_error_set(error, "libvirt does not take the old definition of vm %s", act->name);
+        kvm_error_set(error, "libvirt rejects the snapshot's definition of vm %s", act->name);
     return defined != NULL;
 }
 
@@ -551,7 +549,7 @@ static gboolean let_run(const Work *work, gboolean runs, GError **error)
             ? virDomainRestoreFlags(act->connection, memory, xml, VIR_DOMAIN_SAVE_RUNNING) == 0
             : virDomainCreate(act->domain) == 0)
         return TRUE;
-    return kvm_fail(error, "vm %s is as it was, but can't be started", act->name);
+    return kvm_fail(error, "vm %s was rolled back, but cannot be started", act->name);
 }
 
 /* Each step may be done again. */
@@ -669,7 +667,8 @@ json_t *kvm_rollback_plan(const KvmAct *act, const char *snapshot, GError **erro
     if (work_open(&work, act, snapshot, error) && make_plan(&work, &plan, error))
         return json_pack("{s:o,s:O}", "discards", storage_rollback_list(plan.names), "warnings",
                          plan.warnings);
-    return wire_fail_prefix_null(error, "vm %s can't go back to '%s': ", act->name, snapshot);
+    return wire_fail_prefix_null(error, "cannot roll back vm %s to '%s': ", act->name,
+                                 snapshot);
 }
 
 /* Everything that can be known before is found out before. */
@@ -682,7 +681,8 @@ static gboolean roll_back(const KvmAct *act, const GuestRollbackParams *params, 
         return FALSE;
     if (!make_plan(&work, &plan, error) ||
         !storage_rollback_confirm(plan.names, params->discard_newer, error))
-        return wire_fail_prefix(error, "vm %s can't go back to '%s': ", act->name, work.name);
+        return wire_fail_prefix(error, "cannot roll back vm %s to '%s': ", act->name,
+                                work.name);
     if (!write_journal(&work, (Journal){.runs = runs}, error) ||
         !set_state(&work, "rolling-back", error))
         return FALSE;
@@ -730,8 +730,9 @@ static gboolean undo_taking(const KvmAct *act, const Journal *journal, char **ou
     if (work.entry &&
         (!open_disks(&work, error) || !repair(&work, error) || !release(&work, error)))
         return FALSE;
-    *outcome = g_strdup_printf("vm %s did not get the snapshot '%s', and nothing is left of it",
-                               act->name, work.name);
+    *outcome = g_strdup_printf(
+        "vm %s: the snapshot '%s' was not created, and its remains were removed", act->name,
+        work.name);
     return TRUE;
 }
 
@@ -751,17 +752,18 @@ gboolean kvm_snapshot_recover(const KvmAct *act, char **outcome, GError **error)
     const char *name = journal.snapshot = WIRE_OR(journal, snapshot, "");
     gboolean good = TRUE;
     if (!act->domain) {
-        *outcome = g_strdup_printf("vm %s has gone", act->name);
+        *outcome = g_strdup_printf("vm %s no longer exists", act->name);
     } else if (act->act == GUEST_ACT_SNAPSHOT) {
         good = undo_taking(act, &journal, outcome, error);
     } else if (!is_under_way(act, name)) {
-        *outcome = g_strdup_printf("nothing of vm %s or of '%s' is half done", act->name, name);
+        *outcome =
+            g_strdup_printf("vm %s and its snapshot '%s' need no recovery", act->name, name);
     } else if (act->act == GUEST_ACT_ROLLBACK) {
         /* It has a journal only when the user has agreed to what it discards. */
         const GuestRollbackParams again = {
             .snapshot = name, .start = journal.runs, .discard_newer = true};
         good = roll_back(act, &again, error);
-        *outcome = g_strdup_printf("vm %s is back at '%s'", act->name, name);
+        *outcome = g_strdup_printf("vm %s was rolled back to '%s'", act->name, name);
     } else {
         g_autoptr(GError) failure = NULL;
         good = delete_snapshot(act, name, &failure) ||

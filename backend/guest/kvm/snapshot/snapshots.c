@@ -24,11 +24,9 @@ KvmXml *kvm_snapshots_load(KvmDomain *domain, GError **error)
     KvmXml *record = kvm_xml_read(text);
     free(text);
     if (!record)
-        wire_error_set(
-            error, WIRE_ERROR_PARSE,
-            "the record of the snapshots of vm %s, which stands in its definition as "
-            "metadata, can't be read",
-            virDomainGetName(domain));
+        wire_error_set(error, WIRE_ERROR_PARSE,
+                       "cannot parse the snapshot metadata in the definition of vm %s",
+                       virDomainGetName(domain));
     return record;
 }
 
@@ -212,8 +210,8 @@ GPtrArray *kvm_snapshot_disks(const KvmAct *act, const KvmXml *xml, KvmXml *live
         if (!storage_address_where(&address))
             return wire_fail_null(
                 error, WIRE_ERROR_STATE,
-                "this node does not find the disk %s of vm %s: is its pool active?", disk->name,
-                act->name);
+                "the disk %s of vm %s was not found on this node: is its pool active?",
+                disk->name, act->name);
         KvmSnapshotDisk *one = g_new0(KvmSnapshotDisk, 1);
         *one = (KvmSnapshotDisk){.target = g_strdup(disk->name), .alias = alias_of(live, disk)};
         g_ptr_array_add(disks, one);
@@ -335,11 +333,10 @@ char *kvm_snapshot_state_prefix(const KvmAct *act, const GPtrArray *disks, GErro
     gboolean shared = volume && volume->driver->shared;
     const StorageDriver *driver = storage_files_choose(act->settings->storages, shared, &place);
     if (!driver || !volume)
-        return wire_fail_null(
-            error, WIRE_ERROR_STATE,
-            "vm %s gets no snapshot: its memory and UEFI variables are files, "
-            "and this node has no dir, btrfs or nfs storage for images",
-            act->name);
+        return wire_fail_null(error, WIRE_ERROR_STATE,
+                              "cannot snapshot vm %s: its memory and UEFI variables are files, "
+                              "and this node has no dir, btrfs or nfs storage for images",
+                              act->name);
     if (shared && !storage_place_is_shared(driver, &place))
         job_warn(act->job,
                  "the snapshot's memory and UEFI variables are in storage %s, which only this "

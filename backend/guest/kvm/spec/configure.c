@@ -104,7 +104,7 @@ gboolean kvm_change(const GuestSettings *settings, const char *native, const Gue
     if (!g_str_equal(now->definition, old->definition))
         return wire_fail(
             error, WIRE_ERROR_CONFLICT,
-            "somebody has changed vm %s just now: nothing of yours was done; try again",
+            "vm %s was changed concurrently, so your change was not applied; try again",
             old->name);
     g_autofree char *before = kvm_edit_print(xml);
     kvm_spec_write(xml, old, spec);
@@ -113,7 +113,6 @@ gboolean kvm_change(const GuestSettings *settings, const char *native, const Gue
         return TRUE;
     g_autoptr(KvmDomain) defined = kvm_define(connection, text, VIR_DOMAIN_DEFINE_VALIDATE);
     if (!defined)
-        kvm_error_set(error, "vm %s stays as it was, libvirt does not take the change",
-                      old->name);
+        kvm_error_set(error, "vm %s was not changed, libvirt rejects the change", old->name);
     return defined != NULL;
 }

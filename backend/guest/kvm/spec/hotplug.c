@@ -52,10 +52,8 @@ static gboolean plug(const Hotplug *work, Part part, GError **error)
         return live != NULL;
     if (kvm_edit_find(element, "target[@bus=sata]") ||
         kvm_edit_find(element, "target[@bus=ide]"))
-        return wire_fail(
-            error, WIRE_ERROR_STATE,
-            "the disk %s is on a bus where nothing can be plugged in while the VM runs",
-            part.name);
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "the disk %s is on a bus that does not support hotplug", part.name);
     if (kvm_edit_find(element, "driver[@type=virtiofs]") &&
         !kvm_edit_find(kvm_edit_root(live), "memoryBacking/access[@mode=shared]"))
         return wire_fail(error, WIRE_ERROR_STATE,
@@ -90,13 +88,13 @@ static gboolean unplug(const Hotplug *work, Part part, GError **error)
         if (!element || virDomainIsActive(work->domain) == 0)
             return live != NULL;
         if (!asked && !tell_qemu(work, element, virDomainDetachDeviceFlags))
-            return kvm_fail(error, "vm %s keeps the %s %s", work->old->name, nouns[part.kind],
-                            part.name);
-        job_progress(work->job, -1, "waiting for the guest to part with a device");
+            return kvm_fail(error, "vm %s: cannot unplug the %s %s", work->old->name,
+                            nouns[part.kind], part.name);
+        job_progress(work->job, -1, "waiting for the guest to release a device");
         if (asked && !wait_next(&waiter))
             return wait_fail(&waiter, error,
-                             "the system in vm %s does not part with the %s %s: stop using it "
-                             "there, or shut the VM down",
+                             "the guest OS in vm %s did not release the %s %s: stop using it "
+                             "in the guest, or shut the VM down",
                              work->old->name, nouns[part.kind], part.name);
     }
     return FALSE;

@@ -94,7 +94,7 @@ static gboolean add_volume(Saving *saving, LxcMount *mount, guint place, GError 
     for (guint i = 0; i < saving->volumes->len; i++)
         if (g_str_equal(volume_at(saving, i)->path, inside + 1))
             return wire_fail(error, WIRE_ERROR_STATE,
-                             "the container can't be saved: its configuration mounts more than "
+                             "cannot back up the container: its configuration mounts more than "
                              "one volume at %s",
                              inside);
     g_array_append_val(saving->volumes, ((ArchiveVolume){g_strdup(inside + 1), -1}));
@@ -117,7 +117,7 @@ static gboolean open_volumes(Saving *saving, const GPtrArray *mounts, GError **e
     for (guint i = 0; i < mounts->len; i++) {
         LxcMount *mount = mounts->pdata[i];
         if (!mount->own)
-            job_log(backup->job, "%s is not saved: it is the node's directory %s",
+            job_log(backup->job, "%s is not backed up: it is the node's directory %s",
                     mount->inside, mount->source);
         else if (!wire_strings_contain(backup->info.excluded_disks, mount->inside) &&
                  !add_volume(saving, mount, i, error))
@@ -180,9 +180,8 @@ static void let_go(gpointer user)
 {
     const Pause *pause = user;
     if (lxc_act_thaw(pause->handle))
-        job_warn(pause->job,
-                 "the container was resumed before all its changes were read, so the "
-                 "backup may not show one single moment: is the backup storage slow?");
+        job_warn(pause->job, "the container was resumed before all its changes were read, so "
+                             "the backup may be inconsistent: is the backup storage slow?");
 }
 
 /* Does the work while the container stands still. The container goes on whatever happens. */
@@ -207,7 +206,7 @@ static gboolean while_frozen(Saving *saving, gboolean (*work)(Saving *saving, GE
     gboolean good = work(saving, error);
     backup->job = job;
     gboolean thawed = guest_guard_stop(guard) || lxc_act_thaw(handle);
-    job_log(job, "it stood still for %.1f s",
+    job_log(job, "it was frozen for %.1f s",
             (double)(g_get_monotonic_time() - pause.start) / G_USEC_PER_SEC);
     if (!thawed && good)
         lxc_act_fail(handle, "resumed", error);
@@ -277,8 +276,9 @@ static gboolean take_snapshots(Saving *saving, GError **error)
         ArchiveVolume *volume = volume_at(saving, i);
         g_autofree char *path = renew_snapshot(saving->mounts->pdata[i], volume->directory);
         if (!path)
-            wire_error_set(error, WIRE_ERROR_STORAGE, "btrfs takes no snapshot of %s: %s",
-                           source_at(saving, i), g_strerror(errno));
+            wire_error_set(error, WIRE_ERROR_STORAGE,
+                           "cannot create a btrfs snapshot of %s: %s", source_at(saving, i),
+                           g_strerror(errno));
         if (!path || !open_volume_at(volume, path, error))
             return FALSE;
     }
@@ -334,9 +334,8 @@ static gboolean read_all(Saving *saving, GError **error)
         if (!has_changed_since(saving, now))
             return TRUE;
     }
-    job_warn(saving->backup->job,
-             "the container does not run, but its files keep changing or have times in the "
-             "future: the backup may not show one single moment");
+    job_warn(saving->backup->job, "the container is stopped, but its files keep changing or "
+                                  "have times in the future: the backup may be inconsistent");
     return TRUE;
 }
 
@@ -347,7 +346,7 @@ static gboolean finish(const Saving *saving, GError **error)
     if (saving->stats.torn > 0)
         job_warn(backup->job, "%u files changed while they were read", saving->stats.torn);
     for (guint i = 0; i < saving->omitted->len; i++)
-        job_warn(backup->job, "the backup lacks what is in /%s",
+        job_warn(backup->job, "the backup omits the contents of /%s",
                  (char *)saving->omitted->pdata[i]);
     return backup_writer_add_index(backup->writer, METADATA, saving->archive.metadata, error) &&
            backup_writer_add_index(backup->writer, PAYLOAD, saving->archive.payload, error) &&
@@ -395,7 +394,7 @@ static gboolean lxc_backup(const GuestSettings *settings, const char *native,
     if (!lxc_mounts_find(mounts, "/"))
         return wire_fail(
             error, WIRE_ERROR_UNAVAILABLE,
-            "only containers whose root file system is a directory can be saved so far");
+            "only containers whose root file system is a directory can be backed up so far");
     g_autofree char *uuid = lxc_config_uuid(config);
     g_autoptr(GuestSpec) spec = lxc_spec_read(config);
     guest_backup_exclude(backup, spec);

@@ -32,11 +32,10 @@ static void grant_range(const Job *job, gboolean users, guint64 first, guint64 c
     const char *argv[] = {"usermod", users ? "--add-subuids" : "--add-subgids", range, "root",
                           NULL};
     if (program_run(argv, TOOL_SECONDS, NULL, &failure))
-        job_warn(
-            job,
-            "the container needs the ids %s, which %s now gives to root: check that it gives "
-            "them to no other user",
-            range, path);
+        job_warn(job,
+                 "the container needs the ids %s, which %s now delegates to root: check that "
+                 "no other user has them",
+                 range, path);
     else
         job_warn(job, "the container can't start before %s gives the ids %s to root: %s", path,
                  range, failure->message);
@@ -115,11 +114,10 @@ static gboolean takes_map(const GuestRestore *restore)
         guest_source_change(source, "it keeps its map of users and groups: %s", text);
         return TRUE;
     }
-    g_ptr_array_add(
-        restore->imported ? source->refusals : source->warnings,
-        g_strdup_printf("its lxc.idmap gives it users or groups of the node, and is "
-                        "taken only with --trust: %s",
-                        text));
+    g_ptr_array_add(restore->imported ? source->refusals : source->warnings,
+                    g_strdup_printf("its lxc.idmap maps to users or groups of the node, and is "
+                                    "accepted only with --trust: %s",
+                                    text));
     return FALSE;
 }
 
@@ -201,10 +199,9 @@ static gboolean convert(const GuestRestore *restore, gboolean unprivileged, GErr
         guest_source_warn(source, "its lxc.idmap is left out, since it becomes privileged");
     g_clear_pointer(&source->id_map, g_strfreev);
     GUEST_SET(source->spec, unprivileged, unprivileged);
-    guest_source_change(source,
-                        "it is %sprivileged now; the owners of files in directories of the "
-                        "node are as they were",
-                        unprivileged ? "un" : "");
+    guest_source_change(
+        source, "it is %sprivileged now; file ownership in the node's directories is unchanged",
+        unprivileged ? "un" : "");
     return TRUE;
 }
 
@@ -235,7 +232,7 @@ static gboolean check(const GuestRestore *restore, GuestSpec **present, GError *
         return (lxc_name_valid(restore->name) &&
                 (rmdir(restore->native) == 0 || errno == ENOENT)) ||
                wire_fail_field(error, WIRE_ERROR_CONFLICT, "name",
-                               "%s can't be a new container: choose another name",
+                               "cannot create a new container at %s: choose another name",
                                restore->native);
     g_autofree char *path = g_path_get_dirname(restore->native);
     g_autoptr(LxcHandle) handle = lxc_handle_open(path, restore->name, error);
@@ -244,7 +241,7 @@ static gboolean check(const GuestRestore *restore, GuestSpec **present, GError *
         return FALSE;
     if (snapshots->len > 0)
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "container '%s' has snapshots, which belong to its files as they are: "
+                         "container '%s' has snapshots, which depend on its current files: "
                          "delete them first, or restore the backup as a new container",
                          restore->name);
     if (g_strcmp0(handle->state(handle), "STOPPED") != 0)
@@ -305,7 +302,7 @@ static char *rename_system(const GuestRestore *restore, const GuestSpec *saved,
                                       restore->hostname, restore->job, &failure))
         job_warn(restore->job,
                  "change the host name in the container's /etc/hostname yourself: %s",
-                 failure ? failure->message : "its root is no directory");
+                 failure ? failure->message : "its root is not a directory");
     return lxc_config_set(config, "lxc.uts.name", restore->hostname);
 }
 

@@ -68,7 +68,8 @@ static void offer_trees(LxcHandle *handle, MigrationOffer *offer, MigrationVerdi
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
     struct stat root = {0};
     if (!lxc_mounts_find(mounts, "/"))
-        migration_verdict_add(verdict, "only containers on plain directories are moved so far",
+        migration_verdict_add(verdict,
+                              "only containers on plain directories can be migrated so far",
                               "its root file system is %s", rootfs ? rootfs : "not known");
     for (guint i = 0; i < mounts->len; i++) {
         const LxcMount *mount = mounts->pdata[i];
@@ -109,9 +110,9 @@ static void look_at_directory(const MigrationOffer *offer, MigrationVerdict *ver
         g_autofree char *path = g_build_filename(offer->native, name, NULL);
         g_autofree char *whom = is_offered(offer, path) ? NULL : guest_needs_find(needs, path);
         if (whom)
-            migration_verdict_add(verdict,
-                                  "put that into a volume, or where both nodes have it",
-                                  "it uses %s, which would not move with it", path);
+            migration_verdict_add(
+                verdict, "move the data into a volume, or to a path that both nodes share",
+                "it uses %s, which would not move with it", path);
     }
 }
 
@@ -142,8 +143,8 @@ static void offer_snapshot(const GuestSettings *settings, MigrationOffer *offer,
         migration_verdict_add(verdict, "delete it", "its snapshot %s is incomplete", name);
     else if (copies->len)
         migration_verdict_add(verdict, "delete that snapshot first",
-                              "its snapshot %s needs %s, which is no snapshot of a volume that "
-                              "it has now, and would stay behind",
+                              "its snapshot %s needs %s, which is not a snapshot of one of its "
+                              "current volumes and would stay behind",
                               name, (const char *)copies->pdata[0]);
     json_array_append_new(offer->snapshots, snapshot_record_json(&(SnapshotRecord){
                                                 name, config, ts, comment, parent,
@@ -158,7 +159,7 @@ static void look_at_past(const GuestSettings *settings, MigrationOffer *offer,
     for (guint i = 0; i < names->len; i++)
         offer_snapshot(settings, offer, names->pdata[i], verdict);
     if (g_file_test(clones, G_FILE_TEST_EXISTS))
-        migration_verdict_add(verdict, "delete them first", "clones of liblxc stand on it");
+        migration_verdict_add(verdict, "delete them first", "liblxc clones depend on it");
 }
 
 static void look_at_state(const LxcInspection *found, MigrationOffer *offer,
@@ -166,12 +167,13 @@ static void look_at_state(const LxcInspection *found, MigrationOffer *offer,
 {
     gboolean active = found->summary->state != GUEST_STATE_STOPPED;
     if (offer->mode == MIGRATION_LIVE)
-        migration_verdict_add(verdict, "move it by restart",
-                              "containers can't be moved while they run");
+        migration_verdict_add(verdict, "migrate it with a restart",
+                              "containers cannot be migrated live");
     else if (active != (offer->mode == MIGRATION_RESTART))
-        migration_verdict_add(
-            verdict, active ? "shut it down, or move it by restart" : "move it offline",
-            active ? "it is running" : "it is not running");
+        migration_verdict_add(verdict,
+                              active ? "shut it down, or migrate it with a restart"
+                                     : "migrate it offline",
+                              active ? "it is running" : "it is not running");
     if (found->summary->state == GUEST_STATE_PAUSED)
         migration_verdict_add(verdict, "resume it first", "it is frozen");
     if (active)
@@ -264,7 +266,7 @@ static gboolean write_snapshot(const GuestSettings *settings, const MigrationOff
                                GError **error)
 {
     if (!record.name || !lxc_name_valid(record.name) || !record.config)
-        return wire_fail(error, WIRE_ERROR_PARAMS, "%s offers a snapshot that is none",
+        return wire_fail(error, WIRE_ERROR_PARAMS, "%s sent an invalid snapshot record",
                          offer->from);
     g_autofree char *directory = g_build_filename(offer->native, "snaps", record.name, NULL);
     g_autoptr(GString) config = repoint(record.config, offer, verdict);
@@ -342,7 +344,7 @@ gboolean lxc_move_define(const char *native, const char *config, GError **error)
     struct stat status;
     if (stat(rootfs, &status) < 0)
         return wire_fail(error, WIRE_ERROR_STORAGE,
-                         "the container's files, %s, are not reached from here: %s", rootfs,
+                         "cannot access the container's files, %s, on this node: %s", rootfs,
                          g_strerror(errno));
     /* A node that has made no container yet has no users for them. If it can't get any, the
      * start says so. */

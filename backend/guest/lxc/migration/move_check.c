@@ -52,7 +52,7 @@ static void check_map(const char *file, const char *whose, const char *subids, g
         "add root:%" G_GUINT64_FORMAT ":%" G_GUINT64_FORMAT " to that file", first, count);
     migration_verdict_add(verdict, fix,
                           "its %s are mapped to %" G_GUINT64_FORMAT " to %" G_GUINT64_FORMAT
-                          ", which %s there does not give to root",
+                          ", which %s on the target node does not delegate to root",
                           whose, first, first + count - 1, file);
 }
 
@@ -93,8 +93,8 @@ static void check_idmap(LxcHandle *handle, MigrationVerdict *verdict)
     lxc_check_idmap(lines, subuid, subgid, verdict);
     if (lines && !g_file_test("/proc/self/ns/user", G_FILE_TEST_EXISTS))
         migration_verdict_add(
-            verdict, "run a kernel that has them there",
-            "its ids are mapped, and the kernel there has no user namespaces");
+            verdict, "boot the target node with a kernel that supports them",
+            "its ids are mapped, and the target node's kernel has no user namespaces");
 }
 
 /* ---- what liblxc and the kernel do with it ---- */
@@ -117,7 +117,7 @@ void lxc_check_cgroup(const MigrationOffer *offer, gboolean v2, MigrationVerdict
         migration_verdict_add(
             verdict,
             v2 ? "set its limits as lxc.cgroup2.* too" : "set its limits as lxc.cgroup.* too",
-            "its limits (%s*) would not hold: control groups there are version %d", other,
+            "its limits (%s*) would not apply: the target node uses cgroup version %d", other,
             v2 ? 2 : 1);
 }
 
@@ -134,9 +134,10 @@ void lxc_check_apparmor(const char *profile, const char *profiles, MigrationVerd
         if (strcmp(*line, profile) == 0)
             return;
     }
-    migration_verdict_add(verdict,
-                          "load it there: apparmor_parser -r its file in /etc/apparmor.d",
-                          "its AppArmor profile %s is not loaded there", profile);
+    migration_verdict_add(
+        verdict,
+        "load it on the target node: run apparmor_parser -r on its file in /etc/apparmor.d",
+        "its AppArmor profile %s is not loaded on the target node", profile);
 }
 
 static void check_links(LxcHandle *handle, MigrationVerdict *verdict)
@@ -146,8 +147,9 @@ static void check_links(LxcHandle *handle, MigrationVerdict *verdict)
         g_autofree char *link = lxc_handle_item(handle, key);
         g_autofree char *path = g_build_filename("/sys/class/net", link ? link : "", NULL);
         if (link && (strchr(link, '/') || !g_file_test(path, G_FILE_TEST_EXISTS)))
-            migration_verdict_add(verdict, "make it there, or connect it to another",
-                                  "there is no bridge or link %s there", link);
+            migration_verdict_add(
+                verdict, "create it on the target node, or connect the guest to another",
+                "the target node has no bridge or link %s", link);
     }
 }
 
@@ -160,7 +162,7 @@ static void check_cpus(const char *config, MigrationVerdict *verdict)
         migration_verdict_add(
             verdict,
             "change its cpuset.cpus, or let Gantry choose: 'gantry guest set GUEST cores=N'",
-            "it is pinned to CPU %d, which is not there", missing);
+            "it is pinned to CPU %d, which the target node lacks", missing);
 }
 
 /* As liblxc here reads it, with the files here that it includes. */
@@ -172,10 +174,10 @@ static void check_config(const MigrationOffer *offer, MigrationVerdict *verdict)
     if (!handle) {
         migration_verdict_add(
             verdict,
-            "update liblxc there, or take out the keys that it does not know; files that it "
-            "includes must be there too",
-            "liblxc there (%s, here %s) does not take its configuration", lxc_get_version(),
-            offer->lxc ? offer->lxc : "?");
+            "update liblxc on the target node, or remove the unsupported keys; included files "
+            "must also exist on that node",
+            "liblxc on the target node (%s, source node %s) rejects its configuration",
+            lxc_get_version(), offer->lxc ? offer->lxc : "?");
         return;
     }
     g_autofree char *profile = lxc_handle_item(handle, "lxc.apparmor.profile");
@@ -192,7 +194,7 @@ static void check_programs(MigrationVerdict *verdict)
         g_autofree char *found = g_find_program_in_path(needed[i][0]);
         g_autofree char *remedy = g_strconcat("apt install ", needed[i][1], NULL);
         if (!found)
-            migration_verdict_add(verdict, remedy, "there is no %s there", needed[i][0]);
+            migration_verdict_add(verdict, remedy, "the target node has no %s", needed[i][0]);
     }
 }
 
@@ -203,14 +205,15 @@ gboolean lxc_move_check(const GuestSettings *settings, const MigrationOffer *off
     g_autofree char *name = NULL;
     struct stat status;
     if (!lxc_native_split(settings, offer->native, &path, &name, NULL)) {
-        migration_verdict_add(verdict, "add it to lxc.paths in gantryd.yaml there",
-                              "the directory of %s is no path of containers there",
+        migration_verdict_add(verdict, "add it to lxc.paths in the target node's gantryd.yaml",
+                              "the directory of %s is not a container path on the target node",
                               offer->native);
         return TRUE;
     }
     if (lstat(offer->native, &status) == 0)
-        migration_verdict_add(verdict, "rename one of the two, or remove what is left there",
-                              "there is a %s there already", offer->native);
+        migration_verdict_add(
+            verdict, "rename one of the two, or remove the leftover on the target node",
+            "%s already exists on the target node", offer->native);
     check_programs(verdict);
     check_config(offer, verdict);
     check_cpus(offer->definition, verdict);

@@ -52,10 +52,9 @@ static char *late_reason(const LxcWatched *watched)
 {
     int monitor = watched->last ? (int)watched->last->monitor : 0;
     if (monitor > 0)
-        return g_strdup_printf(
-            "its LXC monitor (process %d) does not answer; if it is stopped, "
-            "'kill -CONT %d' lets it go on",
-            monitor, monitor);
+        return g_strdup_printf("its LXC monitor (process %d) does not answer; if it is "
+                               "stopped, 'kill -CONT %d' resumes it",
+                               monitor, monitor);
     return g_strdup("its LXC monitor or its file system does not answer");
 }
 

@@ -111,7 +111,7 @@ static gboolean follow(const Move *move, const char *snapshot, GError **error)
     if (is_recorded(move->native, snapshot, new) &&
         (!guest_needs_allow(move->settings, &question, &failure) ||
          !move->from.driver->snapshot_release(&move->from, snapshot, &failure)))
-        job_warn(move->job, "%s stays: %s", old, failure->message);
+        job_warn(move->job, "%s was not deleted: %s", old, failure->message);
     return TRUE;
 }
 

@@ -68,7 +68,8 @@ static gboolean work_open(Work *work, char **name, const char *field, GError **e
         return FALSE;
     work->name = *name;
     if (!work->snapshot || !lxc_name_valid(work->snapshot))
-        return wire_fail_field(error, WIRE_ERROR_PARAMS, field, "'%s' is no name of a snapshot",
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, field,
+                               "'%s' is not a valid snapshot name",
                                work->snapshot ? work->snapshot : "");
     work->place = g_build_filename(work->native, "snaps", work->snapshot, NULL);
     work->directory = lxc_directory_open(work->path, work->name, error);
@@ -78,8 +79,7 @@ static gboolean work_open(Work *work, char **name, const char *field, GError **e
     g_autofree char *root = lxc_mounts_root(work->config);
     return root ||
            wire_fail(error, WIRE_ERROR_STATE,
-                     "container '%s' can have no snapshots here: its root file system is "
-                     "no directory",
+                     "cannot snapshot container '%s': its root file system is not a directory",
                      work->name);
 }
 
@@ -298,11 +298,11 @@ static gboolean check_taking(const Work *work, gboolean runs, GArray *parts, GEr
     }
     const char *why = strlen(work->snapshot) > 40
                           ? "a name has letters, digits, '-', '_' and '.', 40 at the most"
-                      : taken   ? "there is one of that name already"
+                      : taken   ? "a snapshot of that name already exists"
                       : failure ? failure->message
                                 : NULL;
     return !why || wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
-                                   "container '%s' gets no snapshot '%s': %s", work->name,
+                                   "cannot snapshot container '%s' as '%s': %s", work->name,
                                    work->snapshot, why);
 }
 
@@ -330,8 +330,9 @@ static gboolean take(const Work *work, const GuestSnapshotParams *params, GError
     g_autoptr(GArray) parts = parts_new();
     g_autofree char *parent = lxc_snapshot_parent(work->native);
     if (params->memory)
-        return wire_fail_field(error, WIRE_ERROR_PARAMS, "memory",
-                               "the memory of containers can't be taken, only that of VMs");
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "memory",
+            "only snapshots of VMs can include memory, not those of containers");
     if (!check_taking(work, runs, parts, error) ||
         !write_journal(work, (Journal){.runs = runs}, error))
         return FALSE;
@@ -380,8 +381,8 @@ static gboolean plan_rollback(const Work *work, Rollback *rollback, GError **err
         return fail_unknown(work, error);
     if (!root_copy)
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "the snapshot '%s' of container '%s' is no directory: roll back to it "
-                         "with lxc-snapshot",
+                         "the snapshot '%s' of container '%s' is not a directory: roll back to "
+                         "it with lxc-snapshot",
                          work->snapshot, work->name);
     rollback->config = lxc_config_set(old, "lxc.rootfs.path", root);
     g_autoptr(GPtrArray) mounts = own_mounts(rollback->config);
@@ -524,12 +525,11 @@ static gboolean switch_over(const Work *work, Rollback *rollback, GError **error
     }
     rollback->torn = rollback->torn || !unstage(rollback, TRUE, NULL);
     if (rollback->torn)
-        g_prefix_error(
-            error,
-            "only some volumes of container '%s' are back at '%s'; except on ZFS their "
-            "newer files are kept beside them as .gantry-rollback-NAME until you roll "
-            "back again: ",
-            work->name, work->snapshot);
+        g_prefix_error(error,
+                       "only some volumes of container '%s' were rolled back to '%s'; except "
+                       "on ZFS their newer files are kept beside them as .gantry-rollback-NAME "
+                       "until you roll back again: ",
+                       work->name, work->snapshot);
     return FALSE;
 }
 
@@ -558,7 +558,7 @@ static gboolean roll_back(const Work *work, const GuestRollbackParams *params, G
         return FALSE;
     if (!check_rollback(work, &rollback, newer, error) ||
         !storage_rollback_confirm(newer, params->discard_newer, error))
-        return wire_fail_prefix(error, "container '%s' can't go back to '%s': ", work->name,
+        return wire_fail_prefix(error, "cannot roll back container '%s' to '%s': ", work->name,
                                 work->snapshot);
     gboolean good =
         write_journal(work, journal, error) && stage(work, &rollback, staged, error);
@@ -573,7 +573,7 @@ static gboolean recover_rollback(const Work *work, Journal journal, GError **err
     if (!plan_rollback(work, &rollback, error)) {
         if (journal.staged && !journal.switched)
             g_prefix_error(error,
-                           "only some volumes of container '%s' may be back at '%s': roll it "
+                           "container '%s' may be only partly rolled back to '%s': roll it "
                            "back again before you start it: ",
                            work->name, work->snapshot);
         return FALSE;
@@ -600,7 +600,7 @@ json_t *lxc_rollback_plan(const GuestSettings *settings, const char *native,
     if (check_rollback(&work, &rollback, newer, error))
         return json_pack("{s:o,s:o}", "discards", storage_rollback_list(newer), "warnings",
                          list_dropped(&work, &rollback));
-    return wire_fail_prefix_null(error, "container '%s' can't go back to '%s': ", name,
+    return wire_fail_prefix_null(error, "cannot roll back container '%s' to '%s': ", name,
                                  snapshot);
 }
 
@@ -699,8 +699,9 @@ gboolean lxc_snapshot_recover(const GuestSettings *settings, const char *native,
     *outcome = g_strdup_printf(
         whole                         ? "container '%s' has the snapshot '%s'"
         : which != GUEST_ACT_ROLLBACK ? "container '%s' has nothing left of the snapshot '%s'"
-        : journal.staged && good      ? "container '%s' is back at '%s'"
-                                      : "container '%s' is unchanged, and not back at '%s'",
+        : journal.staged && good
+            ? "container '%s' was rolled back to '%s'"
+            : "container '%s' is unchanged, and was not rolled back to '%s'",
         base, snapshot);
     return job_note(job, NULL, error);
 }

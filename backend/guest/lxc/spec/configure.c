@@ -157,10 +157,10 @@ gboolean lxc_write_system(GString *config, const GuestSpec *old, const GuestSpec
     const GuestDiskSpec *root = guest_spec_disk(spec, "/");
     g_autoptr(json_t) changed = guest_fields_diff(old, spec, FALSE);
     if (!root && guest_fields_tell_inside(changed))
-        return wire_fail(
-            error, WIRE_ERROR_STATE,
-            "the root file system of container '%s' is no directory: set that from inside",
-            spec->name);
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "the root file system of container '%s' is not a directory: change "
+                         "this setting inside the container",
+                         spec->name);
     lxc_spec_write(config, old, spec);
     if (!lxc_raw_check(config->str, old, spec, job, error))
         return FALSE;
@@ -252,6 +252,7 @@ gboolean lxc_define(const char *path, const char *name, const json_t *params, co
     if (directory >= 0)
         (void)close(directory);
     if (done && lxc_monitor_listens(path, name))
-        job_log(job, "it runs: the configuration holds from its next start on");
+        job_log(job,
+                "the container is running: the configuration takes effect at its next start");
     return done;
 }

@@ -92,7 +92,8 @@ static gboolean change_mount(LxcHandle *handle, const GuestDiskSpec *disk, gbool
         (void)close(work.tree);
     if (work.failure == EBUSY)
         return wire_fail(error, WIRE_ERROR_BUSY,
-                         "container '%s' uses %s: end what runs there, or stop it first",
+                         "container '%s' uses %s: stop the processes that use it, or stop the "
+                         "container first",
                          handle->name, disk->path);
     return !work.failure || wire_fail(error, WIRE_ERROR_FAILED,
                                       "container '%s' runs, and its %s can't be changed: %s",
@@ -158,7 +159,8 @@ void lxc_hotplug_limits(LxcHandle *handle, const char *before, const char *after
             if (now)
                 g_hash_table_add(done, *line);
             else if (group && pass == 1)
-                job_log(job, "the kernel refuses %s = %s now: it holds from the next start on",
+                job_log(job,
+                        "the kernel refuses %s = %s now: it takes effect at the next start",
                         key, value);
         }
 }

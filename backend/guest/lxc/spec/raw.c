@@ -89,14 +89,15 @@ gboolean lxc_raw_check(const char *config, const GuestSpec *old, const GuestSpec
     PTR_EACH (const LxcMount, mount, mounts)
         if (mount->own)
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "lxc",
-                                   "%s is a volume of a storage, which snapshots and backups "
-                                   "must know: attach it as a mount point",
+                                   "%s is a storage volume: attach it as a mount point, so "
+                                   "that snapshots and backups include it",
                                    mount->source);
     g_autofree char *raw = NULL, *own = lxc_raw_split(config, &raw);
     if (root_of(config) != root_of(own))
         job_warn(job,
-                 "lxc.idmap makes its root the node's user %" G_GUINT64_FORMAT
-                 ", but its files were made for %" G_GUINT64_FORMAT ": they keep their owners",
+                 "lxc.idmap maps its root to the node's user %" G_GUINT64_FORMAT
+                 ", but its files were created for %" G_GUINT64_FORMAT
+                 ": their ownership is not changed",
                  root_of(config), root_of(own));
     return TRUE;
 }
