@@ -1,5 +1,7 @@
 #include "agent/cluster/events.h"
 
+#include "backend/base/each.h"
+
 /* Which nodes are seen: the same words on each of them. */
 static char *members_of(const MembershipView *view)
 {

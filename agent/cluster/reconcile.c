@@ -1,5 +1,7 @@
 #include "agent/cluster/reconcile.h"
 
+#include "backend/base/each.h"
+
 static const CorosyncNode *find_node(const GPtrArray *nodes, guint32 id)
 {
     for (guint i = 0; i < nodes->len; i++)

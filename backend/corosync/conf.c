@@ -1,5 +1,6 @@
 #include "backend/corosync/conf.h"
 
+#include "backend/base/each.h"
 #include "backend/base/error.h"
 
 #include <string.h>

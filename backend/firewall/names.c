@@ -1,5 +1,6 @@
 /* Where the names in rules lead. A guest's own aliases and sets come before the cluster's,
  * unless the name begins with "dc/" or "guest/". */
+#include "backend/base/each.h"
 #include "backend/firewall/file_private.h"
 #include "backend/firewall/policy_private.h"
 

@@ -1,5 +1,6 @@
 #include "backend/net/config.h"
 
+#include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/net/address.h"
 #include "backend/net/files.h"

@@ -1,5 +1,7 @@
 #include "backend/peer/ring.h"
 
+#include "backend/base/each.h"
+
 #include <arpa/inet.h>
 #include <netdb.h>
 #include <stdio.h>

@@ -5,6 +5,8 @@
  * migrations are searched, for as long as the budget lasts. */
 #include "backend/placement/unit.h"
 
+#include "backend/base/each.h"
+
 enum { BUDGET = 200000 /* moves that the search looks at */, SEARCH_DEPTH = 12 };
 
 #define WORTHWHILE 0.01 /* of the spread: no guest migrates for less */

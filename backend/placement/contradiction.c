@@ -1,6 +1,8 @@
 /* Whether rules can be kept at all: see placement_rule_contradiction() in rules.h. */
 #include "backend/placement/rules.h"
 
+#include "backend/base/each.h"
+
 /* Keeping groups apart is graph colouring. Rules that take longer to refute are accepted, and
  * are then shown as broken. */
 enum { STEPS_MAX = 200000 };

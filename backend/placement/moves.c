@@ -1,5 +1,7 @@
 #include "backend/placement/unit.h"
 
+#include "backend/base/each.h"
+
 /* ---- units ---- */
 
 static void unit_free(gpointer data)

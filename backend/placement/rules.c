@@ -1,5 +1,7 @@
 #include "backend/placement/rules.h"
 
+#include "backend/base/each.h"
+
 #include <string.h>
 
 static const char *const kinds[] = {[PLACEMENT_PREFER] = "prefer",

@@ -1,5 +1,6 @@
 #include "backend/storage/clone.h"
 
+#include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/storage/block/extents.h"
 #include "backend/storage/handle.h"

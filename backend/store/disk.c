@@ -1,5 +1,6 @@
 #include "backend/store/disk.h"
 
+#include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/store/database_statement.h"
 

@@ -3,6 +3,8 @@
  * is a page to read. Leaving the page ends what still runs. */
 #include "tui/app/console_private.h"
 
+#include "backend/base/each.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <glib-unix.h>

@@ -1,5 +1,7 @@
 #include "tui/command/spelling.h"
 
+#include "backend/base/each.h"
+
 #include <string.h>
 
 enum { WORD_MAX = 64, VERBS_LISTED = 8 };

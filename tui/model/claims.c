@@ -1,4 +1,5 @@
 #include "tui/model/claims.h"
+#include "backend/base/each.h"
 #include "tui/model/verbs.h"
 
 #include <string.h>

@@ -1,4 +1,5 @@
 /* The model's objects, listeners and queries. */
+#include "backend/base/each.h"
 #include "tui/model/claims.h"
 #include "tui/model/lost_guests.h"
 #include "tui/model/model_private.h"

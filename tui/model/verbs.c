@@ -1,5 +1,6 @@
 #include "tui/model/verbs.h"
 
+#include "backend/base/each.h"
 #include "backend/wire/phrase.h"
 #include "tui/model/units.h"
 

@@ -1,5 +1,6 @@
 #include "tui/pane/consoles.h"
 
+#include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "tui/pane/scroll.h"
 #include "tui/pane/tab.h"

@@ -2,6 +2,7 @@
  * console. Each cluster has its own; they live on while other views are shown. */
 #include "tui/app/console_private.h"
 
+#include "backend/base/each.h"
 #include "tui/app/page/list.h"
 #include "tui/model/verbs.h"
 #include "tui/pane/consoles.h"

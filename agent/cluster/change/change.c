@@ -1,6 +1,7 @@
 #include "agent/cluster/change/change.h"
 
 #include "agent/cluster/wait.h"
+#include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/corosync/change_message.h"
 

@@ -2,6 +2,7 @@
 
 #include "agent/cluster/addresses.h"
 #include "agent/cluster/service.h"
+#include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/corosync/change_files.h"
 #include "backend/corosync/membership.h"

@@ -1,5 +1,6 @@
 #include "agent/guest/create/bridge.h"
 
+#include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/net/link.h"
 #include "backend/wire/compat.h"

@@ -6,6 +6,8 @@
  * but stays in its cgroup until it has closed its last file. */
 #include "agent/ha/keeper/private.h"
 
+#include "backend/base/each.h"
+
 #include <dirent.h>
 #include <fcntl.h>
 #include <poll.h>

@@ -12,7 +12,6 @@ enum {
     BLOCK = 64 << 10, /* one of zeros is not written */
     PIECE = 2 << 20,
     COPIERS = 6, /* enough to keep the disks of a Ceph cluster busy; qemu-nbd serves 8 */
-    PAUSE_US = 50000
 };
 
 static StorageExtent *extent_at(const GArray *extents, guint index)

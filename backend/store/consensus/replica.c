@@ -1,5 +1,7 @@
 #include "backend/store/consensus/state.h"
 
+#include "backend/base/each.h"
+
 static void clear_action(gpointer data)
 {
     ReplicaAction *action = data;

@@ -303,6 +303,7 @@ static const Action table[] = {
     {"node.undrain", "undrain", NULL, "u", ON_NODE, DO_MOVE, -1, DANGER_NONE, "node.undrain",
      NULL, NULL, NULL, "bring drained guests back; shows a plan first",
      RUN_ON_NODE | RUN_AT_NODE | RUN_CLUSTERED, NULL},
+#include "backend/base/each.h"
 #include "tui/app/action/update_actions.inc"
     RUN("guest.recover", "recover its guests", "g", ON_NODE | IN_CLUSTER,
         RUN_ON_NODE | RUN_MISSING | QUORATE, "guest.recover", NULL,

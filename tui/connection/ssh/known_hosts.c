@@ -1,5 +1,6 @@
 #include "tui/connection/ssh/known_hosts.h"
 
+#include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "tui/connection/ssh/host_certificate.h"

@@ -11,6 +11,7 @@
  * others. */
 #include "tui/connection/ssh/tunnel_private.h"
 
+#include "backend/base/each.h"
 #include "backend/base/error.h"
 
 #include <errno.h>

@@ -1,5 +1,6 @@
 #include "tui/view/home/get_started.h"
 
+#include "backend/base/each.h"
 #include "tui/app/console_private.h"
 #include "tui/view/home/summary.h"
 #include "tui/widget/panel.h"

@@ -1,4 +1,5 @@
 /* The dashboard once, as text. */
+#include "backend/base/each.h"
 #include "tui/cluster/cluster.h"
 #include "tui/model/units.h"
 #include "tui/screen/text.h"

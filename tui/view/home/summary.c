@@ -1,5 +1,6 @@
 #include "tui/view/home/summary.h"
 
+#include "backend/base/each.h"
 #include "backend/net/private_bridge.h"
 #include "tui/model/units.h"
 #include "tui/model/verbs.h"

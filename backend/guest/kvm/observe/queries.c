@@ -5,6 +5,8 @@
  * which keeps its reports in order. */
 #include "backend/guest/kvm/observe/private.h"
 
+#include "backend/base/each.h"
+
 enum {
     OVERDUE_AFTER = G_USEC_PER_SEC / 2,
     BUSY_AFTER = 3 * G_USEC_PER_SEC,

@@ -1,5 +1,6 @@
 #include "backend/guest/lxc/migration/move.h"
 
+#include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/base/program.h"
 #include "backend/guest/lxc/act.h"

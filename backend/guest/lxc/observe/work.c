@@ -1,5 +1,7 @@
 #include "backend/guest/lxc/observe/work.h"
 
+#include "backend/base/each.h"
+
 struct LxcWork {
     gatomicrefcount references; /* the owner's and one for each thread */
     GMutex mutex;               /* guards closed, running and sending to the context */

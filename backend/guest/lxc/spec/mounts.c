@@ -1,5 +1,6 @@
 #include "backend/guest/lxc/spec/mounts.h"
 
+#include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/guest/lxc/spec/config.h"
 
