@@ -3,6 +3,7 @@
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/lock.h"
+#include "backend/base/subprocess.h"
 #include "backend/wire/params/backup.h"
 
 #include <errno.h>
@@ -105,7 +106,7 @@ static gboolean start(const FilesWork *work, const char *directory, const char *
                       GError **error)
 {
     const char *const argv[] = {"/proc/self/exe", "gantryd", "appliance", path, NULL};
-    g_autoptr(GError) failure = NULL;
+
     if (count_running(directory) >= APPLIANCES_MAX)
         return wire_fail(error, WIRE_ERROR_LIMIT,
                          "%d backups of VMs are open on %s: each is closed %d s after its last "
@@ -119,12 +120,15 @@ static gboolean start(const FilesWork *work, const char *directory, const char *
     g_autoptr(json_t) json = files_work_json(work);
     g_autofree char *text = json_dumps(json, WIRE_DUMP);
     const int input = io_memory_file("gantry-appliance", text);
-    gboolean started = g_spawn_async_with_pipes_and_fds(
-        "/", argv, NULL, G_SPAWN_FILE_AND_ARGV_ZERO | G_SPAWN_STDOUT_TO_DEV_NULL, NULL, NULL,
-        input, -1, -1, &listener, &(int){LISTENER}, 1, NULL, NULL, NULL, NULL, &failure);
+    Subprocess child = {.errors = SUBPROCESS_ERRORS_INHERIT,
+                        .extra = listener,
+                        .extra_as = LISTENER,
+                        .has_argv0 = TRUE,
+                        .detached = TRUE};
+    gboolean started = subprocess_start(&child, argv, input, SUBPROCESS_NULL, error);
     (void)close(input);
     (void)close(listener);
-    return started || wire_fail(error, WIRE_ERROR_FAILED, "%s", failure->message);
+    return started;
 }
 
 /* Under a lock, so that two clients start one keeper. */

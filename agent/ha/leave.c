@@ -4,6 +4,7 @@
 #include "agent/guest/last_runs.h"
 #include "agent/task/ask.h"
 #include "backend/base/error.h"
+#include "backend/base/program.h"
 #include "backend/base/wait.h"
 #include "backend/wire/message.h"
 #include "conf/agent.h"
@@ -22,12 +23,10 @@ enum {
 
 static char *ask_systemd(const char *verb)
 {
+    enum { SYSTEMCTL_SECONDS = 60 };
     const char *const words[] = {"systemctl", verb, NULL};
     char *said = NULL;
-    (void)g_spawn_sync(NULL, (char **)(gintptr)words, NULL,
-                       G_SPAWN_SEARCH_PATH | G_SPAWN_STDERR_TO_DEV_NULL, NULL, NULL, &said,
-                       NULL, NULL, NULL);
-    return said ? said : g_strdup("");
+    return program_read(words, SYSTEMCTL_SECONDS, &said, NULL) ? said : g_strdup("");
 }
 
 /* NULL: the machine goes on. */

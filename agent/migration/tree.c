@@ -2,6 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/pump.h"
+#include "backend/base/subprocess.h"
 #include "backend/peer/relay.h"
 #include "backend/storage/tree/extras.h"
 #include "backend/storage/tree/rsync.h"
@@ -19,8 +20,7 @@
 
 enum { SLICE_MS = 200, SAID_MAX = 16384 };
 
-#define PROGRAM    9 /* the descriptor of /join in the cell */
-#define CANT_START "cannot start bwrap, the sandbox for rsync (apt install bubblewrap): %s"
+#define PROGRAM 9 /* the descriptor of /join in the cell */
 
 gboolean move_tree_options_valid(const char *options)
 {
@@ -150,8 +150,8 @@ static void cell_add(GPtrArray *argv, const char *const *words)
 gboolean move_tree_send(const MoveTree *tree, GError **error)
 {
     g_autofree char *limit = g_strdup_printf("--bwlimit=%u", tree->bandwidth * 1024);
-    /* This very program, to be run as /join; it needs no copy of itself for that (act.h). */
-    int target = PROGRAM, program = open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
+
+    Subprocess rsync = {.errors = SUBPROCESS_ERRORS_PIPE, .extra_as = PROGRAM};
     const char *const words[] = {"--unsetenv",
                                  "LXC_MEMFD_REXEC",
                                  "--perms",
@@ -177,19 +177,15 @@ gboolean move_tree_send(const MoveTree *tree, GError **error)
     cell_add(argv, words);
     if (!storage_rsync_check(error))
         return FALSE;
-    Child child = {.output = -1, .errors = -1, .said = g_string_new(NULL)};
-    g_autoptr(GError) failure = NULL;
-    gboolean good = g_spawn_async_with_pipes_and_fds(
-        "/", (const char *const *)argv->pdata, NULL,
-        G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD, NULL, NULL, -1, -1, -1, &program,
-        &target, 1, &child.pid, NULL, &child.output, &child.errors, &failure);
-    (void)close(program);
-    if (good)
-        good = follow(&child, tree, tree->job, error);
-    else
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, CANT_START, failure->message);
-    g_string_free(child.said, TRUE);
-    return good;
+    /* This very program, to be run as /join; it needs no copy of itself for that (act.h). */
+    rsync.extra = open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
+    gboolean started = subprocess_start(&rsync, (const char *const *)argv->pdata,
+                                        SUBPROCESS_NULL, SUBPROCESS_PIPE, error);
+    (void)close(rsync.extra);
+    g_autoptr(GString) said = g_string_new(NULL);
+    Child child = {
+        .pid = rsync.pid, .output = rsync.pipes[1], .errors = rsync.pipes[2], .said = said};
+    return started && follow(&child, tree, tree->job, error);
 }
 
 int move_join_main(int argc, char **argv)
@@ -231,7 +227,7 @@ gboolean move_tree_receive(const char *path, const json_t *extras, int stream, c
                            GError **error)
 {
     char options[MOVE_TREE_OPTIONS_MAX + 1];
-    g_autoptr(GError) failure = NULL;
+
     if (!storage_rsync_check(error) || !read_options(stream, options, error))
         return FALSE;
     if (!tree_extras_prepare(path, extras, error))
@@ -243,21 +239,10 @@ gboolean move_tree_receive(const char *path, const json_t *extras, int stream, c
                                  ".",        "/tree/",        NULL};
     g_autoptr(GPtrArray) argv = cell_new(path);
     cell_add(argv, words);
-    int errors[2], standard[] = {stream, stream};
-    if (!g_unix_open_pipe(errors, FD_CLOEXEC, error))
+    Subprocess rsync = {.errors = SUBPROCESS_ERRORS_PIPE};
+    if (!subprocess_start(&rsync, (const char *const *)argv->pdata, stream, stream, error))
         return FALSE;
-    Child child = {.output = -1, .errors = errors[0], .said = g_string_new(NULL)};
-    gboolean good = g_spawn_async_with_pipes_and_fds(
-        "/", (const char *const *)argv->pdata, NULL,
-        G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD, NULL, NULL, standard[0], standard[1],
-        errors[1], NULL, NULL, 0, &child.pid, NULL, NULL, NULL, &failure);
-    (void)close(errors[1]);
-    if (good) {
-        good = follow(&child, NULL, job, error);
-    } else {
-        (void)close(errors[0]);
-        wire_error_set(error, WIRE_ERROR_UNAVAILABLE, CANT_START, failure->message);
-    }
-    g_string_free(child.said, TRUE);
-    return good;
+    g_autoptr(GString) said = g_string_new(NULL);
+    Child child = {.pid = rsync.pid, .output = -1, .errors = rsync.pipes[2], .said = said};
+    return follow(&child, NULL, job, error);
 }

@@ -3,6 +3,7 @@
 #include "agent/core/door.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/subprocess.h"
 #include "backend/peer/ring.h"
 #include "backend/wire/message.h"
 
@@ -137,20 +138,20 @@ static void spawn_child(Peers *peers, int connection, const char *place,
     /* It enters no container, and needs no copy of the program for that. */
     g_auto(GStrv) environment = g_environ_unsetenv(g_get_environ(), "LXC_MEMFD_REXEC");
     g_autoptr(GError) error = NULL;
-    GPid process;
-    int target = CHILD_SOCKET, proof[2] = {-1, -1}, settings = settings_file(peers, forward);
-    if (settings >= 0 && g_unix_open_pipe(proof, FD_CLOEXEC, &error) &&
-        g_spawn_async_with_pipes_and_fds("/", arguments, (const char *const *)environment,
-                                         G_SPAWN_DO_NOT_REAP_CHILD, NULL, NULL, settings,
-                                         proof[1], STDERR_FILENO, &connection, &target, 1,
-                                         &process, NULL, NULL, NULL, &error)) {
+    Subprocess process = {.errors = SUBPROCESS_ERRORS_INHERIT,
+                          .extra = connection,
+                          .extra_as = CHILD_SOCKET,
+                          .environment = (const char *const *)environment};
+    int settings = settings_file(peers, forward);
+    if (settings >= 0 &&
+        subprocess_start(&process, arguments, settings, SUBPROCESS_PIPE, &error)) {
         Child *child = g_new0(Child, 1);
         *child = (Child){.peers = peers,
                          .counted = forward ? &peers->outgoing : &peers->incoming,
                          .place = g_strdup(place),
-                         .proof = proof[0]};
-        child->process = g_child_watch_add(process, on_child_ended, child);
-        child->proof_source = g_unix_fd_add(proof[0], G_IO_IN | G_IO_HUP, on_proof, child);
+                         .proof = process.pipes[STDOUT_FILENO]};
+        child->process = g_child_watch_add(process.pid, on_child_ended, child);
+        child->proof_source = g_unix_fd_add(child->proof, G_IO_IN | G_IO_HUP, on_proof, child);
         if (place)
             change_strangers(peers, place, 1);
         else
@@ -159,11 +160,7 @@ static void spawn_child(Peers *peers, int connection, const char *place,
     } else {
         g_warning("a connection %s another node can't be served: %s", forward ? "to" : "of",
                   error ? error->message : g_strerror(errno));
-        if (proof[0] >= 0)
-            (void)close(proof[0]);
     }
-    if (proof[1] >= 0)
-        (void)close(proof[1]);
     if (settings >= 0)
         (void)close(settings);
 }

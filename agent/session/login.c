@@ -3,6 +3,7 @@
 #include "agent/session/tokens.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/subprocess.h"
 #include "backend/peer/book.h"
 #include "backend/wire/message.h"
 
@@ -171,15 +172,10 @@ static gboolean check_password(const char *user, const char *password)
     static const char *const arguments[] = {"/proc/self/exe", "password", NULL};
     g_autofree char *text = g_strdup_printf("%s\n%s\n", user, password);
     int status = -1, input = io_memory_file("gantry-password", text);
-    GPid child;
+    Subprocess child = {.errors = SUBPROCESS_ERRORS_INHERIT};
     if (input >= 0 && !strchr(user, '\n') && !strchr(password, '\n') &&
-        g_spawn_async_with_pipes_and_fds("/", arguments, NULL, G_SPAWN_DO_NOT_REAP_CHILD, NULL,
-                                         NULL, input, -1, -1, NULL, NULL, 0, &child, NULL, NULL,
-                                         NULL, NULL)) {
-        while (waitpid(child, &status, 0) < 0 && errno == EINTR)
-            ;
-        g_spawn_close_pid(child);
-    }
+        subprocess_start(&child, arguments, input, SUBPROCESS_NULL, NULL))
+        status = subprocess_wait(&child, NULL);
     explicit_bzero(text, strlen(text));
     if (input >= 0)
         (void)close(input);

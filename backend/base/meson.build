@@ -9,6 +9,7 @@ base_lib = static_library('base',
   'proc.c',
   'program.c',
   'pump.c',
+  'subprocess.c',
   'text.c',
   'wait.c',
   include_directories: root_inc, dependencies: [glib, jansson], pic: true)

@@ -2,12 +2,12 @@
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/subprocess.h"
 
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -17,8 +17,8 @@ enum { PIECE = 16384, COMPLAINT_MAX = 4096, LOOK_MS = 200 };
 
 typedef struct {
     const char *const *words;
-    GPid process;
-    int pipes[2]; /* its standard output and its standard error; -1: at their end */
+    Subprocess child;
+    int *pipes; /* its standard output and its standard error; -1: at their end */
     GString *texts[2];
     const char *input; /* NULL: nothing to read */
     guint seconds;
@@ -28,13 +28,9 @@ typedef struct {
     int *status; /* gets its exit status; may be NULL */
 } Program;
 
-/* In the child, between fork and exec: async-signal-safe calls only. */
-static void set_up(gpointer parent)
+static void start_group(void)
 {
     (void)setpgid(0, 0);
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (getppid() != GPOINTER_TO_INT(parent))
-        _exit(1); /* the parent has died just before */
 }
 
 mode_t program_reset_umask(void)
@@ -42,51 +38,19 @@ mode_t program_reset_umask(void)
     return umask(022);
 }
 
-/* A file in memory, so that nobody has to wait until it is read. -1: nothing. */
-static int open_input(const Program *program)
-{
-    return program->input && *program->input ? io_memory_file("input", program->input) : -1;
-}
-
-static const char *program_package(const char *name)
-{
-    static const struct {
-        const char *program, *package;
-    } packages[] = {
-#include "backend/base/packages.inc"
-    };
-    for (size_t i = 0; i < G_N_ELEMENTS(packages); i++)
-        if (g_str_equal(packages[i].program, name))
-            return packages[i].package;
-    return NULL;
-}
-
-gboolean program_start_failed(const char *name, const GError *problem, GError **error)
-{
-    if (!g_error_matches(problem, G_SPAWN_ERROR, G_SPAWN_ERROR_NOENT))
-        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "can't run %s: %s", name,
-                         problem->message);
-    if (program_package(name))
-        return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
-                         "the program %s is not installed on %s: run 'apt install %s' there",
-                         name, g_get_host_name(), program_package(name));
-    return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "the program %s is not installed on %s",
-                     name, g_get_host_name());
-}
-
+/* The input is a file in memory, so that nobody has to wait until it is read. */
 static gboolean start(Program *program, GError **error)
 {
-    g_autoptr(GError) problem = NULL;
-    g_auto(GStrv) environment = g_environ_setenv(g_get_environ(), "LC_ALL", "C", TRUE);
-    int input = open_input(program);
-    gboolean started = g_spawn_async_with_pipes_and_fds(
-        "/", program->words, (const char *const *)environment,
-        G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD | G_SPAWN_CLOEXEC_PIPES, set_up,
-        GINT_TO_POINTER(getpid()), input, -1, -1, NULL, NULL, 0, &program->process, NULL,
-        &program->pipes[0], &program->pipes[1], &problem);
+    int input = program->input && *program->input ? io_memory_file("input", program->input)
+                                                  : SUBPROCESS_NULL;
+    program->child = (Subprocess){
+        .errors = SUBPROCESS_ERRORS_PIPE, .death_signal = SIGKILL, .set_up = start_group};
+    gboolean started =
+        subprocess_start(&program->child, program->words, input, SUBPROCESS_PIPE, error);
     if (input >= 0)
         (void)close(input);
-    return started || program_start_failed(program->words[0], problem, error);
+    program->pipes = program->child.pipes + STDOUT_FILENO;
+    return started;
 }
 
 /* As poll(), until the program's time is over or its job is cancelled: then 0. */
@@ -163,7 +127,7 @@ static gboolean take_output(Program *program, GError **error)
 /* One that closed its output may still go on. */
 static gboolean wait_for_end(const Program *program, GError **error)
 {
-    struct pollfd end = {.fd = (int)syscall(SYS_pidfd_open, program->process, 0),
+    struct pollfd end = {.fd = (int)syscall(SYS_pidfd_open, program->child.pid, 0),
                          .events = POLLIN};
     if (end.fd < 0)
         return TRUE; /* waitpid() will wait */
@@ -194,11 +158,8 @@ static gboolean run(Program *program, GError **error)
         if (program->pipes[i] >= 0)
             (void)close(program->pipes[i]);
     if (!whole)
-        (void)kill(-program->process, SIGKILL);
-    int status = 0;
-    while (waitpid(program->process, &status, 0) < 0 && errno == EINTR)
-        ;
-    g_spawn_close_pid(program->process);
+        (void)kill(-program->child.pid, SIGKILL);
+    int status = subprocess_wait(&program->child, NULL);
     if (whole && program->status && WIFEXITED(status))
         *program->status = WEXITSTATUS(status);
     if (whole && status != 0)

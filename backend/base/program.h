@@ -44,7 +44,3 @@ gboolean program_work(const char *const *words, const Job *job, const char *doin
  * sets the usual one, for whatever runs in a guest, for a user, or changes the node's own
  * configuration. Returns the previous mask. Async-signal-safe. */
 mode_t program_reset_umask(void);
-
-/* Reports a g_spawn failure as WIRE_ERROR_UNAVAILABLE and returns FALSE. If the program is
- * missing, the message names the package to install (packages.inc). */
-gboolean program_start_failed(const char *name, const GError *problem, GError **error);

@@ -4,6 +4,7 @@
 #include "backend/base/error.h"
 #include "backend/base/mounts.h"
 #include "backend/base/program.h"
+#include "backend/base/subprocess.h"
 #include "backend/base/wait.h"
 #include "backend/disk/claim.h"
 #include "backend/disk/fstab.h"
@@ -27,8 +28,7 @@ static const char *text_of(const json_t *row, const char *key)
 static gboolean check_program(const char *name, GError **error)
 {
     g_autofree char *path = g_find_program_in_path(name);
-    g_autoptr(GError) missing = g_error_new_literal(G_SPAWN_ERROR, G_SPAWN_ERROR_NOENT, name);
-    return path || program_start_failed(name, missing, error);
+    return path || subprocess_fail_missing(name, error);
 }
 
 /* Whether one of the disks is in a pool of the layout's name. They were blank, so it is ours.

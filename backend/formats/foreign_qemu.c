@@ -2,7 +2,7 @@
 
 #include "backend/backup/disk_export.h"
 #include "backend/base/error.h"
-#include "backend/formats/child.h"
+#include "backend/base/subprocess.h"
 
 #include <glib/gstdio.h>
 #include <libnbd.h>
@@ -20,7 +20,7 @@ typedef struct {
     ImportFile *image;
     GBytes *head;
     DiskExport *export;
-    ImportChild server;
+    Subprocess server;
     struct nbd_handle *nbd;
 } Decoded;
 
@@ -99,19 +99,12 @@ static gboolean decoded_find_data(ImportFile *file, guint64 offset, guint64 *beg
 static void decoded_clear(ImportFile *file)
 {
     Decoded *decoded = (Decoded *)file;
-    import_child_clear(&decoded->server);
+    subprocess_clear(&decoded->server);
     nbd_close(decoded->nbd);
     if (decoded->export)
         disk_export_stop(decoded->export);
     g_bytes_unref(decoded->head);
     import_file_unref(decoded->image);
-}
-
-static gboolean has_ended(const ImportChild *child)
-{
-    siginfo_t info = {0};
-    return waitid(P_PID, (id_t)child->process, &info, WEXITED | WNOHANG | WNOWAIT) != 0 ||
-           info.si_pid != 0;
 }
 
 /* It would take the size of some VHDs from their geometry, and drop their ends. It ends when
@@ -124,9 +117,9 @@ static gboolean start_server(Decoded *decoded, const char *format, const char *f
         g_str_equal(format, "vpc") ? ",force_size_calc=current_size" : "", from);
     const char *argv[] = {"qemu-nbd",     "--read-only", "--socket", to,
                           "--image-opts", options,       NULL};
-    if (!import_child_start(&decoded->server, argv, -1, -1, error))
+    if (!subprocess_start(&decoded->server, argv, SUBPROCESS_NULL, SUBPROCESS_NULL, error))
         return FALSE;
-    for (; !has_ended(&decoded->server); g_usleep(POLL_US)) {
+    for (; !subprocess_has_ended(&decoded->server); g_usleep(POLL_US)) {
         nbd_close(decoded->nbd);
         decoded->nbd = nbd_create();
         if (decoded->nbd &&
@@ -137,7 +130,7 @@ static gboolean start_server(Decoded *decoded, const char *format, const char *f
         }
     }
     g_autofree char *messages = NULL;
-    (void)import_child_finish(&decoded->server, &messages);
+    (void)subprocess_finish(&decoded->server, &messages);
     if (g_str_equal(format, "vhdx") && strstr(messages, "Operation not supported"))
         return wire_fail(error, WIRE_ERROR_PARSE,
                          "QEMU cannot read %s: it does not support a VHDX with 4 KiB sectors "

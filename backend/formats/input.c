@@ -2,7 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
-#include "backend/formats/child.h"
+#include "backend/base/subprocess.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -27,7 +27,7 @@ static const struct {
 
 struct ImportInput {
     int file, pipe; /* pipe: from the child; -1: there is none */
-    ImportChild child;
+    Subprocess child;
     guint64 size, given, limit; /* bytes of the file; and unpacked ones */
     gboolean allows_trailer;
     const Job *job; /* hears of one */
@@ -62,7 +62,7 @@ static gboolean start(ImportInput *input, const char *const *argv, int packed, G
                          g_strerror(errno));
     input->pipe = ends[0];
     (void)fcntl(input->pipe, F_SETPIPE_SZ, PIPE_SIZE);
-    gboolean good = import_child_start(&input->child, argv, packed, ends[1], error);
+    gboolean good = subprocess_start(&input->child, argv, packed, ends[1], error);
     (void)close(ends[1]);
     return good;
 }
@@ -148,7 +148,7 @@ void import_input_close(ImportInput *input)
 {
     if (!input)
         return;
-    import_child_clear(&input->child);
+    subprocess_clear(&input->child);
     g_clear_pointer(&input->feeder, g_thread_join);
     g_clear_error(&input->failure);
     g_clear_pointer(&input->source, import_file_unref);
@@ -182,7 +182,7 @@ static gboolean has_trailer(const ImportInput *input, const char *messages)
 static gboolean finish(ImportInput *input, GError **error)
 {
     g_autofree char *messages = NULL;
-    const gboolean good = import_child_finish(&input->child, &messages);
+    const gboolean good = subprocess_finish(&input->child, &messages);
     g_clear_pointer(&input->feeder, g_thread_join);
     if (input->failure)
         return wire_pass(error, &input->failure);
@@ -202,7 +202,7 @@ gssize import_input_read(ImportInput *input, void *data, size_t length, GError *
             error, WIRE_ERROR_LIMIT, "trust",
             "it unpacks to more than %d times its size. If that is expected, use --trust",
             IMPORT_RATIO_MAX);
-    else if ((size_t)got == length || !input->child.process || finish(input, error))
+    else if ((size_t)got == length || !input->child.pid || finish(input, error))
         return got;
     return -1;
 }

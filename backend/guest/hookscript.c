@@ -4,6 +4,7 @@
 #include "backend/base/io.h"
 #include "backend/base/lock.h"
 #include "backend/base/program.h"
+#include "backend/base/subprocess.h"
 #include "backend/base/wait.h"
 #include "backend/guest/migration/migration.h"
 #include "backend/guest/migration/mover.h"
@@ -81,7 +82,7 @@ char *guest_hookscript_find(const json_t *catalog, const char *volume, GError **
 /* ---- one phase ---- */
 
 /* What it leaves in the background survives writing to an output that nobody reads any more. */
-static void set_up_child(gpointer unused)
+static void set_up_child(void)
 {
     (void)setsid();
     (void)program_reset_umask();
@@ -132,15 +133,15 @@ static gboolean spawn(const char *const *words, guint seconds, const Job *job, G
         "USER=root", "LANG=C.UTF-8", NULL};
     g_autoptr(GError) failure = NULL;
     int ends[2];
-    GPid pid;
+    Subprocess child = {.errors = SUBPROCESS_ERRORS_TO_OUTPUT,
+                        .environment = environment,
+                        .set_up = set_up_child};
     if (!g_unix_open_pipe(ends, FD_CLOEXEC, &failure))
         return wire_fail(error, WIRE_ERROR_FAILED, "%s", failure->message);
     (void)g_unix_set_fd_nonblocking(ends[0], TRUE, NULL);
-    gboolean started = g_spawn_async_with_pipes_and_fds(
-        "/", words, environment, G_SPAWN_DO_NOT_REAP_CHILD, set_up_child, NULL, -1, ends[1],
-        ends[1], NULL, NULL, 0, &pid, NULL, NULL, NULL, &failure);
+    gboolean started = subprocess_start(&child, words, SUBPROCESS_NULL, ends[1], &failure);
     (void)close(ends[1]);
-    gboolean good = started ? await(pid, ends[0], seconds, job, output, error)
+    gboolean good = started ? await(child.pid, ends[0], seconds, job, output, error)
                             : wire_fail(error, WIRE_ERROR_FAILED, "%s", failure->message);
     (void)close(ends[0]);
     return good;

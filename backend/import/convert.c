@@ -2,8 +2,8 @@
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/subprocess.h"
 #include "backend/base/text.h"
-#include "backend/formats/child.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -107,7 +107,7 @@ static gboolean follow(int output, GString *said, const Job *job, GError **error
     return FALSE;
 }
 
-static gboolean start(ImportChild *child, const GuestSpec *spec, int output, GError **error)
+static gboolean start(Subprocess *child, const GuestSpec *spec, int output, GError **error)
 {
     /* By the backend "direct", since libvirt would show the appliance as a guest. */
     /* clang-format off */
@@ -123,14 +123,14 @@ static gboolean start(ImportChild *child, const GuestSpec *spec, int output, GEr
     if (input < 0)
         return wire_fail(error, WIRE_ERROR_FAILED, "virt-v2v can't be started: %s",
                          g_strerror(errno));
-    const gboolean good = import_child_start(child, argv, input, output, error);
+    const gboolean good = subprocess_start(child, argv, input, output, error);
     (void)close(input);
     return good;
 }
 
 gboolean import_convert_run(const GuestSpec *spec, const Job *job, GError **error)
 {
-    g_auto(ImportChild) child = {0};
+    g_auto(Subprocess) child = {0};
     g_autoptr(GString) said = g_string_new(NULL);
     g_autofree char *messages = NULL;
     int ends[2];
@@ -143,7 +143,7 @@ gboolean import_convert_run(const GuestSpec *spec, const Job *job, GError **erro
     (void)close(ends[0]);
     if (!good)
         return FALSE;
-    if (!import_child_finish(&child, &messages)) {
+    if (!subprocess_finish(&child, &messages)) {
         char *advice = strstr(messages, "If reporting bugs");
         if (advice)
             *advice = '\0';

@@ -1,7 +1,7 @@
 #include "backend/import/host_tree.h"
 
 #include "backend/base/error.h"
-#include "backend/formats/child.h"
+#include "backend/base/subprocess.h"
 #include "backend/formats/vzdump/tar.h"
 #include "backend/storage/tree/rsync.h"
 
@@ -68,7 +68,7 @@ static gboolean run(const HostGuest *guest, const char *const *argv, Progress *p
                                  host_pass_name(progress->pass),
                                  try,
                                  NULL};
-    g_auto(ImportChild) rsync = {0};
+    g_auto(Subprocess) rsync = {0};
     g_autoptr(GError) failure = NULL;
     g_autofree char *messages = NULL;
     int ends[2];
@@ -77,7 +77,7 @@ static gboolean run(const HostGuest *guest, const char *const *argv, Progress *p
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
         return wire_fail(error, WIRE_ERROR_FAILED, "no socket can be made: %s",
                          g_strerror(errno));
-    const gboolean started = import_child_start(&rsync, argv, ends[0], -1, error);
+    const gboolean started = subprocess_start(&rsync, argv, ends[0], SUBPROCESS_NULL, error);
     (void)close(ends[0]);
     const gboolean sent =
         started && import_relay_join(guest->relay, ends[1], on_moved, progress, &failure);
@@ -85,7 +85,7 @@ static gboolean run(const HostGuest *guest, const char *const *argv, Progress *p
     if (!started)
         return FALSE;
     /* Also after a failure: when the volume is removed, rsync must not be at work in it. */
-    const gboolean received = import_child_finish(&rsync, &messages);
+    const gboolean received = subprocess_finish(&rsync, &messages);
     if (!sent && wire_error_code(failure) != WIRE_ERROR_FAILED)
         return wire_pass(error, &failure);
     if (!sent || !received)

@@ -2,6 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/program.h"
+#include "backend/base/subprocess.h"
 #include "backend/base/wait.h"
 
 #include <errno.h>
@@ -10,13 +11,11 @@
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { SLICE_MS = 200, JSON_MAX = 64 << 20, COMPLAINT_MAX = 2048 };
+enum { SLICE_MS = 200, JSON_MAX = 64 << 20 };
 
 typedef struct {
     guint32 length, sum;
@@ -152,56 +151,38 @@ json_t *storage_stream_get_json(StorageStream *stream, GError **error)
 
 typedef struct {
     const char *const *argv;
-    GPid process;
+    Subprocess process;
     int pipe;
-    int complaints; /* its standard error: a file in memory, which nobody has to drain */
 } Child;
-
-static void follow_parent(gpointer user)
-{
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-}
 
 static gboolean child_start(Child *child, gboolean reads, GError **error)
 {
-    g_autoptr(GError) failure = NULL;
-    g_auto(GStrv) environment = g_environ_setenv(g_get_environ(), "LC_ALL", "C", TRUE);
-    child->complaints = memfd_create("complaints", MFD_CLOEXEC);
-    if (g_spawn_async_with_pipes_and_fds(
-            "/", child->argv, (const char *const *)environment,
-            G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD | G_SPAWN_CLOEXEC_PIPES |
-                (reads ? G_SPAWN_STDOUT_TO_DEV_NULL : 0),
-            follow_parent, NULL, -1, -1, child->complaints, NULL, NULL, 0, &child->process,
-            reads ? &child->pipe : NULL, reads ? NULL : &child->pipe, NULL, &failure)) {
-        (void)fcntl(child->pipe, F_SETFL, O_NONBLOCK);
-        (void)fcntl(child->pipe, F_SETPIPE_SZ, 1 << 20);
-        return TRUE;
-    }
-    (void)close(child->complaints);
-    return program_start_failed(child->argv[0], failure, error);
+    child->process.death_signal = SIGKILL;
+    if (!subprocess_start(&child->process, child->argv,
+                          reads ? SUBPROCESS_PIPE : SUBPROCESS_NULL,
+                          reads ? SUBPROCESS_NULL : SUBPROCESS_PIPE, error))
+        return FALSE;
+    child->pipe = child->process.pipes[reads ? STDIN_FILENO : STDOUT_FILENO];
+    (void)fcntl(child->pipe, F_SETFL, O_NONBLOCK);
+    (void)fcntl(child->pipe, F_SETPIPE_SZ, 1 << 20);
+    return TRUE;
 }
 
 /* failure, which is taken, is what has ended the section early: the program is killed then. */
 static gboolean child_end(Child *child, gboolean strict, GError *failure, GError **error)
 {
-    char text[COMPLAINT_MAX];
-    int status = 0;
+    g_autofree char *reason = NULL;
     if (failure)
-        (void)kill(child->process, SIGKILL);
+        (void)kill(child->process.pid, SIGKILL);
     (void)close(child->pipe);
-    while (waitpid(child->process, &status, 0) < 0 && errno == EINTR)
-        ;
-    ssize_t length = pread(child->complaints, text, sizeof text, 0);
-    (void)close(child->complaints);
+    int status = subprocess_wait(&child->process, &reason);
     if (failure) {
         g_propagate_error(error, failure);
         return FALSE;
     }
-    g_autofree char *reason = g_utf8_make_valid(text, MAX(length, 0));
-    return (status == 0 && (!strict || length <= 0)) ||
+    return (status == 0 && (!strict || !*reason)) ||
            wire_fail(error, WIRE_ERROR_STORAGE, "%s has failed: %s", child->argv[0],
-                     *reason ? g_strdelimit(g_strchomp(reason), "\n", ' ')
-                             : "it gives no reason");
+                     *reason ? g_strdelimit(reason, "\n", ' ') : "it gives no reason");
 }
 
 static void report(const StorageStream *stream)
@@ -242,7 +223,8 @@ gboolean storage_stream_to_program(StorageStream *stream, const char *const *arg
         reads = reads && move_bytes(stream, child.pipe, POLLOUT, stream->frame, length, NULL);
         /* It has failed, and says why; or it needs no more, and the rest is padding. */
         if (!reads && job_continue(stream->channel->job, NULL) &&
-            waitid(P_PID, (id_t)child.process, &end, WEXITED | WNOWAIT) == 0 && end.si_status)
+            waitid(P_PID, (id_t)child.process.pid, &end, WEXITED | WNOWAIT) == 0 &&
+            end.si_status)
             break;
         report(stream);
     }

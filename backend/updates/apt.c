@@ -4,6 +4,7 @@
 #include "backend/base/io.h"
 #include "backend/base/proc.h"
 #include "backend/base/program.h"
+#include "backend/base/subprocess.h"
 #include "backend/wire/message.h"
 
 #include <fcntl.h>
@@ -134,7 +135,7 @@ static GStrv make_environment(void)
 
 /* Between fork and exec. Packages' scripts expect what a login shell has, not what a task has.
  */
-static void set_up(gpointer unused)
+static void set_up(void)
 {
     (void)setsid();
     (void)program_reset_umask();
@@ -144,14 +145,14 @@ static void set_up(gpointer unused)
 
 static gboolean start(const char *const *words, int file, GPid *process, GError **error)
 {
-    g_autoptr(GError) problem = NULL;
+
     g_auto(GStrv) environment = make_environment();
-    return g_spawn_async_with_pipes_and_fds("/", words, (const char *const *)environment,
-                                            G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD |
-                                                G_SPAWN_STDIN_FROM_DEV_NULL,
-                                            set_up, NULL, -1, file, file, NULL, NULL, 0,
-                                            process, NULL, NULL, NULL, &problem) ||
-           program_start_failed(words[0], problem, error);
+    Subprocess child = {.errors = SUBPROCESS_ERRORS_TO_OUTPUT,
+                        .environment = (const char *const *)environment,
+                        .set_up = set_up};
+    gboolean started = subprocess_start(&child, words, SUBPROCESS_NULL, file, error);
+    *process = child.pid;
+    return started;
 }
 
 /* Returns its status of wait(). */

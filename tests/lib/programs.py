@@ -13,7 +13,7 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 REQUIRED = {"apt", "coreutils", "dpkg", "gzip", "mount", "passwd", "tar", "util-linux"}  # Debian's priority "required"
 OWN = {"gantry", "gantryd"}
-STARTS = re.compile(r"base/program\.h|storage/tool\.h|g_spawn_|execvp")
+STARTS = re.compile(r"base/(program|subprocess)\.h|storage/tool\.h|execvp")
 NAME = r'\s*"([a-z][a-z0-9-]*)"'
 FIRST_WORD = re.compile(rf"(?<!g_strv_contains\(\(const )char \*(?:const)? ?(\w*)\[\w*\](?: =|\))\s*\{{{NAME}([^;]*)")
 DRIVER_CALL = re.compile(rf"\b(?:RUN|ASK)\(place,[^\"]*?(?:error|failure|NULL),{NAME}")

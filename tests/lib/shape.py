@@ -82,6 +82,8 @@ RULES = [
     Rule("whole files are locked with backend/base/lock.h", r"\bflock\(", but=("backend/base/lock.c",)),
     Rule("poll and retry with backend/base/wait.h", r"\b(g_usleep|usleep|nanosleep|sleep)\(",
          but=("backend/base/wait.c", *PLAIN_SLEEPS)),
+    Rule("programs are started with backend/base/subprocess.h", r"\b(g_spawn_(a?sync|command)\w*|popen|system)\(",
+         ("agent/", "backend/"), but=("backend/base/subprocess.c",)),
     Rule("a task is waited for with backend/client/await.h",
          r'"task\.wait"(?!, (serve|"params"))|(strcmp|g_strcmp0|g_str_equal)\([^;]*?"queued"\)',
          ("agent/", "backend/"), but=("backend/client/await.c", "backend/wire/")),  # "params": a step of a sequence

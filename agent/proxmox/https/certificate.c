@@ -1,6 +1,7 @@
 #include "agent/proxmox/https/certificate.h"
 
 #include "backend/base/error.h"
+#include "backend/base/program.h"
 
 #include <ifaddrs.h>
 #include <netdb.h>
@@ -35,6 +36,7 @@ static char *names_of_node(void)
 
 static gboolean make(const ApiCertificate *certificate, GError **error)
 {
+    enum { OPENSSL_SECONDS = 300 };
     g_autofree char *names = names_of_node();
     g_autofree char *extension = g_strconcat("subjectAltName=", names, NULL);
     g_autofree char *subject = g_strconcat("/O=Gantry/CN=", g_get_host_name(), NULL);
@@ -43,18 +45,11 @@ static gboolean make(const ApiCertificate *certificate, GError **error)
         "-nodes",           "-days",   "3650",    "-subj",          subject,
         "-addext",          extension, "-keyout", certificate->key, "-out",
         certificate->chain, NULL};
-    g_autofree char *said = NULL;
-    g_autoptr(GError) failure = NULL;
-    int status = -1;
     mode_t before = umask(0077);
-    gboolean started = g_spawn_sync(NULL, (char **)(gintptr)words, NULL,
-                                    G_SPAWN_SEARCH_PATH | G_SPAWN_STDOUT_TO_DEV_NULL, NULL,
-                                    NULL, NULL, &said, &status, &failure);
+    gboolean made = program_run(words, OPENSSL_SECONDS, NULL, error);
     (void)umask(before);
-    if (started && status == 0)
-        return TRUE;
-    return wire_fail(error, WIRE_ERROR_FAILED, "making the certificate %s: %s",
-                     certificate->chain, started ? g_strstrip(said) : failure->message);
+    return made ||
+           wire_fail_prefix(error, "cannot create the certificate %s: ", certificate->chain);
 }
 
 gboolean api_certificate_open(const char *directory, ApiCertificate *certificate,

@@ -1,6 +1,7 @@
 /* The subcommands that only qm has. */
 #include "agent/proxmox/tools/tool.h"
 
+#include "backend/base/program.h"
 #include "backend/base/wait.h"
 
 #include <stdlib.h>
@@ -159,14 +160,12 @@ static int show_command(Tool *tool)
 {
     g_autofree char *uuid = tool_native(tool), *line = NULL;
     g_autoptr(GError) error = NULL;
-    int status;
+    enum { VIRSH_SECONDS = 120 };
     if (!uuid)
         return TOOL_FAILED;
     const char *argv[] = {VIRSH, "domxml-to-native", "qemu-argv", "--domain", uuid, NULL};
-    if (!g_spawn_sync(NULL, (char **)(gintptr)argv, NULL, G_SPAWN_SEARCH_PATH, NULL, NULL,
-                      &line, NULL, &status, &error) ||
-        !g_spawn_check_wait_status(status, &error))
-        return tool_fail("virsh: %s", error->message);
+    if (!program_run(argv, VIRSH_SECONDS, &line, &error))
+        return tool_fail("%s", error->message);
     /* A word ends at a blank outside of quotes. The environment stands before the program. */
     g_autoptr(GRegex) word = g_regex_new("(?:'[^']*+'|\\\\.|[^\\s'])++", G_REGEX_RAW, 0, NULL);
     g_autoptr(GMatchInfo) match = NULL;

@@ -1,5 +1,7 @@
 #include "agent/proxmox/tools/tool.h"
 
+#include "backend/base/subprocess.h"
+
 #include <errno.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -125,24 +127,21 @@ int tool_spawn(json_t *argv, int input, int output)
     g_autoptr(json_t) words = argv;
     g_autofree const char **strings = g_new0(const char *, json_array_size(words) + 1);
     g_autoptr(GError) error = NULL;
-    GPid child;
-    int status = 0;
+    Subprocess child = {.errors = SUBPROCESS_ERRORS_INHERIT, .interactive = TRUE};
     for (size_t i = 0; i < json_array_size(words); i++)
         strings[i] = json_string_value(json_array_get(words, i));
     if (!strings[0])
         return tool_fail("an argument is not UTF-8");
     /* A caller that ignores the signal has passed that on, and the status would be lost. */
     (void)signal(SIGCHLD, SIG_DFL);
-    if (!g_spawn_async_with_pipes_and_fds(NULL, strings, NULL,
-                                          G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD |
-                                              (input == -1 ? G_SPAWN_CHILD_INHERITS_STDIN : 0),
-                                          NULL, NULL, MAX(input, -1), output, -1, NULL, NULL, 0,
-                                          &child, NULL, NULL, NULL, &error))
+    if (input < 0)
+        input = input == TOOL_NO_INPUT ? SUBPROCESS_NULL : SUBPROCESS_INHERIT;
+    if (!subprocess_start(&child, strings, input, output < 0 ? SUBPROCESS_INHERIT : output,
+                          &error))
         return tool_fail("%s", error->message);
-    while (waitpid(child, &status, 0) < 0)
-        if (errno != EINTR)
-            return tool_fail("cannot get the exit status of %s: %s", strings[0],
-                             g_strerror(errno));
+    int status = subprocess_wait(&child, NULL);
+    if (status < 0)
+        return tool_fail("cannot get the exit status of %s", strings[0]);
     return WIFEXITED(status) ? WEXITSTATUS(status) : SIGNALLED + WTERMSIG(status);
 }
 

@@ -2,8 +2,8 @@
 #include "backend/backup/name.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/subprocess.h"
 #include "backend/formats/backup.h"
-#include "backend/formats/child.h"
 #include "backend/formats/pveconf/config.h"
 #include "backend/formats/vzdump/proxmox.h"
 #include "backend/formats/vzdump/tar.h"
@@ -182,7 +182,7 @@ static gboolean compress_into(GuestSource *source, int file, const char *path, c
                               GError **error)
 {
     static const char *const argv[] = {"zstd", "-q1c", NULL};
-    g_auto(ImportChild) zstd = {0};
+    g_auto(Subprocess) zstd = {0};
     g_autoptr(GByteArray) buffer = g_byte_array_new();
     g_autoptr(GError) failure = NULL;
     g_autofree char *group = NULL, *messages = NULL;
@@ -192,7 +192,7 @@ static gboolean compress_into(GuestSource *source, int file, const char *path, c
         return wire_fail(error, WIRE_ERROR_FAILED, "no socket can be made: %s",
                          g_strerror(errno));
     gboolean good = backup_name_split(source->name, &group, &time, &failure) &&
-                    import_child_start(&zstd, argv, ends[0], file, &failure);
+                    subprocess_start(&zstd, argv, ends[0], file, &failure);
     (void)close(ends[0]);
     Export export = {
         source, group,
@@ -204,7 +204,7 @@ static gboolean compress_into(GuestSource *source, int file, const char *path, c
                                                 : write_container(&export, &failure)) &&
            flush(&export, &failure);
     (void)close(ends[1]);
-    if ((good || export.hung_up) && !import_child_finish(&zstd, &messages))
+    if ((good || export.hung_up) && !subprocess_finish(&zstd, &messages))
         return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", path, messages);
     if (!good)
         g_propagate_error(error, g_steal_pointer(&failure));

@@ -2,7 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
-#include "backend/formats/child.h"
+#include "backend/base/subprocess.h"
 #include "backend/formats/vzdump/tar_acl.h"
 
 #include <errno.h>
@@ -112,19 +112,20 @@ gboolean tar_unpack(ImportInput *input, const TarVolume *volumes, guint count,
                     const ArchiveIds *ids, const Job *job, GError **error)
 {
     g_auto(GStrv) argv = command(volumes, count, ids);
-    g_auto(ImportChild) tar = {0};
+    g_auto(Subprocess) tar = {0};
     g_autofree char *messages = NULL;
     gboolean whole = FALSE;
     int ends[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
         return wire_fail(error, WIRE_ERROR_FAILED, "no socket can be made: %s",
                          g_strerror(errno));
-    gboolean good = import_child_start(&tar, (const char *const *)argv, ends[0], -1, error);
+    gboolean good =
+        subprocess_start(&tar, (const char *const *)argv, ends[0], SUBPROCESS_NULL, error);
     (void)close(ends[0]);
     good = good && feed(input, ends[1], job, &whole, error);
     (void)close(ends[1]);
     /* Also after a failure: when its volumes are removed, tar must not be at work in them. */
-    if (tar.process && !import_child_finish(&tar, &messages) && good)
+    if (tar.pid && !subprocess_finish(&tar, &messages) && good)
         return wire_fail(error, WIRE_ERROR_PARSE, "it can't be unpacked: %s", messages);
     if (good && messages && *messages)
         job_warn(job, "some files were not restored exactly: %s", messages);

@@ -3,6 +3,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/program.h"
+#include "backend/base/subprocess.h"
 #include "backend/base/wait.h"
 #include "backend/storage/image/image.h"
 
@@ -10,9 +11,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 enum { MAPPED = 65536, FIRST_MIN = 100000, SAID_MAX = 4096, USERMOD_SECONDS = 30 };
@@ -94,48 +93,29 @@ static const char *compression(int archive)
     return image.packed ? image.format : NULL;
 }
 
-/* How far the archive is read says how far the work is. */
-static gboolean follow(GPid process, int archive, const Job *job, int *status, GError **error)
-{
-    struct stat whole;
-    double size = fstat(archive, &whole) == 0 && whole.st_size ? (double)whole.st_size : 1;
-    while (waitpid(process, status, WNOHANG) == 0) {
-        job_progress(job, 100.0 * (double)lseek(archive, 0, SEEK_CUR) / size,
-                     "unpacking the template");
-        if (!wait_pause(job, 50 * G_TIME_SPAN_MILLISECOND, error)) {
-            (void)kill(process, SIGTERM);
-            (void)waitpid(process, status, 0);
-            return FALSE;
-        }
-    }
-    return TRUE;
-}
-
 /* The archive, and a tar that reads it as the container's root. */
 typedef struct {
     const char *path;
     const LxcMapping *mapping;
-    int archive, messages; /* descriptors */
-    GPid process;
+    int archive; /* its descriptor */
+    Subprocess child;
 } Tar;
 
 static void tar_clear(Tar *tar)
 {
     if (tar->archive >= 0)
         (void)close(tar->archive);
-    if (tar->messages >= 0)
-        (void)close(tar->messages);
+    subprocess_clear(&tar->child);
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Tar, tar_clear)
 
-/* *output, if asked for, is a pipe from its standard output. */
-static gboolean tar_start(Tar *tar, const char *const *options, int *output, GError **error)
+static gboolean tar_start(Tar *tar, const char *const *options, int output, GError **error)
 {
     tar->archive = open(tar->path, O_RDONLY | O_CLOEXEC);
     if (tar->archive < 0)
         return wire_fail(error, WIRE_ERROR_NOT_FOUND, "%s can't be opened: %s", tar->path,
                          g_strerror(errno));
-    tar->messages = memfd_create("tar", MFD_CLOEXEC);
+
     const LxcMapping *mapping = tar->mapping;
     g_autofree char *users = g_strdup_printf("u:0:%u:%u", mapping->first, mapping->count);
     g_autofree char *groups = g_strdup_printf("g:0:%u:%u", mapping->first, mapping->count);
@@ -148,22 +128,35 @@ static gboolean tar_start(Tar *tar, const char *const *options, int *output, GEr
     for (; *options; options++)
         g_strv_builder_add(builder, *options);
     g_auto(GStrv) argv = g_strv_builder_end(builder);
-    g_autoptr(GError) failure = NULL;
-    return g_spawn_async_with_pipes_and_fds(
-               "/", (const char *const *)argv, NULL,
-               G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD, NULL, NULL, tar->archive, -1,
-               tar->messages, NULL, NULL, 0, &tar->process, NULL, output, NULL, &failure) ||
-           wire_fail(error, WIRE_ERROR_UNAVAILABLE, "%s can't be run: %s", argv[0],
-                     failure->message);
+    return subprocess_start(&tar->child, (const char *const *)argv, tar->archive, output,
+                            error);
+}
+
+/* The position in the archive is the progress. */
+static gboolean tar_follow(Tar *tar, const Job *job, GError **error)
+{
+    struct stat whole;
+    double size = fstat(tar->archive, &whole) == 0 && whole.st_size ? (double)whole.st_size : 1;
+    while (!subprocess_has_ended(&tar->child)) {
+        job_progress(job, 100.0 * (double)lseek(tar->archive, 0, SEEK_CUR) / size,
+                     "unpacking the template");
+        if (!wait_pause(job, 50 * G_TIME_SPAN_MILLISECOND, error)) {
+            (void)kill(tar->child.pid, SIGTERM);
+            (void)subprocess_wait(&tar->child, NULL);
+            return FALSE;
+        }
+    }
+    return TRUE;
 }
 
 /* tar only warns of an attribute or an ACL that it could not set. */
-static gboolean tar_check(const Tar *tar, int status, const Job *job, GError **error)
+static gboolean tar_check(Tar *tar, const Job *job, GError **error)
 {
-    char text[SAID_MAX + 1] = "";
-    if (pread(tar->messages, text, SAID_MAX, 0) <= 0 && status)
-        g_strlcpy(text, "tar does not say why", sizeof text);
-    g_autofree char *valid = g_utf8_make_valid(g_strchomp(text), -1);
+    g_autofree char *text = NULL;
+    int status = subprocess_wait(&tar->child, &text);
+    g_autofree char *valid = g_strdup(status && !*text ? "tar does not say why" : text);
+    if (g_utf8_strlen(valid, -1) > SAID_MAX)
+        *g_utf8_offset_to_pointer(valid, SAID_MAX) = '\0';
     if (status)
         return wire_fail(error, WIRE_ERROR_FAILED, "%s can't be unpacked: %s%s", tar->path,
                          g_regex_match_simple(
@@ -217,17 +210,17 @@ static char *find_prefix(const char *archive, const LxcMapping *mapping, const J
                          GError **error)
 {
     static const char *const options[] = {"--list", "--quoting-style=literal", NULL};
-    g_auto(Tar) tar = {archive, mapping, -1, -1, 0};
-    int output, status = 0;
+    g_auto(Tar) tar = {archive, mapping, .archive = -1};
+
     job_progress(job, -1, "reading the template");
-    if (!tar_start(&tar, options, &output, error))
+    if (!tar_start(&tar, options, SUBPROCESS_PIPE, error))
         return NULL;
+    const int output = tar.child.pipes[STDOUT_FILENO];
     FILE *members = fdopen(output, "r");
     g_autofree char *prefix = members ? read_prefix(members, job) : NULL;
     (void)(members ? fclose(members)
                    : close(output)); /* which ends a tar that has more to say */
-    (void)waitpid(tar.process, &status, 0);
-    if (!job_continue(job, error) || (!prefix && !tar_check(&tar, status, NULL, error)))
+    if (!job_continue(job, error) || (!prefix && !tar_check(&tar, NULL, error)))
         return NULL;
     if (!prefix)
         wire_error_set_field(error, WIRE_ERROR_PARAMS, "template",
@@ -279,11 +272,9 @@ gboolean lxc_root_unpack(const char *root, const char *archive, const LxcMapping
                                    "--",
                                    nested ? prefix : NULL,
                                    NULL};
-    g_auto(Tar) tar = {archive, mapping, -1, -1, 0};
-    int status = 0;
+    g_auto(Tar) tar = {archive, mapping, .archive = -1};
     if (nested)
         job_log(job, "the root file system is the template's directory %s", prefix);
-    return tar_start(&tar, options, NULL, error) &&
-           follow(tar.process, tar.archive, job, &status, error) &&
-           tar_check(&tar, status, job, error);
+    return tar_start(&tar, options, SUBPROCESS_NULL, error) && tar_follow(&tar, job, error) &&
+           tar_check(&tar, job, error);
 }

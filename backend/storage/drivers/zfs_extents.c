@@ -1,12 +1,12 @@
 #include "backend/storage/drivers/zfs_extents.h"
 
 #include "backend/base/io.h"
+#include "backend/base/subprocess.h"
 #include "backend/storage/block/extents.h"
 #include "backend/storage/tool.h"
 
 #include <errno.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 enum { BEGIN, OBJECT, FREE_OBJECTS, WRITE, FREE, END };
@@ -86,17 +86,10 @@ GArray *zfs_extents_read(const char *name)
                                 present_script, "sh",  moment, NULL};
     const char *const *argv = strchr(name, '@') ? of_snapshot : of_present;
     g_autoptr(GArray) extents = storage_extents_new();
-    GPid process = 0;
-    int stream = -1, status = -1;
-    if (!g_spawn_async_with_pipes_and_fds(
-            "/", argv, NULL,
-            G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD | G_SPAWN_CLOEXEC_PIPES |
-                G_SPAWN_STDERR_TO_DEV_NULL,
-            NULL, NULL, -1, -1, -1, NULL, NULL, 0, &process, NULL, &stream, NULL, NULL))
+    Subprocess child = {0};
+    if (!subprocess_start(&child, argv, SUBPROCESS_NULL, SUBPROCESS_PIPE, NULL))
         return NULL;
-    gboolean whole = read_stream(stream, extents);
-    (void)close(stream);
-    while (waitpid(process, &status, 0) < 0 && errno == EINTR)
-        ;
-    return whole && status == 0 ? g_steal_pointer(&extents) : NULL;
+    gboolean whole = read_stream(child.pipes[STDOUT_FILENO], extents);
+    (void)close(child.pipes[STDOUT_FILENO]);
+    return subprocess_wait(&child, NULL) == 0 && whole ? g_steal_pointer(&extents) : NULL;
 }

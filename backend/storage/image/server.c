@@ -2,6 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/program.h"
+#include "backend/base/subprocess.h"
 #include "backend/storage/credentials.h"
 #include "backend/storage/device.h"
 #include "backend/wire/message.h"
@@ -12,18 +13,11 @@
 #include <libnbd.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 enum { POLL_US = 20000 };
-
-/* It ends with whoever asked for it. */
-static void follow_parent(gpointer user)
-{
-    (void)prctl(PR_SET_PDEATHSIG, SIGTERM);
-}
 
 /* With a handshake and a goodbye: the server logs an error for less. */
 static gboolean listens(const char *path)
@@ -101,7 +95,7 @@ static const char *cache_of(const StorageAddress *image)
 static gboolean start(ImageServer *server, const StorageAddress *image, const char *format,
                       gboolean read_only, const char *snapshot, GError **error)
 {
-    g_autoptr(GError) failure = NULL;
+
     if (!storage_device_hold(image->path, error))
         return FALSE;
     server->place = g_strdup("/run/gantry-backup-XXXXXX");
@@ -127,12 +121,14 @@ static gboolean start(ImageServer *server, const StorageAddress *image, const ch
     g_auto(GStrv) environment = g_environ_setenv(
         g_get_environ(), "GLIBC_TUNABLES",
         "glibc.malloc.mmap_threshold=8388608:glibc.malloc.trim_threshold=67108864", TRUE);
-    if (!g_spawn_async("/", (char **)(gintptr)argv, environment,
-                       G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD, follow_parent, NULL,
-                       &server->process, &failure)) {
+    Subprocess child = {.errors = SUBPROCESS_ERRORS_INHERIT,
+                        .environment = (const char *const *)environment,
+                        .death_signal = SIGTERM};
+    if (!subprocess_start(&child, argv, SUBPROCESS_NULL, SUBPROCESS_INHERIT, error)) {
         remove_place(server);
-        return program_start_failed(argv[0], failure, error);
+        return FALSE;
     }
+    server->process = child.pid;
     if (wait_for(server, wire_get_string(image->network, "name", image->path), error))
         return TRUE;
     remove_place(server);

@@ -1,6 +1,7 @@
 #include "backend/storage/tree/rsync.h"
 
 #include "backend/base/error.h"
+#include "backend/base/program.h"
 
 #include <string.h>
 
@@ -10,11 +11,8 @@ gboolean storage_rsync_check(GError **error)
 {
     static const char *const words[] = {"rsync", "--version", NULL};
     g_autofree char *said = NULL;
-    if (!g_spawn_sync("/", (char **)(gintptr)words, NULL,
-                      G_SPAWN_SEARCH_PATH | G_SPAWN_STDERR_TO_DEV_NULL, NULL, NULL, &said, NULL,
-                      NULL, NULL))
-        return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
-                         "rsync is not installed: apt install rsync");
+    if (!program_run(words, 60, &said, error))
+        return FALSE;
     const char *version = strstr(said, " version ");
     char *rest = NULL;
     guint64 major = version ? g_ascii_strtoull(version + strlen(" version "), &rest, 10) : 0;

@@ -4,6 +4,7 @@
 #include "tui/app/form/cluster_forms.h"
 #include "tui/app/form/network_form.h"
 
+#include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/wire/method.h"
 
@@ -303,7 +304,6 @@ static const Action table[] = {
     {"node.undrain", "undrain", NULL, "u", ON_NODE, DO_MOVE, -1, DANGER_NONE, "node.undrain",
      NULL, NULL, NULL, "bring drained guests back; shows a plan first",
      RUN_ON_NODE | RUN_AT_NODE | RUN_CLUSTERED, NULL},
-#include "backend/base/each.h"
 #include "tui/app/action/update_actions.inc"
     RUN("guest.recover", "recover its guests", "g", ON_NODE | IN_CLUSTER,
         RUN_ON_NODE | RUN_MISSING | QUORATE, "guest.recover", NULL,

@@ -1,0 +1,61 @@
+/* base/subprocess - starts another program. For one that only has to run to its end, see
+ * program.h.
+ *
+ *     g_auto(Subprocess) child = {.death_signal = SIGKILL};
+ *     if (!subprocess_start(&child, argv, file, SUBPROCESS_NULL, error))
+ *         return FALSE;
+ *     ...
+ *     int status = subprocess_wait(&child, &messages);
+ *
+ * No shell is involved. The program is looked up in PATH, and inherits no descriptors but those
+ * named here. With all options zero it runs in / with LC_ALL=C, and its messages are captured.
+ */
+#pragma once
+
+#include <glib.h>
+
+/* In place of a descriptor for standard input or output. */
+enum { SUBPROCESS_NULL = -1, SUBPROCESS_PIPE = -2, SUBPROCESS_INHERIT = -3 };
+
+typedef enum {
+    SUBPROCESS_ERRORS_CAPTURE, /* in memory, for subprocess_wait(); nobody has to drain it */
+    SUBPROCESS_ERRORS_PIPE,
+    SUBPROCESS_ERRORS_INHERIT,
+    SUBPROCESS_ERRORS_TO_OUTPUT, /* which must be a descriptor */
+} SubprocessErrors;
+
+typedef struct {
+    /* Options. */
+    SubprocessErrors errors;
+    int extra, extra_as;            /* one more descriptor, and its number there; 0: none */
+    const char *const *environment; /* the whole environment, instead of the default */
+    gboolean interactive;           /* it keeps the working directory and the locale */
+    gboolean has_argv0;             /* argv[0] is the file, and argv[1] its name */
+    gboolean detached;              /* it is not a child of this process, and pid stays 0 */
+    int death_signal;               /* is sent to it when the calling thread ends */
+    void (*set_up)(void);           /* runs between fork and exec: async-signal-safe only */
+
+    /* Set by subprocess_start(). */
+    GPid pid;     /* 0: not running, or reaped */
+    int pipes[3]; /* this side of its standard streams, or -1; the caller closes them */
+    int captured; /* private */
+} Subprocess;
+
+/* input and output stay the caller's. Fails with WIRE_ERROR_UNAVAILABLE. */
+gboolean subprocess_start(Subprocess *child, const char *const *argv, int input, int output,
+                          GError **error);
+
+/* Blocks until it has ended, and returns its status as waitpid(2) does, or -1. *messages, if
+ * wanted, gets the first 4 KiB of its captured messages as valid UTF-8; the caller frees it. */
+int subprocess_wait(Subprocess *child, char **messages);
+/* The same, for a message: returns whether it succeeded, and a single short line. */
+gboolean subprocess_finish(Subprocess *child, char **line);
+/* Whether subprocess_wait() would return at once. */
+gboolean subprocess_has_ended(const Subprocess *child);
+
+/* Kills and reaps a program that has not been waited for. */
+void subprocess_clear(Subprocess *child);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Subprocess, subprocess_clear)
+
+/* Returns FALSE with WIRE_ERROR_UNAVAILABLE, naming the package to install (packages.inc). */
+gboolean subprocess_fail_missing(const char *program, GError **error);
