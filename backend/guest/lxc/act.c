@@ -6,6 +6,7 @@
 #include "backend/guest/lxc/observe/inspect.h"
 #include "backend/guest/lxc/ports.h"
 #include "backend/guest/lxc/spec/config.h"
+#include "backend/guest/lxc/spec/mounts.h"
 #include "backend/guest/lxc/spec/spec.h"
 #include "backend/guest/passthrough.h"
 #include "backend/guest/vlan.h"
@@ -245,15 +246,16 @@ static gboolean prepare_reboot(const GuestSettings *settings, const char *native
            wire_fail_prefix(error, "container '%s' can't be rebooted: ", spec->name);
 }
 
-/* What a hook says is not in liblxc's log. */
-static gboolean can_limit(const char *path, const char *name, GError **error)
+/* Repeats the hooks' checks after a failed start, since liblxc's log omits their messages. */
+static gboolean passes_hooks(const char *path, const char *name, GError **error)
 {
     int directory = lxc_directory_open(path, name, NULL);
     g_autofree char *config = directory < 0 ? NULL : lxc_config_read(directory, NULL);
     g_autoptr(GuestSpec) spec = lxc_spec_read(config ? config : "");
     if (directory >= 0)
         (void)close(directory);
-    return lxc_ports_check(NULL, spec, error);
+    return lxc_ports_check(NULL, spec, error) &&
+           lxc_mounts_check_targets(config ? config : "", error);
 }
 
 static gboolean start(const char *path, const char *name, const json_t *params, const Job *job,
@@ -272,7 +274,7 @@ static gboolean start(const char *path, const char *name, const json_t *params, 
     (void)handle->want_close_all_fds(handle, true);
     job_progress(job, -1, "starting");
     if (!handle->start(handle, 0, NULL)) {
-        if (can_limit(path, name, error))
+        if (passes_hooks(path, name, error))
             lxc_act_fail(handle, "started", error);
         return FALSE;
     }

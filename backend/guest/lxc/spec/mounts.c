@@ -80,7 +80,8 @@ static char *find_on_node(const GPtrArray *mounts, const char *entry, const char
 {
     char *found = NULL;
     PTR_EACH (const LxcMount, mount, mounts) {
-        g_autofree char *top = g_build_filename(mount->inside, "/", NULL);
+        g_autofree char *top =
+            g_strconcat(mount->inside, g_str_has_suffix(mount->inside, "/") ? "" : "/", NULL);
         if (g_strcmp0(mount->entry, entry) == 0)
             break;
         if (!g_str_has_prefix(inside, top))
