@@ -8,9 +8,15 @@
 
 #include <string.h>
 
+/* A parameter may be a signed URL. Admins get it whole, so that they can write it back. */
 static void serve_list(Request *request)
 {
     json_t *rows = schedule_table_list(request->agent->schedules, NULL);
+    if (request->role < WIRE_ROLE_ADMIN)
+        JSON_EACH (row, rows)
+            json_object_set_new(row, "params",
+                                wire_method_redact(wire_get_string(row, "method", ""),
+                                                   json_object_get(row, "params")));
     schedule_answer(request, json_pack("{s:o}", "schedules", rows), rows);
 }
 

@@ -740,15 +740,14 @@ static gboolean add_row(gpointer name, gpointer value, gpointer user)
     if (listing->method && strcmp(method, listing->method) != 0)
         return FALSE;
     g_autoptr(json_t) runs = runs_of(schedule);
-    json_t *row =
-        json_pack("{s:s,s:O?,s:s,s:o,s:O?,s:b,s:O?,s:o}", "name", schedule->name, "when",
-                  json_object_get(document, "when"), "method", method, "params",
-                  wire_method_redact(method, json_object_get(document, "params")), "node",
-                  json_object_get(document, "node"), "enabled", !off, "owner",
-                  json_object_get(document, "owner"), "next",
-                  schedule->next && schedule->next != CALENDAR_NEVER && !off
-                      ? json_integer((json_int_t)schedule->next)
-                      : json_null());
+    json_t *row = json_pack("{s:s,s:O?,s:s,s:O?,s:O?,s:b,s:O?,s:o}", "name", schedule->name,
+                            "when", json_object_get(document, "when"), "method", method,
+                            "params", json_object_get(document, "params"), "node",
+                            json_object_get(document, "node"), "enabled", !off, "owner",
+                            json_object_get(document, "owner"), "next",
+                            schedule->next && schedule->next != CALENDAR_NEVER && !off
+                                ? json_integer((json_int_t)schedule->next)
+                                : json_null());
     const char *typed = wire_get_string(document, "typed", "");
     g_autofree char *spelled = calendar_to_systemd(typed);
     if (*typed && strcmp(spelled, wire_get_string(document, "when", "")) == 0)
