@@ -27,6 +27,9 @@ typedef struct Review {
 
 void review_add(Review *review, const Identity *identity)
 {
+    /* A user database that is down must not end what the account has open. */
+    if (identity->unanswered && g_hash_table_contains(review->accounts, identity->user))
+        return;
     Identity *account = identity_copy_account(identity);
     g_hash_table_replace(review->accounts, account->user, account);
 }
@@ -110,8 +113,7 @@ static void on_looked_up(gpointer result, const GError *error, gpointer user)
     Review *review = table->review;
     review->is_looking_up = FALSE;
     for (guint i = 0; accounts && i < accounts->len; i++)
-        if (!((const Identity *)accounts->pdata[i])->unanswered)
-            review_add(review, accounts->pdata[i]);
+        review_add(review, accounts->pdata[i]);
 }
 
 static void look_up(Review *review)
