@@ -117,7 +117,7 @@ def results(lab, root):
     done("an operator takes a snapshot", operator, "guest.snapshot", guest="own", name="with")
     done("and can roll back to it", operator, "guest.rollback", guest="own", snapshot="with")
     done("root takes the directory away", root, "guest.device_remove", guest="own",
-         device=root.call("guest.devices", guest="own")["devices"][0]["name"])
+         device=root.call("guest.devices", guest="own")["devices"][0]["device"])
     refused("now the operator cannot", "not-allowed", "needs the role admin", operator, "guest.rollback", guest="own",
             snapshot="with")
     done("root can", root, "guest.rollback", guest="own", snapshot="with")

@@ -3,9 +3,12 @@
 import json
 import os
 import select
+import subprocess
 import time
+import urllib.parse
 
 import lib
+import proxmox
 from access import add_user, make_guests, session
 from lib import check, done, refused, same, until
 
@@ -16,7 +19,7 @@ class Shell:
     """A root shell in box, opened through a session with that hello."""
 
     def __init__(self, lab, method="guest.shell", **hello):
-        stream = session(lab, **hello).call(method, guest="box")["stream"]
+        stream = session(lab, **hello).call(method, guest="box", rows=24, columns=80)["stream"]
         self.rpc = session(lab, stream=stream, **hello)
         self.text = self.rpc.buffer
         self.ended = False
@@ -42,7 +45,8 @@ def ends(what, shell, take_away):
     take_away()
     start = time.monotonic()
     shell.read_until(None, SOON)
-    check(f"{what}: it is closed, with the reason", shell.ended and b"no longer has the right" in shell.text, shell.text)
+    check(f"{what}: it is closed, with the reason", shell.ended and b"no longer has the right" in shell.text,
+          shell.text)
     lib.note(f"after {time.monotonic() - start:.1f} s")
 
 
@@ -63,7 +67,8 @@ def shells(lab, root):
     root.call("role.set", who="anna", role="admin", pool="red")
     ends("a guest leaves the pool", Shell(lab, user="anna"), lambda: root.call("guest.set", guest="box", pool="blue"))
     root.call("role.set", who="anna", role="admin", pool="blue")
-    ends("a role on a pool is removed", Shell(lab, user="anna"), lambda: root.call("role.remove", who="anna", pool="blue"))
+    ends("a role on a pool is removed", Shell(lab, user="anna"),
+         lambda: root.call("role.remove", who="anna", pool="blue"))
     root.call("role.set", who="anna", role="admin")
     ends("a role is lowered", Shell(lab, user="anna"), lambda: root.call("role.set", who="anna", role="operator"))
 
@@ -100,6 +105,31 @@ def shells(lab, root):
     lib.becomes("no shell is left in the container", "", lambda: lab.try_run("pgrep", "-f", "^gantryd stream").stdout)
 
 
+def websocket(lab, root):
+    proxmox.serve(lab)
+    root.call("role.set", who="tina", role="operator", pool="blue")
+    lab.run("chpasswd", input="tina:a long password")
+    answer = proxmox.curl(lab, "/access/ticket", "-d", "username=tina@pam&password=a+long+password")
+    login = proxmox.body(answer)["data"]
+    cookie, guest = f"Cookie: PVEAuthCookie={urllib.parse.quote(login['ticket'])}", "/nodes/node1/lxc/100"
+    ticket = proxmox.body(proxmox.curl(lab, f"{guest}/termproxy", "-XPOST", "-H", cookie, "-H",
+                                       f"CSRFPreventionToken: {login['CSRFPreventionToken']}"))["data"]
+    query = urllib.parse.urlencode({"port": ticket["port"], "vncticket": ticket["ticket"]})
+    client = lab.popen("ws", "/usr/bin/python3", os.path.join(lib.HERE, "proxmox_socket.py"),
+                       f"{proxmox.URL.replace('https', 'wss')}{guest}/vncwebsocket?{query}", cookie,
+                       stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+
+    def ask(expression):
+        print(expression, file=client.stdin, flush=True)
+        return json.loads(client.stdout.readline())
+
+    status = int(client.stdout.readline())
+    ask(f"connection.send({ticket['user'] + ':' + ticket['ticket'] + chr(10)!r})")
+    same("a tenant opens a console through the API", (101, "OK"), (status, ask("read(2).decode()")))
+    root.call("guest.set", guest="box", pool="red")
+    lib.holds("it is closed when the guest leaves the pool", "no longer has the right", ask("until('right to use it')"))
+
+
 def chains(lab, root):
     first = root.call("token.add", name="first", role="admin")["token"]
     second = session(lab, token=first).call("token.add", name="second", role="admin")["token"]
@@ -115,7 +145,7 @@ def chains(lab, root):
 
 def running_sequence(lab, root):
     operator = lab.rpc(user="anna")
-    held = operator.call("guest.console", guest="box")["stream"]
+    held = operator.call("guest.console", guest="box", rows=24, columns=80)["stream"]
     console = session(lab, user="anna", stream=held)
     steps = [{"method": "stream.wait", "params": {"stream": held}},
              {"method": "guest.set", "params": {"guest": "box", "tags": ["late"]}}]
@@ -144,9 +174,10 @@ def test(lab):
     root = lab.rpc()
     make_guests(lab, root)
     done("the container starts", root, "guest.start", guest="box")
-    for user in ("adam", "anna", "bob"):
+    for user in ("adam", "anna", "bob", "tina"):
         add_user(lab, user)
     shells(lab, root)
+    websocket(lab, root)
     chains(lab, root)
     running_sequence(lab, root)
     settings(root)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""test_access_secrets.py - a marker in every kind of secret, and a search in all that a viewer or Unix user can read."""
+"""test_access_secrets.py - marks every kind of secret, and searches all that a viewer or Unix user can read."""
 import base64
 import json
 import re
@@ -53,8 +53,11 @@ def plant(lab, root):
 
     done("a VM gets a password and user data", root, "guest.configure", guest="web", password=f"{MARK}-password",
          userdata=f"#cloud-config\nbootcmd: [echo {MARK}-userdata]\n")
-    done("a container gets a variable and a hook", root, "guest.configure", guest="box",
-         lxc=f"lxc.environment = A={MARK}-variable\nlxc.hook.post-stop = /bin/true {MARK}-hook")
+    lab.run("pct", "set", "100", "--env", f"A={MARK}-variable")
+    spec = root.call("guest.spec", guest="box")["spec"]
+    spec.pop("unknown", None)
+    done("a container gets a variable and a hook", root, "guest.change", guest="box",
+         spec={**spec, "lxc": f"{spec['lxc'].strip()}\nlxc.hook.post-stop = /bin/true {MARK}-hook"})
     for guest in ("web", "box"):
         done(f"{guest} gets a snapshot", root, "guest.snapshot", guest=guest, name="one")
         done("and a backup", root, "backup.run", guest=guest, storage="local")
@@ -107,11 +110,12 @@ def viewers_answers(lab, root):
 
 
 def readable_files(lab, user, secrets):
-    places = "/etc/gantry /etc/libvirt /etc/pve /var/lib/gantry /var/lib/libvirt /var/lib/lxc /var/log /run /tmp".split()
+    places = "/etc/gantry /etc/libvirt /etc/pve /var/lib/gantry /var/lib/libvirt /var/lib/lxc /var/log /run /tmp"
     # root lists them, as a user may guess a name in a directory that it cannot list.
-    script = ('user=$1; shift; find ' + " ".join(places) + ' -type f -size -20M -print0 2>/dev/null | '
+    script = ('user=$1; shift; find ' + places + ' -type f -size -20M -print0 2>/dev/null | '
               'runuser -u "$user" -- xargs -0 grep -lsF "$@"')
-    return lab.try_run("sh", "-c", script, "sh", user, *[word for one in secrets for word in ("-e", one)]).stdout.split()
+    patterns = [word for one in secrets for word in ("-e", one)]
+    return lab.try_run("sh", "-c", script, "sh", user, *patterns).stdout.split()
 
 
 def libvirt_socket(lab):
@@ -131,8 +135,6 @@ def test(lab):
     root = lab.rpc()
     make_guests(lab, root)
     proxmox.serve(lab)
-    lab.sh("mkdir -p /etc/pve")
-    lab.popen("run", "node1", "gantry-pvefs")
     secrets = [MARK, *plant(lab, root)]
     until(lambda: lab.try_run("test", "-e", "/etc/pve/lxc/100.conf").returncode == 0, "/etc/pve is mounted")
 
