@@ -206,10 +206,9 @@ static StoreTransaction *build_add(const Store *store, gpointer user, GError **e
     g_autofree char *path = path_of(document);
     if (!g_regex_match_simple("^[A-Za-z0-9][A-Za-z0-9_.-]*\\z", new.name, 0, 0) ||
         g_str_equal(new.name, NO_KEY))
-        return wire_fail_field_null(
-            error, WIRE_ERROR_PARAMS, "name",
-            "a key's name has letters, digits, '-', '_' and '.', and is "
-            "not " NO_KEY);
+        return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "name",
+                                    "a key name may contain only letters, digits, '-', '_' and "
+                                    "'.', and must not be " NO_KEY);
     for (size_t i = 0; i < json_array_size(keys); i++) {
         const EncryptionKey other = encryption_key(json_array_get(keys, i));
         if (g_str_equal(other.name, new.name) &&

@@ -377,7 +377,7 @@ static gboolean recover(const TaskRequest *request, const json_t *note, const Jo
     if ((restorer->recover && !restorer->recover(&creation.settings, note, job, error)) ||
         !guest_volumes_release(request, note, job, error))
         return FALSE;
-    *outcome = g_strdup("the interrupted restore was completed or cleaned up");
+    *outcome = g_strdup("the interrupted restore was finished or cleaned up");
     return TRUE;
 }
 

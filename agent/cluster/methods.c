@@ -60,7 +60,7 @@ static gboolean needs_cluster(const Request *request, GError **error)
         return wire_fail(error, WIRE_ERROR_STATE, "%s's corosync.conf can't be used: %s",
                          request->agent->node, trouble);
     return wire_fail(error, WIRE_ERROR_STATE,
-                     "%s is not in a cluster: create one with gantry cluster create NAME",
+                     "%s is in no cluster: create one with gantry cluster create NAME",
                      request->agent->node);
 }
 
@@ -197,7 +197,7 @@ static void serve_remove(Request *request)
                                  "the cluster has no node %s", name);
         else if (node->member)
             wire_error_set_field(&error, WIRE_ERROR_STATE, "node",
-                                 "%s is still online in the cluster: make it leave with gantry "
+                                 "%s is still alive in the cluster: make it leave with gantry "
                                  "-H %s cluster leave",
                                  name, name);
     }

@@ -49,9 +49,9 @@ static void judge_engine(const ClusterFacts *facts, GPtrArray *list)
         return;
     if (facts->state == MEMBERSHIP_ABSENT)
         add(list, EVENT_ERROR, g_strdup("cluster/corosync"), facts->node,
-            "corosync does not run on %s, so the node is outside the cluster; its guests keep "
-            "running. Start it with: systemctl start corosync; journalctl -u corosync shows "
-            "why it stopped",
+            "corosync does not run on %s, so it takes no part in the cluster; its guests go on "
+            "running. Start it with: systemctl start corosync; why it ended is in journalctl "
+            "-u corosync",
             facts->node);
     if (facts->state == MEMBERSHIP_SILENT)
         add(list, EVENT_ERROR, g_strdup("cluster/corosync"), facts->node,
@@ -367,8 +367,8 @@ static void judge_store(const ClusterFacts *facts, GPtrArray *list)
         judge_minority(facts, list);
     else if (store->state == STORE_JOINING && quorate)
         add(list, EVENT_WARNING, g_strdup("cluster/store"), facts->node,
-            "%s has not joined the cluster's store yet: gantryd must run on a majority of the "
-            "nodes",
+            "%s has not been taken into the cluster's store yet: gantryd has to run on a "
+            "majority of the nodes",
             facts->node);
 }
 

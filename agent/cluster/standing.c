@@ -127,7 +127,7 @@ static gboolean on_timer(gpointer user)
     Question *question = g_new(Question, 1);
     *question =
         (Question){g_strdup(standing->agent->node), standing->agent->config->cluster_port};
-    worker_submit(standing->agent->workers, &(WorkerJob){.key = "the cluster membership check",
+    worker_submit(standing->agent->workers, &(WorkerJob){.key = "standing in the cluster",
                                                          .deadline = DEADLINE,
                                                          .run = ask_others,
                                                          .data = question,

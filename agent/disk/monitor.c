@@ -230,7 +230,7 @@ static void begin_survey(DiskMonitor *monitor, Request *request, const DiskQuery
     *round = (Round){agent, ++monitor->begun, request, query->answer};
     g_ptr_array_add(monitor->rounds, round);
     worker_submit(agent->workers,
-                  &(WorkerJob){.key = request ? "the node's disks" : "the disk health check",
+                  &(WorkerJob){.key = request ? "the node's disks" : "the health of the disks",
                                .deadline = DEADLINE,
                                .run = run_survey,
                                .data = work,

@@ -280,7 +280,7 @@ gboolean drain_recover(const TaskRequest *request, const json_t *note, const Job
             return FALSE;
     }
     *outcome =
-        g_strdup_printf("of the migrations in progress, %u succeeded and %u failed",
+        g_strdup_printf("of the guests that were migrating, %u moved and %u did not",
                         drain_count(&drain, DRAIN_MOVED), drain_count(&drain, DRAIN_FAILED));
     return TRUE;
 }

@@ -282,8 +282,8 @@ static StoreTransaction *build(const Store *store, gpointer user, GError **error
     g_autofree char *digest = firewall_digest(before);
     if (wanted && !g_str_equal(wanted, digest))
         return wire_fail_field_null(error, WIRE_ERROR_CONFLICT, "digest",
-                                    "the firewall of %s has changed since you read it: your "
-                                    "change was not applied; reload and try again",
+                                    "somebody has changed the firewall of %s since you read "
+                                    "it: your change was not applied; reload and try again",
                                     target->id);
     json_array_clear(change->warnings);
     g_autofree char *text = edit_text(change, before, error);
@@ -409,8 +409,8 @@ static const json_t *find_confirmed(const Request *request, GError **error)
                               wire_strings_at(firewall_trial(trial).nodes, 0));
     if (!since || !request->client || request->client->began < since)
         return wire_fail_null(error, WIRE_ERROR_STATE,
-                              "this connection predates the new rules of %s, so it does not "
-                              "test them: confirm over a new connection",
+                              "this connection is older than the new rules of %s, so it does "
+                              "not test them: confirm over a new connection",
                               agent->node);
     return trial;
 }

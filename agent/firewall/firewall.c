@@ -531,7 +531,7 @@ static void go_on(Firewall *firewall)
     Asking *asking = g_new(Asking, 1);
     *asking = (Asking){g_steal_pointer(&asks), g_strdup(agent->config->libvirt_uri),
                        g_strdupv(agent->config->lxc_paths)};
-    worker_submit(agent->workers, &(WorkerJob){.key = "the guest port query",
+    worker_submit(agent->workers, &(WorkerJob){.key = "the ports of guests",
                                                .deadline = ASK_DEADLINE,
                                                .run = ask_ports,
                                                .data = asking,

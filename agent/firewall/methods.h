@@ -41,7 +41,7 @@ FirewallSection *firewall_rules_of(FirewallFile *file, const FirewallTarget *tar
 /* ---- list.c ---- */
 
 #define FIREWALL_NO_ANSWER                                                                     \
-    "a guest's IN REJECT acts as DROP: the kernel cannot send a reply from a guest's port"
+    "a guest's IN REJECT drops packets: the kernel cannot send a reply from a guest's port"
 
 void firewall_list_serve(Request *request);
 void firewall_drops_serve(Request *request);

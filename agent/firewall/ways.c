@@ -88,7 +88,7 @@ void firewall_ways_ask(const Agent *agent, const char *origin, const json_t *nod
     }
     g_autoptr(json_t) asking = asking_of_json(
         &(Asking){agent->config->socket, agent->node, origin, wire_strings(asked)});
-    worker_submit(agent->workers, &(WorkerJob){.key = "the query of node logins",
+    worker_submit(agent->workers, &(WorkerJob){.key = "the logins of nodes",
                                                .deadline = ASK_DEADLINE,
                                                .run = ask_nodes,
                                                .data = json_deep_copy(asking),

@@ -11,7 +11,7 @@
 #include "backend/wire/message.h"
 
 #define OWNED "owned_volumes" /* in the note, beside what the guest's driver keeps there */
-#define GONE  "the guest is deleted anyway"
+#define GONE  "the guest is deleted all the same"
 
 static char *read_definition(const TaskRequest *request, const GuestDriver **driver,
                              GError **error)

@@ -81,7 +81,7 @@ void ha_members_read(Agent *agent, const CorosyncText *conf, WorkerDone done, gp
         "own", agent->node, "port", (int)config->cluster_port + 1, "lease",
         (int)config->ha_lease, "longest", (int)config->ha_lease, "watchdog",
         config->ha_watchdog, "pair", corosync_conf_is_pair(conf));
-    worker_submit(agent->workers, &(WorkerJob){.key = "the cluster address lookup",
+    worker_submit(agent->workers, &(WorkerJob){.key = "addresses of the cluster",
                                                .deadline = DEADLINE,
                                                .run = run,
                                                .data = question,

@@ -51,7 +51,7 @@ static FileWork *file_work_new(const HistoryKeeper *keeper, GBytes *bytes)
 static void submit(HistoryKeeper *keeper, FileWork *work, WorkerFunction run,
                    GDestroyNotify free_result, WorkerDone done)
 {
-    worker_submit(keeper->agent->workers, &(WorkerJob){.key = "the metrics history file",
+    worker_submit(keeper->agent->workers, &(WorkerJob){.key = "the history's file",
                                                        .deadline = FILE_DEADLINE,
                                                        .run = run,
                                                        .data = work,

@@ -94,7 +94,7 @@ static gboolean check_new(const char *path, GError **error)
     struct stat status;
     return lstat(path, &status) != 0 ||
            wire_fail_field(error, WIRE_ERROR_STATE, "file",
-                           "%s already exists: choose another name", path);
+                           "%s is there already: choose another name", path);
 }
 
 static gboolean fail_writing(const Export *export, GError **error)

@@ -180,8 +180,8 @@ void import_rules_plan(const TaskRequest *request, GuestSource *source)
     }
     for (guint i = 0; i < merge.other->len; i++)
         guest_source_warn(source,
-                          "the %s of cluster.fw is not imported, and differs from this "
-                          "cluster's: see 'gantry firewall list'",
+                          "the %s of cluster.fw is left out, and is not the same in this "
+                          "cluster: see 'gantry firewall list'",
                           (char *)merge.other->pdata[i]);
     firewall_check_names(merge.here, merge.own, missing);
     for (guint i = 0; i < missing->len; i++)

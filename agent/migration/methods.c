@@ -111,15 +111,14 @@ static void question_free(gpointer data)
 static void ask(Request *request, Question *question, WorkerFunction run, guint deadline,
                 WorkerDone done)
 {
-    worker_submit(request->agent->workers,
-                  &(WorkerJob){.key = "the migration handler for other nodes",
-                               .deadline = deadline,
-                               .run = run,
-                               .data = question,
-                               .free_data = question_free,
-                               .free_result = wire_json_free,
-                               .done = done,
-                               .user = request});
+    worker_submit(request->agent->workers, &(WorkerJob){.key = "moves of other nodes",
+                                                        .deadline = deadline,
+                                                        .run = run,
+                                                        .data = question,
+                                                        .free_data = question_free,
+                                                        .free_result = wire_json_free,
+                                                        .done = done,
+                                                        .user = request});
 }
 
 static MigrationOffer *read_offer(const Request *request, GError **error)

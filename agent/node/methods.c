@@ -70,7 +70,7 @@ static gpointer read_log(gpointer data, GError **error)
 static void serve_syslog(Request *request)
 {
     guint count = (guint)WIRE_OR(node_syslog_params(request->params), lines, LOG_LINES);
-    worker_submit(request->agent->workers, &(WorkerJob){.key = "the system log",
+    worker_submit(request->agent->workers, &(WorkerJob){.key = "the system's log",
                                                         .deadline = LOG_DEADLINE + 1000,
                                                         .run = read_log,
                                                         .data = GUINT_TO_POINTER(count),

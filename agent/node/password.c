@@ -38,7 +38,7 @@ static gboolean check(TaskStart *start, GError **error)
     const NodePasswordParams params = node_password_params(start->params);
     if (params.again && !g_str_equal(params.again, params.password))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "again",
-                               "the passwords do not match: try again");
+                               "the password was not the same both times: type it again");
     if (g_utf8_strlen(params.password, -1) < SHORTEST || strlen(params.password) > LONGEST)
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "password",

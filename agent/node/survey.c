@@ -116,7 +116,7 @@ static gpointer ask_root(gpointer data, GError **error)
 
 static const Question questions[] = {
     {"the root file system", MEASURE_EVERY, MEASURE_DEADLINE, TRUE, ask_root},
-    {"the machine information query", 0, 5000, TRUE, ask_machine},
+    {"facts of the machine", 0, 5000, TRUE, ask_machine},
     {"/dev/kvm", 300, 5000, TRUE, ask_kvm},
     {"the time service", 60, CLOCK_DEADLINE + 1000, TRUE, ask_clock},
     {"the package system", 600, NODE_PACKAGES_DEADLINE, TRUE, ask_updates, .costly = TRUE},

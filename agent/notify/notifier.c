@@ -205,8 +205,8 @@ static void end_sending(Notifier *notifier, Target *target, const char *problem,
         alarms_clear(alarms, NOTIFY_FOLDER);
     if (problem)
         alarms_raise(alarms, old ? EVENT_WARNING : EVENT_ERROR, old ? NOTIFY_FOLDER : key,
-                     target->name, "cannot send notifications to %s: %s", target->name,
-                     problem);
+                     target->name, "%s can't be notified of what needs attention: %s",
+                     target->name, problem);
     if (problem && !is_final) {
         gint64 pause = MIN((gint64)AGAIN << MIN(target->failures, 6), AGAIN_MAX);
         target->failures++;

@@ -338,7 +338,7 @@ static void ask(Peers *peers, GPtrArray *nodes)
     *question = (Question){nodes, peers->agent->config->cluster_port};
     Asked *asked = g_new(Asked, 1);
     *asked = (Asked){peers, peers->serial};
-    worker_submit(peers->agent->workers, &(WorkerJob){.key = "the cluster address lookup",
+    worker_submit(peers->agent->workers, &(WorkerJob){.key = "addresses of the cluster",
                                                       .deadline = RESOLVE_DEADLINE,
                                                       .run = look_up_in_worker,
                                                       .data = question,

@@ -49,15 +49,14 @@ static gboolean is_replicable(const GuestDiskSpec *disk, const StorageHandle *vo
 {
     StorageFormat format;
     if (volume->address.format == STORAGE_TREE && (volume->adhoc || !can_stream(volume)))
-        return wire_fail(
-            error, WIRE_ERROR_STATE,
-            "its files in %s can't be replicated: only btrfs and ZFS tell what has "
-            "changed in a container. Move them to such a storage with " MOVE_IT,
-            disk->source);
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "its files in %s can't be replicated: only btrfs and ZFS track "
+                         "changes in a container. Move them to such a storage with " MOVE_IT,
+                         disk->source);
     if (volume->adhoc)
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "disk %s (%s) is in no storage, so it has no place on another node: "
-                         "move it into one with " MOVE_IT,
+                         "disk %s (%s) is in no storage, so it has no location on another "
+                         "node: move it into one with " MOVE_IT,
                          disk->name, disk->source);
     if (disk->backing || (disk->format && !storage_format_from_name(disk->format, &format)))
         return wire_fail(error, WIRE_ERROR_STATE,

@@ -4,7 +4,7 @@
 #include "agent/replication/site.h"
 
 /* A survey's error, after which the manager ends the replication. */
-#define REPLICA_NEEDLESS "it has no local disks, so it needs no replica"
+#define REPLICA_NEEDLESS "it has no disk that only this node has, so it needs no replica"
 
 typedef struct {
     GuestKind kind;

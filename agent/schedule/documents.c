@@ -264,7 +264,7 @@ void schedule_answer(Request *request, json_t *answer, json_t *rows)
     }
     Listing *listing = g_new(Listing, 1);
     *listing = (Listing){request, answer, rows};
-    worker_submit(request->agent->workers, &(WorkerJob){.key = "the calendar lookup",
+    worker_submit(request->agent->workers, &(WorkerJob){.key = "calendar for lists",
                                                         .deadline = LIST_DEADLINE,
                                                         .run = run_next,
                                                         .data = g_steal_pointer(&events),

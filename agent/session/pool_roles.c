@@ -126,7 +126,7 @@ char *pool_roles_explain(const Request *request)
         why = g_strdup_printf("%s is %s%s", guest->summary->name,
                               pool && *pool ? "in the pool " : "in no pool", pool ? pool : "");
     else if (named && !guest)
-        why = g_strdup("no guest in those pools has that name");
+        why = g_strdup("no guest on this node has that name");
     return g_strdup_printf("%s, and %s is only %s: %s", row ? "" : " in the whole cluster",
                            request->user, roles->str, why ? why : "ask an administrator");
 }

@@ -151,7 +151,7 @@ static void displace(Session *session)
 {
     GError *error = NULL;
     wire_error_set(&error, WIRE_ERROR_LIMIT,
-                   "%s has reached its session limit, and this session had not completed hello",
+                   "%s has reached its limit of sessions, and this one had not completed hello",
                    session->table->agent->node);
     wire_channel_send_last(session->channel, wire_message_failure(0, error));
     g_error_free(error);

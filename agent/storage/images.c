@@ -49,7 +49,7 @@ static gboolean refuse_name(const char *field, const char *name, GError **error)
             "'%s' is an archive: unpack it, and upload the disk or CD that is in it", name);
     return wire_fail_field(
         error, WIRE_ERROR_PARAMS, field,
-        "'%s' is no name of an image: give one that ends in what it is: " IMAGE_NAME_ENDINGS,
+        "'%s' is not a valid image name: its extension must show its type: " IMAGE_NAME_ENDINGS,
         name);
 }
 

@@ -92,8 +92,8 @@ static gboolean check_sum(const char *part, const char *expected, GError **error
     (void)unlink(part);
     return wire_fail(
         error, WIRE_ERROR_FAILED,
-        "the uploaded data does not match the image: its checksum is wrong, or it continued a "
-        "partial upload of another image of that name; it was removed, upload the image again");
+        "the uploaded data is not the image: its checksum is wrong, or it continued a partial "
+        "upload of another image of that name; it was removed, upload the image again");
 }
 
 /* Its ending does not tell what a file is to guests: an .iso may be a disk, or lie below one.

@@ -48,7 +48,8 @@ gboolean document_check(const Store *store, const char *path, const json_t *para
         return TRUE;
     return wire_fail_field(error, WIRE_ERROR_CONFLICT, "revision",
                            "%s changed since you read it (you read revision %" G_GINT64_FORMAT
-                           ", it is now at %" G_GUINT64_FORMAT "): reload and try again",
+                           ", it is now at %" G_GUINT64_FORMAT
+                           "): read it again, then repeat your change",
                            what, wanted, present);
 }
 

@@ -245,7 +245,7 @@ static gboolean finish_change(const TaskRequest *request, const json_t *journal,
         g_propagate_error(error, g_steal_pointer(&failure));
         return FALSE;
     }
-    *outcome = g_strdup("the interrupted change was completed");
+    *outcome = g_strdup("the interrupted change was finished");
     return job_note(job, NULL, error);
 }
 

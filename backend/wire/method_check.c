@@ -184,10 +184,9 @@ static gboolean check_lines(const char *subject, const WireParameter *parameter,
     JSON_EACH (word, value)
         good = good && (parameter->verbatim || is_line(json_string_value(word)));
     if (!good)
-        wire_error_set_field(
-            error, WIRE_ERROR_PARAMS, parameter->name,
-            "%s: parameter '%s' must be a single line, without control characters", subject,
-            parameter->name);
+        wire_error_set_field(error, WIRE_ERROR_PARAMS, parameter->name,
+                             "%s: parameter '%s' must be a line, without control characters",
+                             subject, parameter->name);
     return good;
 }
 

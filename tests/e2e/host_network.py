@@ -137,7 +137,8 @@ def undone(server):
 def bridged(server):
     lab, before = server.lab, state(server.lab)["eth0"]
     made = server.gantry("network", "bridge", "eth0", "--yes")
-    check("one command turns the NIC into a bridge", made.returncode == 0 and "vmbr0 is changed" in made.stdout, made)
+    check("one command turns the NIC into a bridge",
+          made.returncode == 0 and "change to vmbr0 is confirmed" in made.stdout, made)
     now = state(lab)
     same("the bridge has its addresses, routes and MAC address", before, now.get("vmbr0"))
     same("the NIC is a bare port", {**before, "master": "vmbr0", "addresses": [], "routes": []}, now["eth0"])

@@ -87,7 +87,7 @@ def somebody_is_told(lab):
     hook = lab.popen("run", "node1", "python3", "-c", HOOK, stdout=-1, text=True)
     hook.stdout.readline()
     told = lab.try_run("gantry", "notify", "test")
-    holds("without anybody to tell, a test says so", "nobody is notified", told.stderr)
+    holds("without anybody to tell, a test says so", "no notification targets", told.stderr)
     lab.run("gantry", "notify", "add", "ops", "ops@example.org")
     lab.run("gantry", "notify", "add", "chat", "http://127.0.0.1:8123/hooks/s3cret")
     check("a list does not give away what an address holds", "s3cret" not in lab.run("gantry", "notify", "ls"))

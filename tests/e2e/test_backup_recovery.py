@@ -51,7 +51,7 @@ def recovery(lab, old, rpc):
     holds("a preview names the settings", "would add pool/shop", gantry("backup", "restore-settings", "--preview"))
     same("and adds none", [], rpc.call("backup.jobs")["jobs"])
     report = gantry("backup", "restore-settings")
-    holds("what is there stays", "kept the present storage/safe", report)
+    holds("what is there stays", "kept the existing storage/safe", report)
     same("the job is back", ["14 daily"], [one["keeps"] for one in rpc.call("backup.jobs")["jobs"]])
     same("the role", "admin", lab.role("operator", "node2"))
     holds("the recipient", "ops@example.org", gantry("notify", "ls"))

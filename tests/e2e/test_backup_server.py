@@ -188,7 +188,7 @@ def faults(site, backup):
         site.fault(fault)
         refused(f"a backup fails at: {fault}", "", words, rpc, "backup.run", guest="web")
     site.fault("cut /finish /reader")
-    holds("one whose server then stays away is not called good", "nothing of the backup is left",
+    holds("one whose server then stays away is not called good", "only chunks remain of the incomplete backup",
           rpc.task("backup.run", guest="web")["error"])
     site.fault("")
     becomes("and leaves nothing", [backup], lambda: site.ids("pbs"))
@@ -273,7 +273,7 @@ def encryption(site):
             "a new passphrase is typed twice"):
         shell.shows("passphrase")
         shell.go(["one", "Enter"], "Once more")
-        shell.go(["two", "Enter"], "not the same")
+        shell.go(["two", "Enter"], "do not match")
     shared(site, theirs)
     holds("the audit has no key and no passphrase", "(secret)", audit := json.dumps(rpc.call("audit.list")))
     same("none", [], [word for word in (PASSPHRASE, "kdf", SECRET) if word in audit])
@@ -356,7 +356,7 @@ def copy_jobs(site):
               "a second has passed")
     site.backup("pbs")
     lab.sh("mkdir $1/backup/vm/100/$(date -ud '1 minute' +%FT%TZ)", SLOW)
-    refused("a copy fails if the server refuses its newest finished backup", "", "not all backups are copied", rpc,
+    refused("a copy fails if the server refuses its newest finished backup", "", "not all backups were copied", rpc,
             "backup.copy", **{"from": "slow", "to": "pbs"})
     site.gantry("backup", "copy-set", "home", "--from", "usb", "--to", "local")
     rpc.call("storage.remove", storage="slow", confirm="slow")

@@ -32,7 +32,8 @@ def test(lab):
 
     refused("a node that is no member gets none", None, "node9", rpc, "guest.clone", guest="web", name="lost",
             target="node9")
-    refused("nor does a storage that is not there", None, "no clone is made on node2", rpc, "guest.clone", guest="web",
+    refused("nor does a storage that is not there", None, "cannot create a clone on node2",
+            rpc, "guest.clone", guest="web",
             name="lost", target="node2", storage="nowhere")
     same("nothing of these is left", (["web"], ["twin"], before),
          (names(lab, "node1"), names(lab, "node2"), site.leftovers("dir")))

@@ -16,7 +16,7 @@ def none_yet(lab, one):
     same("and nothing is wrong with that", [], one.status()["problems"])
     refused("a viewer may not make one", "not-allowed", "needs the role admin", viewer, "cluster.create", name="lab")
     refused("a name that is none", "params", "cluster's name", one.rpc, "cluster.create", name="../lab")
-    refused("an address of another machine", "params", "no address of", one.rpc, "cluster.create", name="lab",
+    refused("an address of another machine", "params", "not an address of", one.rpc, "cluster.create", name="lab",
             link0="192.0.2.1")
     refused("nothing to leave", "state", "in no cluster", one.rpc, "cluster.leave", confirm="node1")
     refused("nothing to add to", "state", "in no cluster", one.rpc, "cluster.add", node="node2", link0="192.0.2.2")
@@ -104,7 +104,7 @@ def expected(lab, nodes):
         lab.fault("start", "corosync", node)
     settled("back again", nodes, True, 3)
     becomes("three votes are expected again", 3, lambda: one.status()["expected"])
-    refused("nothing is to be expected less", "state", "all nodes are seen", one.rpc, "cluster.expected", votes=1,
+    refused("nothing is to be expected less", "state", "all nodes are online", one.rpc, "cluster.expected", votes=1,
             confirm=["node2"])
 
 
@@ -170,7 +170,7 @@ def broken(lab, nodes):
     task, before = begin_change(lab, one, 97)
     lab.fault("kill", "gantryd", "node2")
     two.again()
-    rolled_back("an agent killed", nodes, task, before, "agent of node2 went away")
+    rolled_back("an agent killed", nodes, task, before, "agent on node2 disconnected")
 
     task, before = begin_change(lab, one, 96)
     rolled_back("nobody came", nodes, task, before, "node9 did not become a member")

@@ -59,7 +59,7 @@ def link_is_kept(lab, nodes):
     for i in (1, 2):
         lab.sh("ip address del $1.$2/24 dev eth1; ip address add $1.10$2/24 dev eth1", leg, i, node=f"node{i}")
         lib.until(lambda: f"{leg}.10{i}/" in str(nodes[i - 1].rpc.call("link.list")), "the agent sees the address")
-    refuses("a member without its address stops the change", lab, f"{leg}.2 is no address of node2", "address",
+    refuses("a member without its address stops the change", lab, f"{leg}.2 is not an address of node2", "address",
             "node1", "1", f"{leg}.101", "--yes")
     same("before the link goes", (before, was), (addresses(one), version(one)))
 

@@ -24,7 +24,7 @@ def moved(lab, nodes, leg):
     one = nodes[0]
     old, new = f"{leg}.2", f"{leg}.102"
     says("an address that the machine does not have", gantry(
-        lab, "-H", "node1", "cluster", "address", "node2", "0", new, "--yes"), "give it to the machine first")
+        lab, "-H", "node1", "cluster", "address", "node2", "0", new, "--yes"), "configure it on the machine first")
     says("a link that there is not", gantry(
         lab, "-H", "node1", "cluster", "address", "node2", "5", new, "--yes"), "no link 5")
     refused("an address that another node has", "state", "already", one.rpc, "cluster.address", node="node2", link=0,
@@ -32,7 +32,7 @@ def moved(lab, nodes, leg):
     before = version(one)
     ended = one.rpc.task("cluster.address", node="node2", link=0, address=new)
     check("its agent refuses what the machine does not have", ended["state"] == "failed" and
-          "no address of node2" in ended["error"], ended)
+          "not an address of node2" in ended["error"], ended)
     settled("as before", nodes, True, 3)
     alike("as before", nodes)
     check("the link never went", ("node2", 0, old, "connected") in links(one) and version(one) == before, links(one))
@@ -83,9 +83,9 @@ def one_link(lab, nodes, leg):
 def renamed(lab, nodes):
     one = nodes[0]
     asked = gantry(lab, "-H", "node1", "cluster", "rename", "other")
-    check("the plan says what restarts", asked.returncode != 0 and "one node after the other" in " ".join(asked.stdout.split()), asked)
+    check("the plan says what restarts", asked.returncode != 0 and "one node at a time" in " ".join(asked.stdout.split()), asked)
     refused("a name that is none", "params", "cluster's name", one.rpc, "cluster.rename", name="a b")
-    refused("the same name", "state", "its name already", one.rpc, "cluster.rename", name="lab")
+    refused("the same name", "state", "already has that name", one.rpc, "cluster.rename", name="lab")
     works("it gets another name", gantry(lab, "-H", "node1", "cluster", "rename", "other", "--yes"))
     settled("renamed", nodes, True, 3)
     alike("renamed", nodes)

@@ -45,7 +45,7 @@ def member_renamed(lab, nodes):
 
 def named_like_a_member(lab, nodes):
     three = Node(lab, "node3")
-    for name, word in (("node2", "has a node of that name"), ("Node2", "has a node of that name"), ("localhost", "called localhost")):
+    for name, word in (("node2", "has a node of that name"), ("Node2", "has a node of that name"), ("localhost", "named localhost")):
         named(three, name)
         said = gantry(lab, "-H", "node1", "cluster", "join", "node3", "--yes")
         check(f"a machine that is called {name} can't join, and hears why", said.returncode != 0 and word in said.stderr,
@@ -89,11 +89,11 @@ def twins(lab, nodes):
     lab.sh('sed -i "s/^host_uuid.*/$1/" /etc/libvirt/libvirtd.conf', uuid, node="node2")
     lab.fault("kill", "libvirtd", "node2")
     becomes("the status says that libvirt takes two nodes for one", True,
-            lambda: "libvirt takes node1 and node2 for one host" in one.problems(), CLUSTER)
+            lambda: "node1 and node2 have the same host UUID" in one.problems(), CLUSTER)
     becomes("a VM runs", "running", lambda: one.rpc.state("v1"))
     plan = one.rpc.task("guest.plan", guest="v1", node="node2")
     texts = [o["text"] + o["fix"] for o in (plan["result"] or {}).get("obstacles", [])]
-    check("the plan of a move does, too, with the remedy", any("one host" in t and "host_uuid" in t for t in texts), plan)
+    check("the plan of a move does, too, with the remedy", any("same host" in t and "host_uuid" in t for t in texts), plan)
 
 
 def test(lab):

@@ -100,7 +100,7 @@ def recovered(lab, nodes):
             confirm=["node2"])
     works("which is one command", gantry(lab, "-H", "node2", "cluster", "recover", "--confirm", "node1"))
     same("then it changes things", None, change(two, "r1"))
-    refused("once is enough", "state", "nothing is to be given up", two.rpc, "cluster.recover", confirm=["node1"])
+    refused("once is enough", "state", "no recovery is needed", two.rpc, "cluster.recover", confirm=["node1"])
     two.rpc = lab.agent_restart("term", "node2")
     becomes("and goes on when it starts anew", None, lambda: change(two, "r2"), CLUSTER)
     check("what only the other had is not there", "m3" not in knows(two), knows(two))

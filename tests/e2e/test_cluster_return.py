@@ -50,7 +50,7 @@ def taken(lab, two):
     works("another node takes it", gantry(lab, "-H", "node2", "guest", "take", "db", "--confirm", "node1"))
     becomes("with its number", (before, "node2"), lambda: known(two)["db"][:2])
     said = gantry(lab, "-H", "node2", "guest", "take", "c1", "--confirm", "node1")
-    check("not one whose disks are not there", said.returncode != 0 and "not reached from here: /var/lib/lxc/c1/rootfs" in said.stderr, said)
+    check("not one whose disks are not there", said.returncode != 0 and "cannot access its disks: /var/lib/lxc/c1/rootfs" in said.stderr, said)
     same("and nothing is left of that", "", lab.try_run("ls", "/var/lib/lxc", node="node2").stdout.strip())
     works("and starts it", gantry(lab, "-H", "node2", "guest", "start", "db"))
 
@@ -80,12 +80,12 @@ def removed(lab, nodes):
 
 def twice(one):
     """The guest that was taken is still defined where it was."""
-    becomes("that a guest is there twice is an alarm", 1, lambda: len(alarms(one, "db is there twice")), CLUSTER)
+    becomes("that a guest is there twice is an alarm", 1, lambda: len(alarms(one, "db is defined twice")), CLUSTER)
     copy = one.rpc.guest("db")["id"]
     refused("it does not start where it runs elsewhere", "state", "runs on node2 already", one.rpc, "guest.start",
             guest=copy)
     lib.done("the copy is deleted", one.rpc, "guest.delete", guest=copy, confirm="db")
-    becomes("then the alarm is over", [], lambda: alarms(one, "db is there twice"))
+    becomes("then the alarm is over", [], lambda: alarms(one, "db is defined twice"))
 
 
 def left(lab, nodes):

@@ -135,7 +135,7 @@ def marks(lab, console):
         console.type("name:mail", "Enter")
         console.shows(r"1 of 3", r"marked 2 \(1 hidden")
         console.go("a", "s  start")
-        console.go("s", "Applies to 1", "mail", "Left out", "it is running")
+        console.go("s", "Applies to 1", "mail", "Skipped", "it is running")
         console.lacks("hidden by the filter\\.")  # what is hidden is left out
     with proves("a bulk act does what was said and no more"):
         console.type("y")
@@ -316,7 +316,7 @@ def kept():
                 if " Node " in again.line("Name"):
                     raise Failed(again.screen())
                 again.go("o", r"▌\[x\] Id")
-                again.go("End", "the usual columns")
+                again.go("End", "default columns")
                 again.type("Enter")
                 again.no_dialog()
                 again.shows(r"^│ +Id.* Node ")
@@ -334,7 +334,7 @@ def roles():
         with proves("a viewer sees why an act is not theirs"):
             console.shows("1/1 node", "2 guests")
             console.go("2", "^╭─ Guests ", "web1")
-            console.go(["a", "t"], "needs the role operator, here you are viewer")
+            console.go(["a", "t"], "needs the role operator, your role is viewer")
 
 
 CONFIG = """keys:
@@ -359,7 +359,7 @@ def configuration():
             console.escape()
     with Terminal("node1").config("config.yaml", "keys:\n  guest.delete: [d]\n") as console:
         with proves("what destroys may not be put on a key"):
-            if console.ends() == 0 or "may not be on one key" not in console.screen():
+            if console.ends() == 0 or "cannot be bound to a key" not in console.screen():
                 raise Failed(console.screen())
     former = "keys:\n  gest.start: [d]\n  dashboard.nodes: [F7]\ncolumns:\n  nodes: [name, link]\n"
     with Terminal("node1", size=(200, 24)).config("config.yaml", former) as console:

@@ -126,7 +126,7 @@ def dying(lab, console):
         console.shows(r"Votes +1 of 1", "quorate 1/2", "Expected votes lowered to 1", patience=CLUSTER)
     with proves("a dead node is removed"):
         console.go([":", "remove a dead"], "remove a dead node")
-        console.go("Enter", "Remove a dead node: which node", "node1 +it is there")
+        console.go("Enter", "Remove a dead node: which node", "node1 +it is online")
         choose(console, "node3", r"Remove node3 from the cluster\?", "Type node3 to remove")
         console.type("node3", "Enter")
         console.shows(r"Make a new key\?", patience=CLUSTER)
@@ -173,7 +173,7 @@ def changing(lab, path):
         with proves("the cluster gets another name"):
             act(console, "r", "Rename the cluster", r"Name +\[")
             console.type("other", "F10")
-            agreed(console, "the cluster is called other", "lab is to be called other")
+            agreed(console, "the cluster is called other", "lab will be renamed to other")
             console.shows("^ other", patience=CLUSTER)
 
 

@@ -116,7 +116,7 @@ def jumps(lab):
                    + contents(home + "/.ssh/config"))
     with Terminal("-F", home + "/jumps", "one", "two", size=(110, 30)) as console:
         with proves("a jump host asks once for all nodes behind it"):
-            console.shows("unknown host key on the way there", "yes, no or the fingerprint")
+            console.shows("unknown host key from a jump host", "yes, no or the fingerprint")
             console.type("yes", "Enter")
             console.shows("2/2 nodes")
 
@@ -161,7 +161,7 @@ def losses(lab):
             console.go("3", "^╭─ Nodes ")
             lab("fault", "stop", "node2", "sshd")
             lab.run("sh", "-c", "pkill -9 -x -P $(pgrep -ox sshd) sshd", node="node2")
-            console.shows("1/2 nodes", r"node2 .*(?i:lost|waiting|not reached|again|no answer)")
+            console.shows("1/2 nodes", r"node2 .*(?i:lost|waiting|unreachable|again|no answer)")
             lab.run("ip", "link", "set", "eth0", "down", node="node2")
             console.go("2", "^╭─ Guests ", r" far ", " web1 ")
             console.shows(r"far +node2 +[◌?]")
@@ -169,7 +169,7 @@ def losses(lab):
             console.type("/")
             console.type("name:far", "Enter")
             console.shows("1 of 2")
-            console.go(["a", "t"], "node2 is not reached")
+            console.go(["a", "t"], "node2 is unreachable")
             console.escape()
             console.escape()
             console.lacks("filter:")

@@ -153,7 +153,7 @@ def backups(lab, console):
 def cluster(lab, console):
     with proves("a guest migrates, after a plan"):
         guest(console, "web")
-        console.go("m", r"Where shall \S+ web go")
+        console.go("m", r"Target node for \S+ web")
         console.go("Enter", "Enter migrate 1 guest")
         console.go("Enter", "web +node[23] +● running")
     with proves("it is put under high availability"):
@@ -184,7 +184,7 @@ def people(lab, console):
         submit(console, "@gantry +group +operator")
         assert lab.role("viewer") == "operator"
     with proves("a webhook is set up, and its test says why it fails"):
-        page(console, "webhook", "Notifications", "Nobody is told")
+        page(console, "webhook", "Notifications", "Nobody is notified")
         form(console, "+", "Add a notification")
         console.type("chat")
         fill(console, "To", f"{WEB}/nowhere")

@@ -123,7 +123,7 @@ def backups(lab, rpc, console):
 
 def definition(lab, rpc, console):
     with proves("an edited definition is shown as a difference in a dialog"):
-        console.go(["a", "E"], r"\+ +<on_crash>restart", r"Shall it be so\?")
+        console.go(["a", "E"], r"\+ +<on_crash>restart", r"Apply these changes\?")
         console.type("y")
     becomes("and holds after a y", True, lambda: "<on_crash>restart" in lab.virsh("dumpxml", "--inactive", "db"))
     rpc.await_tasks()

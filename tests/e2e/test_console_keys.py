@@ -57,9 +57,9 @@ def keys(console):
             raise Failed(console.screen())
     with proves("Ctrl-] leaves at once, and comes back with a menu that Esc closes"):
         console.go("C-]", "^╭─ Consoles ")
-        console.go("C-]", "go on in the program")
+        console.go("C-]", "back to the program")
         console.type("Escape")
-        console.lacks("go on in the program")
+        console.lacks("back to the program")
         console.shows("web1 on node1 › shell")
         console.go("C-]", "^╭─ Consoles ")
         console.go("C-]", "close this tab")
@@ -117,14 +117,14 @@ def results(lab, console):
         console.go("2", "^╭─ Guests ")
         console.type("Home")
         at(console, "web1")
-        console.go("m", "╭─ Where shall ct/100 web1 go")
+        console.go("m", "╭─ Target node for ct/100 web1")
         console.go("Enter", "Enter migrate 1 guest")
         console.type("Enter")
         console.lacks("╭─ Migrate")
         console.go("6", "^╭─ Tasks ", "▌ .*Migrate web1 to node2 +root", r"Migrate web1 .*● done in")
         console.lacks("(?i)receive")
     with proves("who did what, once, on all nodes"):
-        console.go("A", "^╭─ Who did what ", r"root +Migrate web1 to node2 +node1 +done in")
+        console.go("A", "^╭─ Audit log ", r"root +Migrate web1 to node2 +node1 +done in")
         if console.screen().count("Migrate web1") > 1:
             raise Failed(console.screen())
     with proves("tags are added to all that is marked, and removed"):

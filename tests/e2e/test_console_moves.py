@@ -35,9 +35,9 @@ def choosing(lab, console):
     console.go("2", "^╭─ Guests ", *[rf" {name} +node1" for name in ALL])
     with proves("the nodes are offered with what they have, and why one does not do"):
         console.type("Home")
-        console.go("m", r"╭─ Where shall \S+ \S+ go", r"node2 +\S+ GiB of \S+ GiB free +\d guests",
-                   r"node1 +it is there")
-        console.go(["Down", "Enter"], "not to node1: it is there")
+        console.go("m", r"╭─ Target node for \S+ \S+", r"node2 +\S+ GiB of \S+ GiB free +\d guests",
+                   r"node1 +current node")
+        console.go(["Down", "Enter"], "not to node1: current node")
         console.escape()
         console.no_dialog()
 
@@ -45,7 +45,7 @@ def choosing(lab, console):
 def planning(lab, console):
     with proves("a plan shows for each marked guest where it would go, how, and what is in the way"):
         console.go("*", "marked 3")
-        console.go("m", "╭─ Where shall 3 guests go")
+        console.go("m", "╭─ Target node for 3 guests")
         console.go("Enter", "╭─ Migrate to node2: 3 guests", "Enter migrate 2 of 3",
                    r"web1 +node1 +node2 +restart .*can go", r"db1 +node1 +node2 +offline .*stays",
                    "only +│?", "fix: copy it, with d", r"node2 has \d+% of its memory")
@@ -64,22 +64,22 @@ def planning(lab, console):
 def moving(lab, console):
     with proves("Enter moves those that can go, and leaves the others"):
         console.shows("marked 3")
-        console.go("m", "╭─ Where shall 3 guests go")
+        console.go("m", "╭─ Target node for 3 guests")
         console.go("Enter", "Enter migrate 2 of 3")
         console.type("Enter")
         console.shows(r"web1 +node2 +● ", r"web2 +node2 +● ", r"db1 +node1 ", patience=MOVE)
         arrive(lab, {"db1": ["node1"], "web1": ["node2"], "web2": ["node2"]})
     with proves("those that are there already stay out of it"):
         console.go("*", "marked 3")
-        console.go("m", "╭─ Where shall 3 guests go")
+        console.go("m", "╭─ Target node for 3 guests")
         console.type("Home")
         # Most free memory comes first, and that may be either.
         lines = console.lines()
-        top = next(i for i, line in enumerate(lines) if "╭─ Where" in line)
+        top = next(i for i, line in enumerate(lines) if "╭─ Target node" in line)
         at = next(i for i, line in enumerate(lines) if i > top and " node2 " in line)
         console.type(*["Down"] * (at - top - 1), "Enter")
         console.shows("╭─ Migrate to node2", "already", "none can go")
-        console.go("Enter", "none can go; see what stands in the way")
+        console.go("Enter", "no guest can migrate; see the obstacles")
         console.go("d", "disks: yes", "Enter migrate 1 of 3")
         console.type("Enter")
         console.shows(r"db1 +node2", patience=MOVE)
@@ -125,7 +125,7 @@ def plainly():
             console.shows("quorate 2/2", "2/2 nodes", patience=MOVE)
             console.go("2", r"^\+- Guests ", "web1 +node2")
             console.go("*", "marked 3")
-            console.go("m", r"\+- Where shall 3 guests go")
+            console.go("m", r"\+- Target node for 3 guests")
             console.go("Enter", r"Migrate to node1: 3 guests", "Enter migrate 2 of 3", "Esc")
     with Terminal("--readonly", "node1") as console:
         with proves("a console that changes nothing moves nothing"):

@@ -64,7 +64,7 @@ def runs(console):
         console.go("Enter", r"^│ <ct/100\|cache\|node1>")
         back(console)
     with proves("leaving its page ends it and what it began"):
-        console.go("M-l", r"^╭─ Command .*Last +1 of 1 runs \(Esc ends it\)", "^│ begun")
+        console.go("M-l", r"^╭─ Command .*Last +running 1 of 1 \(Esc stops\)", "^│ begun")
         until(lambda: sleeping(LONG), "it does not sleep")
         back(console)
         until(lambda: not sleeping(LONG), "it sleeps on")
@@ -115,7 +115,7 @@ def edited(console):
 
     with proves("they are edited from the settings, and in force at once"):
         edit("s/name: Tell, key: Alt-t/name: Say, key: Alt-s/\n")
-        console.shows("Your settings are in force", r"^│ +Say +echo")
+        console.shows("Your settings are applied", r"^│ +Say +echo")
         console.go("2", "^╭─ Guests ")
         console.go("M-s", "^╭─ Command .*Say +has ended")
         back(console)
@@ -123,7 +123,7 @@ def edited(console):
         edit("s/key: Alt-s/key: Alt-nothing/\n")
         console.shows(r"config\.yaml:2:", r"^│ +Say +echo")
         edit("s/key: Alt-nothing/key: Alt-s/\n")
-        console.shows("Your settings are in force")
+        console.shows("Your settings are applied")
 
 
 def refused():

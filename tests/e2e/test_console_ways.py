@@ -66,7 +66,7 @@ def through(lab, path):
             console.type("y")
             until(lambda: lab.lxc_state("far", node="node2") == "STOPPED", console.screen)
         with proves("a command that can't go there says so"):
-            console.go(["a", "N"], "the node is reached only through another one")
+            console.go(["a", "N"], "the node is reachable only through another")
             console.type("Escape")
             console.no_dialog()
         with proves("but the node can leave its cluster that way"):

@@ -25,7 +25,7 @@ def plug(lab, rpc):
     becomes("the guest has it", True, lambda: f"sdb {64 * MIB // 512}" in disks(lab))
     done("it grows", rpc, "guest.disk_resize", guest="web", disk=disk, size=96 * MIB)
     becomes("before the guest's eyes", True, lambda: f"sdb {96 * MIB // 512}" in disks(lab))
-    refused("but does not shrink", "params", "smaller", rpc, "guest.disk_resize", guest="web", disk=disk, size=32 * MIB)
+    refused("but does not shrink", "params", "cannot be shrunk", rpc, "guest.disk_resize", guest="web", disk=disk, size=32 * MIB)
     inside(lab, "web", "echo kept | dd of=/dev/sdb conv=notrunc,fsync")
     volume = done("it is detached", rpc, "guest.disk_detach", guest="web", disk=disk)["result"]["volume"]
     becomes("the guest has it no more", 1, lambda: (disks(lab) or "").count("sd"))

@@ -20,7 +20,7 @@ def faults(lab):
     lab.sh(r"sed -i '/\bnode1\b/d' /etc/hosts && echo '127.0.1.1 node1' >>/etc/hosts")
     lib.becomes("a stock node lacks nothing but a recipient", {"no-recipient"},
                 lambda: {name for name in findings(lab) if name.partition("@")[0].partition(":")[0] not in MACHINES})
-    cured(lab, "bridge-port:vmbr0/eth0@node1", "not plugged", lambda: lab.sh("ip link set eth0 nomaster"))
+    cured(lab, "bridge-port:vmbr0/eth0@node1", "not attached", lambda: lab.sh("ip link set eth0 nomaster"))
     lab.run("gantry", "guest", "create", "vm", "scratch", "--memory", "64M", "--disk", "1M")
     cured(lab, "no-backup:vm/100/scratch", "in no backup job", None)
     lab.run("gantry", "schedule", "remove", "nightly")

@@ -64,7 +64,7 @@ def machine(lab):
         lab.fault("hup", "gantryd")
     cured(lab, "configuration@node1", "unknown key", lambda: configure("echo 'typo: 1' >>/etc/gantry/gantryd.yaml"),
           lambda _: configure("sed -i /^typo/d /etc/gantry/gantryd.yaml"))
-    cured(lab, "libvirt@node2", "as they last were", lambda: lab.fault("stop", "libvirtd", "node2"),
+    cured(lab, "libvirt@node2", "in their last known state", lambda: lab.fault("stop", "libvirtd", "node2"),
           instead("gantry node restart libvirtd --node node2", lambda: lab.fault("kill", "libvirtd", "node2")))
 
 
@@ -119,7 +119,7 @@ def networks(lab):
         lab.sh("mv /usr/sbin/nft /root && printf '#!/bin/sh\\nexit 1\\n' >/usr/sbin/nft && chmod +x /usr/sbin/nft")
         lab.run("/root/nft", "flush", "ruleset")
     gantry(lab, "firewall", "enable", "cluster", "--yes")
-    cured(lab, "firewall@node1", "not as its rules say", without_nft,
+    cured(lab, "firewall@node1", "does not match its rules", without_nft,
           instead("gantry firewall status", lambda: lab.sh("mv /root/nft /usr/sbin")))
     gantry(lab, "firewall", "disable", "cluster", "--yes")
 

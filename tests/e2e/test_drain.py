@@ -158,7 +158,7 @@ def interrupts(site, lab):
             return word in said
         check("the command follows the drain", read(b" guests, "), said)
         os.write(terminal, b"\x03")
-        check("Ctrl-C asks", read(b"w waits on:"), said)
+        check("Ctrl-C asks", read(b"w keeps waiting:"), said)
         os.write(terminal, answer)
         check(f"after {answer!r} it says so", read(expected), said)
         os.close(terminal)

@@ -72,7 +72,7 @@ def hardware(lab, rpc):
     holds("its processor is of the level that all nodes have", " aes ", inside(lab, "web", "grep -m1 flags /proc/cpuinfo"))
     said = lab.try_run("gantry", "guest", "set", "web", "disconnect=yes", "balloon=180M", "cores=2", "tags=blue")
     holds("the command shows the difference", "cores: 1 -> 2", said.stderr)
-    holds("and what has to wait", "cores holds from the guest's next start on", said.stderr)
+    holds("and what has to wait", "cores takes effect at the guest's next start", said.stderr)
     becomes("it sets words, too", ["blue"], lambda: rpc.guest("web")["tags"])
     becomes("the cable is out", "0", lambda: inside(lab, "web", "cat /sys/class/net/eth0/carrier"))
     becomes("the balloon has grown", 180 * MIB, lambda: monitor(lab, "web", "query-balloon")["actual"])

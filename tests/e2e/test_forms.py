@@ -84,10 +84,10 @@ def lists(console):
         console.go("Space", field("Only these guests", "web,twin"), r"\[x\] web +\[x\] twin")
         console.go(["Left", "Space"], field("Only these guests", "twin"), r"\[ \] web +\[x\] twin")
     with proves("a blank behind a comma ticks nothing, and neither does a pasted one"):
-        console.go(["Tab", "twin,", "Space", "Tab"], field("But not these", "twin,"))
+        console.go(["Tab", "twin,", "Space", "Tab"], field("Except", "twin,"))
         console.type("Up", "C-u")
         console.paste(" twin")
-        console.shows(field("But not these", " twin"))
+        console.shows(field("Except", " twin"))
         console.type("C-u", "Up")
     with proves("one Esc does not discard what was typed"):
         console.go("Escape", "Esc again discards")
@@ -146,7 +146,7 @@ def typed_ahead(lab, console):
     console.go("C-c", "nothing was done")
     with proves("keys that come before a form is open go to the form"):
         lab.fault("stop", "gantryd")
-        console.go(["+", "Tab", "stop"], "The form waits for node1")
+        console.go(["+", "Tab", "stop"], "Waiting for node1")
         lab.fault("cont", "gantryd")
         console.shows("Create a guest", field("Name", "stop"))
     with proves("each pasted line is a key of its own"):
@@ -158,7 +158,7 @@ def typed_ahead(lab, console):
     same("also with commas in it, and whole", keys, lab.rpc().call("guest.fields", guest="stop")["fields"].get("sshkeys"))
     with proves("Esc gives up on a form whose node is silent"):
         lab.fault("stop", "gantryd")
-        console.go(["+", "x"], "The form waits for node1")
+        console.go(["+", "x"], "Waiting for node1")
         console.go("Escape", "nothing was done")
         console.go("3", "╭─ Nodes ")
         lab.fault("cont", "gantryd")

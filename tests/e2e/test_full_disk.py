@@ -15,7 +15,7 @@ def stands_still(lab, rpc):
                       "dd if=/dev/urandom of=/data/x bs=1M count=40; sync")
     becomes("a vm that can't write stands still", "paused", lambda: rpc.state("v1"))
     becomes("which is an alarm with its name", True, lambda: any(
-        "v1 stands still" in alarm["text"] for alarm in rpc.call("alarm.list")["alarms"]))
+        "v1 is paused: it could not write" in alarm["text"] for alarm in rpc.call("alarm.list")["alarms"]))
     guest.kill()
 
 
@@ -38,7 +38,7 @@ def room_again(lab, rpc):
     done("with room it can be resumed", rpc, "guest.resume", guest="v1")
     becomes("and runs", "running", lambda: rpc.state("v1"))
     becomes("the alarm is over", [], lambda: [a["text"] for a in rpc.call("alarm.list")["alarms"] if "v1" in a["text"]])
-    check("and needs no attention any more", "stands still" not in lab("gantry", "--plain", "-H", "node1"))
+    check("and needs no attention any more", "v1 is paused: it" not in lab("gantry", "--plain", "-H", "node1"))
     done("tasks are recorded again", rpc, "guest.start", guest="c1")
     becomes("also those that ended when there was no room", True, lambda: any(
         t["method"] == "guest.delete" for t in rpc.call("task.list")["tasks"]))

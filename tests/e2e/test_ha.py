@@ -68,7 +68,7 @@ def plain(lab, rpc):
            "virsh define /tmp/x", node="node2")
     done("another guest starts", rpc, "guest.start", guest="web")
     told = lab.command("gantry", "-H", "node2", "guest", "recover", "node1", "--confirm", "node1")
-    check("the guests of a node that is there are not recovered", told.returncode != 0 and "is there" in told.stderr, told)
+    check("the guests of a node that is there are not recovered", told.returncode != 0 and "is online" in told.stderr, told)
     becomes("the cluster knows them", {"web", "box", "db", "twin", "mate"},
             lambda: {guest["name"] for guest in rpc.call("cluster.guests")["guests"] if guest["state"] != "?"})
 

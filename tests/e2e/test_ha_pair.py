@@ -57,7 +57,7 @@ def lose(lab, site, fault, lost, survivor, own, other):
     check(f"{fault}: not before the lease is over", start > began + LEASE - 2, start - began)
     same(f"{fault}: its own guest ran all the time", before, site.init_of(own, survivor))
     lib.succeeds(f"{fault}: its store takes writes", site.attempt(survivor, f"ha set {own} --priority 3"))
-    holds(f"{fault}: an event tells of it", "goes on alone", str(site.call(survivor, "event.list")))
+    holds(f"{fault}: an event tells of it", "continues high availability alone", str(site.call(survivor, "event.list")))
     site.state_becomes(f"{fault}: alone it protects nobody", own, "unprotected", node=survivor)
     return start - began
 

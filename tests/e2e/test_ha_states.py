@@ -38,7 +38,7 @@ def settings(lab, site):
 def crashes(lab, site):
     configure(lab, site, "node2", "lxc.init.cmd = /bin/sleep 1")
     site.run("node1", "ha set box --state started")
-    site.alarm_comes("a container that keeps ending is an alarm", "node2", "keeps ending")
+    site.alarm_comes("a container that keeps ending is an alarm", "node2", "keeps stopping")
     check("after a few starts", len(starts(site, "node2")) <= 5, starts(site, "node2"))
     lib.succeeds("it can be stopped between two of them", site.attempt("node2", "guest stop box"))
     site.state_becomes("and then stays so", "box", "protected")
@@ -66,7 +66,7 @@ def suggestions(lab, site, home, full, roomy):
         console.go("2", "^╭─ Guests ", "plain")
         console.type("/", "plain", "Enter")
         console.lacks("large")
-        console.go("m", "Where shall", f"{roomy} has the most free memory")
+        console.go("m", "Target node for", f"{roomy} has the most free memory")
         console.go("Enter", f"Migrate to {roomy}")
         console.escape()
         console.go("+", f"Create a guest on {roomy}", f"{roomy} has the most free memory")

@@ -90,7 +90,7 @@ def admins(lab, rpc):
     for option in ("post-up=touch /srv/owned", "wpa-conf=/srv/x", "alias=${__import__('os').system('id')}"):
         refused(f"no program of the network's: {option.split('=')[0]}", "not-allowed", "only root may set", admin,
                 "network.set", network="vmbr0", options=[option])
-    refused("no token of root's", "not-allowed", "only root makes tokens for others", admin, "token.add", name="x",
+    refused("no token of root's", "not-allowed", "only root may create tokens for other users", admin, "token.add", name="x",
             user="root", role="admin")
     holds("but one's own", "operator@pam!mine=", admin.call("token.add", name="mine")["token"])
 

@@ -70,7 +70,7 @@ def formats(lab, rpc):
     task = is_the_disk(lab, rpc, "an image that is signed after its end", f"{FILES}/signed.img.gz")
     holds("with a warning", "bytes after the packed data", task["result"].get("warnings"))
     task = is_the_disk(lab, rpc, "an image that is larger than its disk", f"{FILES}/disk.raw.zst", disk=8 * MIB)
-    holds("with a warning", "the disk has 64.0", task["result"].get("warnings"))
+    holds("with a warning", "the disk is 64.0", task["result"].get("warnings"))
 
 
 def put(lab, name, called, *options):

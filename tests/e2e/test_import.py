@@ -66,12 +66,13 @@ def plan(lab, rpc, archive):
     other = planned(rpc, archive, set=["onboot=no", "tags=a;b", "rng", "boot=virtio1"])["settings"]
     same("and so can what is no hardware", [False, ["a", "b"], True, ["virtio1"]],
          [other.get(name) or False for name in ("onboot", "tags", "rng", "boot")])
-    for what, words, said in (("without --yes", [], "say --yes"),
+    for what, words, said in (("without --yes", [], "use --yes"),
                               ("a mapping that fits nothing", ["-y", "--bridges", "vmbr8=vmbr0"], "of net0, vmbr7"),
                               ("a name that is none", ["-y", "--name", "a b"], "shop: 'a b' can't be"),
                               ("a bridge that is not there", ["-y", "--bridge", "vmbr9"], "no bridge vmbr9"),
                               ("a storage that is not there", ["-y", "--storage", "nas"], "nas: choose one of"),
-                              ("a setting that is none", ["-y", "--set", "volume=/dev/sda"], "no SETTING=VALUE"),
+                              ("a setting that is none", ["-y", "--set", "volume=/dev/sda"],
+                               "not a valid SETTING=VALUE"),
                               ("a guest that it has not", ["-y", "web"], "no guest 'web'")):
         ended = lab.try_run("setsid", "-w", "gantry", "import", archive, *words)
         lib.check(f"nothing is imported: {what}", ended.returncode == 1 and said in ended.stderr, ended)
@@ -153,7 +154,7 @@ def container(lab, rpc):
          (guest["guest"], missing(guest["omitted"], "lxc.hook.pre-start")))
     same("the plan has said what else differs", [], missing(
         guest["omitted"] + guest["changes"], "mp0 is left out .* /mnt/data", "net1 gets a new MAC",
-        "net1 is in one network with net0", "/ has no size limit", "may use keyctl"))
+        "net1 shares a network with net0", "/ has no size limit", "may use keyctl"))
     holds("a firewall rule that is none is named", "nonsense", guest["omitted"])
     holds("and the others come along", "8443", lab.run("gantry", "firewall", "export", "db"))
     same("with its map", MAP, re.findall(r"lxc.idmap = (.*)", lab.run("cat", "/var/lib/lxc/db/config")))

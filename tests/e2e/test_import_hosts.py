@@ -211,11 +211,11 @@ def logins(lab, rpc, host, _):
                       "Host inner gate\nPubkeyAuthentication no\n" + config.read_text())
     gate.hold_after(2 * MIB)
     with Terminal("-H", "node1", "import", "root@inner", "far", size=(100, 50)) as screen:
-        screen.shows(r"on the way there(.|\n)*assword:")
+        screen.shows(r"from a jump host(.|\n)*assword:")
         screen.go(["viewer", "Enter"], r"assword:(.|\n)*root@inner(.|\n)*assword:")
         screen.go(["wrong", "Enter"], r"(assword:(.|\n)*){3}")
         screen.go(["root", "Enter"], r"Change it\?")
-        screen.go(["y", "Enter"], r"Shut down there \[no\]")
+        screen.go(["y", "Enter"], r"Source shutdown \[no\]")
         for answer, question in ((["yes"], "Storage for"), ([], r"Name \["), ([], r"Number \[")):
             screen.go([*answer, "Enter"], question)
         screen.go("Enter", r"(Convert to VirtIO|Settings) \[")
@@ -243,7 +243,7 @@ def console(lab, rpc, host, _):
         console_steps.search(screen, "vmware", "import guests")
         screen.go("Enter", "F10/Ctrl-S", "From")
         screen.go("root@keyless", "root@keyless")
-        console_steps.fill(screen, "Shut down there", "Space")
+        console_steps.fill(screen, "Source shutdown", "Space")
         screen.go("F10", "assword")
         screen.go(["root", "Enter"], "Guests of root@keyless", r"\[ \] 140 one .*running", "143 busy .*locked")
         screen.go(["Space", "Down", "Down", "Space"], r"\[x\] 140 one", r"\[x\] 142 three")

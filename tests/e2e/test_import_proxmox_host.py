@@ -107,7 +107,7 @@ def failures(lab, rpc, host, wire):
     check("a copy is under way", left() and lib.kill_task(last_task(rpc)["id"]))
     ended = finish(running)
     check("after a kill the person is told that the source is untouched",
-          ended.returncode and "has shut no guest down on root@pve1" in ended.stderr, ended)
+          ended.returncode and "did not shut down any guest on root@pve1" in ended.stderr, ended)
     becomes("nothing is left here", "", left)
     becomes("nor there", "1", lambda: host.sh("ps -eo args | grep -cE '^(qemu-nbd|gantry import)'"))
     same("where the VM still runs", "status: running", host.sh("qm status 102"))

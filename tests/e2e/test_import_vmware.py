@@ -95,7 +95,8 @@ def test_ova(lab):
     becomes("and nothing is left of it", [], lambda: leftovers(lab))
     ended = there(lab, "import", f"{FILES}/web.ova", "--yes", "--start")
     succeeds("an OVA is imported from the workstation", ended)
-    for words in ("system.vmdk", "VM Network", "vmxnet3", "devices are left out: sound", "--convert gives it VirtIO"):
+    for words in ("system.vmdk", "VM Network", "vmxnet3", "devices are left out: sound",
+                  "--convert switches the guest"):
         holds(f"its plan says {words}", words, ended.stdout)
     answers(lab, "web-server", "OVA", sum_of(lab, "data-flat.vmdk"))
 

@@ -27,7 +27,8 @@ def refusals(lab):
           Run(lab, "node1", "--packages", "foreign", "--yes"), "node1", "libc6 (>= 99)", "built for Debian")
     short = next((SHARED / "foreign").glob("gantry-agent*"))
     short.write_bytes(short.read_bytes()[:100000])
-    names("so is a file that was cut short", Run(lab, "node1", "--packages", "foreign"), "node1", "no whole Debian")
+    names("so is a file that was cut short", Run(lab, "node1", "--packages", "foreign"), "node1",
+          "not a complete Debian")
     lab.sh('cp /etc/machine-id /tmp; echo "$1" >/etc/machine-id', lab.run("cat", "/etc/machine-id"), node="node2")
     run = Run(lab, "node1", "node2", "operator@node3", "root@node1", "outsider@node3", "--packages", DEBS, "--plan")
     names("a cloned machine is named", run, "node2", "same machine ID as node1")
@@ -39,7 +40,7 @@ def refusals(lab):
     with Terminal("install", "outsider@node3", "--packages", str(DEBS), "--plan") as terminal, \
             lib.proves("a mistyped password for sudo is asked for again"):
         terminal.shows("password for sudo", "Password:")
-        terminal.go(("wrong", "Enter"), r"once more.\nPassword:")
+        terminal.go(("wrong", "Enter"), r"try again.\nPassword:")
         terminal.go(("outsider", "Enter"), "give outsider the role admin")
         assert terminal.ends() == 0
     run = Run(lab, "node1", "--packages", DEBS)

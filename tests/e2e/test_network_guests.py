@@ -33,7 +33,7 @@ def console_makes_bridge(lab):
         select(console, "Bridge")
         console.go("Enter", r"\+\s+bridge-ports eth0", "Go on")
         console.go("y", "Keep it")
-        console.go("y", "vmbr0 is changed, and stays so")
+        console.go("y", "change to vmbr0 is confirmed")
         console.shows("Bridge +vmbr0")
     same("the NIC is its port", "vmbr0", state(lab)["eth0"]["master"])
 

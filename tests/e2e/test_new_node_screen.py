@@ -71,7 +71,7 @@ def repair(lab, screen):
         screen.no_dialog()
         screen.go("Enter", "Go on")
         screen.go(YES, "Keep it")
-        screen.go(YES, "stays so")
+        screen.go(YES, "is confirmed")
         screen.no_dialog()
         if "10.77." not in lab.run("ip", "addr", "show", "dev", "eth1", node="node2"):
             raise Failed("eth1 has no address")

@@ -100,7 +100,7 @@ def failures(lab, rpc, disk):
     lib.until(lambda: lab.try_run("test", "-e", "/run/mounted").returncode == 0, "it is mounted again")
     rpc.call("storage.add", storage="mine", kind="dir", path="/mnt/gantry/late", nodes=["node1"])
     lib.kill_task(task)
-    holds("but not what a person has made a storage of", "storage mine is there",
+    holds("but not what a person has made a storage of", "storage mine exists",
           rpc.call("task.wait", task=task)["error"])
     stand_in(lab, "mount", None)
     stays("which keeps its disk", "which is storage mine", lab, rpc, disk)
@@ -171,7 +171,7 @@ def taking_down(lab, rpc, other, disk, second):
     task = other.call("disk.remove_storage", name="again", kind="dir", wipe=True)["task"]
     lib.until(lambda: lab.try_run("test", "-e", "/run/unmounted", node="node2").returncode == 0, "it is unmounted")
     lib.kill_task(task)
-    holds("a killed removal is finished", "again is gone", other.call("task.wait", task=task)["error"])
+    holds("a killed removal is finished", "again was removed", other.call("task.wait", task=task)["error"])
     stand_in(lab, "umount", None, node="node2")
     same("but wipes nothing", ("", True, ["ext4"]),
          (lab.sh("grep /mnt/gantry /etc/fstab; true", node="node2"),

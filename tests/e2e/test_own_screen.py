@@ -99,7 +99,7 @@ def set_up(lab, screen):
         screen.go([":", "add a network", "Enter"], r"Name +\[ vmbr1")
         screen.go("F10", r"\+iface vmbr1 inet static", r"address 10\.9\.9\.1/24", "Go on")
         screen.go("y", "Keep it")
-        screen.go("y", "vmbr1 is changed, and stays so")
+        screen.go("y", "change to vmbr1 is confirmed")
         if "10.9.9.1/24" not in lab.run("ip", "address", "show", "dev", "vmbr1"):
             raise Failed("it has no address")
         screen.no_dialog()
@@ -117,7 +117,7 @@ def agent_down(lab, screen):
         screen.shows("gantryd does not answer", "systemctl", "gantry root@")
     with proves("root finds a shell then, and the reason"):
         log_in(screen, "root")
-        screen.shows("gantry: local: (there is no socket|nobody listens)", "This is a shell", "root@node1:~#")
+        screen.shows("gantry: local: (there is no socket|connection refused)", "This is a shell", "root@node1:~#")
     with proves("from which the agent is mended, and leaving it leads back to the page, which knows"):
         screen.type("chmod +x /etc/rc.gantryd; exit", "Enter")
         first_page(screen)

@@ -126,7 +126,7 @@ def extracting(lab, api):
         lines = api("get", "/nodes/node1/vzdump/extractconfig", volume=volume).split("\n")
         check(f"the configuration is in {volume}", {"#two disks", "cores: 2", "name: two"} <= set(lines), lines)
     holds("pvesm prints it", "\ncores: 2\n", lab.run("pvesm", "extractconfig", archive))
-    holds("a disk has none", "is no backup",
+    holds("a disk has none", "is not a backup",
           lab.try_run("pvesm", "extractconfig", "local:600/vm-600-disk-0.qcow2").stderr)
     lab.sh("""mkdir -p /tmp/a/etc/vzdump && cd /tmp/a && printf '%s\\n' "$2" >etc/vzdump/pct.conf &&
            tar czf "${1%/*}/vzdump-lxc-700-2026_01_02-03_04_05.tar.gz" ./etc/vzdump/pct.conf""", archive,

@@ -97,7 +97,7 @@ def rules(lab):
         {export.format("node1")} | tail -n 1; {export.format("cluster")} | grep office""",
          "host.fw", "lxc", "qemu-server", "IN DROP -p tcp -dport 82", "office 192.0.2.0/24")
     before = lab.run("gantry", "firewall", "export", "200")
-    for edit, words in (("sed -i 's/GROUP apart/IN PERHAPS/' 200.fw", "cannot be taken"),
+    for edit, words in (("sed -i 's/GROUP apart/IN PERHAPS/' 200.fw", "cannot be imported"),
                         ("cp 200.fw 999.fw", "no such guest"), ("cp 200.fw web.fw", "Read-only file system"),
                         ("sed -i d 200.fw", "remove the file")):
         ended = bash(lab, "cd /etc/pve/firewall; " + edit)

@@ -39,7 +39,7 @@ def refusals(lab, one):
     lab("qnetd", HOST)
     asked = gantry(lab, "-H", "node1", "cluster", "device", "add", HOST)
     check("without a terminal the plan is shown and nothing done",
-          asked.returncode != 0 and "one half goes on" in asked.stdout and "--yes" in asked.stderr, asked)
+          asked.returncode != 0 and "one half keeps quorum" in asked.stdout and "--yes" in asked.stderr, asked)
     same("nothing was", None, device(one))
     refused("there is none to remove", "state", "no quorum device", one.rpc, "cluster.device_remove", confirm="x")
     viewer = lab.rpc(user="viewer")
@@ -141,7 +141,7 @@ def comes_back_alone(lab, nodes):
     lab.fault("start", "corosync", "node2")
     becomes("then node2 comes alone, quorate with the device", (True, 1), two.view, CLUSTER)
     becomes("and changes nothing, as it may have missed what it has", "unavailable", lambda: change(two, "early"))
-    becomes("which is said", True, lambda: "too few of the nodes that keep the store" in two.problems(), CLUSTER)
+    becomes("which is said", True, lambda: "too few of the store's members" in two.problems(), CLUSTER)
     lab.fault("start", "corosync", "node1")
     settled("both again", nodes, True, 2)
     becomes("nothing is lost", True, lambda: "later" in knows(two), CLUSTER)
@@ -182,7 +182,7 @@ def removed(lab, nodes):
     becomes("nothing is wrong", "", nodes[0].problems)
     works("a third node joins", gantry(lab, "-H", "node1", "cluster", "join", HOST, "--yes"))
     says("an odd number has no use for a device",
-         gantry(lab, "-H", "node1", "cluster", "device", "add", HOST, "--yes"), "majority by themselves")
+         gantry(lab, "-H", "node1", "cluster", "device", "add", HOST, "--yes"), "majority without it")
     refused("the agent says so, too", "state", "odd number", nodes[0].rpc, "cluster.device_add", host="192.0.2.1")
 
 

@@ -89,10 +89,11 @@ def disk_is_replaced(site, backup, digests):
         return {path: site.digest("node2", path) for path in digests[name]}
     mount(site, "node1", "second")
     site.await_storage("node1", "data")
-    told = site.attempt("node1", f"backup restore {backup} --storage local --over restored --yes")
+    told = site.attempt("node1", f"backup restore {backup} --storage local --over restored")
     holds("a restore over a lost disk warns", "has the only copy", told.stdout + told.stderr)
     lib.succeeds("and succeeds", told)
     site.task("node1", "guest.disk_detach", guest="detached", disk="sda")
+    site.lab.run("mkdir", "-p", "/srv/data/images")
     site.lab.run("qemu-img", "create", "-qf", "qcow2", *digests["remade"], "8M")
     for name in ("restored", "detached", "remade"):
         refuses(site, f"no run follows for the {name} disk", "node1", f"replica run {name}", "only copy")

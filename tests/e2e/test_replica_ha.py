@@ -61,7 +61,7 @@ def broken_copy(lab, site):
     lab.sh("fallocate -l $(($(df --output=avail /srv/btrfs | tail -n1) - 20480))K /srv/btrfs/filler", node="node2")
     lib.fails("a run to a full storage fails", site.attempt("node1", "replica run box"))
     site.state_becomes("a replica that is not whole any more protects nothing", "box", "unprotected",
-                       "node2 lacks a whole replica")
+                       "node2 lacks a complete replica")
     check("the list says why", lib.eventually(lambda: site.copies("box")["node2"].get("reason")))
     lab.sh("rm /srv/btrfs/filler; btrfs filesystem sync /srv/btrfs", node="node2")
     site.state_becomes("a later run mends it", "box", "protected")

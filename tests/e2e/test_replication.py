@@ -24,7 +24,8 @@ def refusals(lab, site):
     refusal(site, "a container in a plain directory is refused", "replica add plain node2", "only btrfs and ZFS")
     refusal(site, "so is the guest's own node", "replica add db node1", "another node")
     lab.run("touch", f"{IMAGES}/db.qcow2", node="node2")
-    refusal(site, "and a volume of that name is not overwritten", "replica add db node2", "has no place")
+    refusal(site, "and a volume of that name is not overwritten", "replica add db node2",
+            "cannot create the replica of disk")
     lab.run("rm", f"{IMAGES}/db.qcow2", node="node2")
     becomes("what was refused leaves no replica", {}, lambda: site.copies("db"))
 

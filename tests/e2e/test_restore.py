@@ -85,7 +85,7 @@ def container(lab, rpc):
     holds("from a snapshot", "read from a snapshot", rpc.call("task.log", task=task["id"])["text"])
     same("which is gone again", "", lab.sh("find /srv/btrfs -name '.gantry-backup-*'"))
     holds("other code reads the volume", "/srv/data/table", lab.run(*READER, "tree", "/srv/shared/safe/backup", backup, "root"))
-    refused("a namespace leads nowhere else", "params", "a namespace is", rpc, "backup.run", guest="db", namespace="../..")
+    refused("a namespace leads nowhere else", "params", "invalid namespace", rpc, "backup.run", guest="db", namespace="../..")
     inside(lab, "db", "echo dropped >/srv/data/table")
     done("it comes back beside itself, in a directory", rpc, "backup.restore", backup=backup, to="local")
     done("and starts", rpc, "guest.start", guest="db-restored")

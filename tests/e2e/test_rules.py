@@ -98,7 +98,7 @@ def failover(lab, site):
     preview = site.call("node1", "ha.preview", node="node2")
     same("the preview keeps the rules", {"db": "node3", "app": "node3"},
          {guest["name"]: guest.get("node") for guest in preview["guests"]})
-    holds("ha preview says so", "The loss of node2 can be borne", site.run("node1", "ha preview node2"))
+    holds("ha preview says so", "The loss of node2 can be tolerated", site.run("node1", "ha preview node2"))
     console_pages(site)
     lab("fault", "off", "node2")
     for name in ("db", "app"):

@@ -45,7 +45,8 @@ def lvm(lab, rpc):
     rpc.call("storage.add", storage="big", kind="lvm", group="big", base=f"san:{lun(1)}")
     becomes("a volume group is made on a LUN, and is shared", ("available", True),
             lambda: tuple(storage(rpc, "big").get(key) for key in ("state", "shared")))
-    holds("that LUN's storage stays", "remove that first", rpc.refusal("storage.remove", storage="san", confirm="san"))
+    holds("that LUN's storage stays", "remove that storage first",
+          rpc.refusal("storage.remove", storage="san", confirm="san"))
     refused("its group takes no second storage", "busy", "storage big has the volume group", rpc, "storage.add",
             storage="thin", kind="lvmthin", group="big", pool="pool")
     volume = "big:vm-900-disk-0"

@@ -71,7 +71,7 @@ def restarts(lab, rpc):
     check("which systemd has seen", run_of(lab, "ssh") not in ("", before))
     refused("ssh is not stopped", "", "--force", rpc, "node.service", service="ssh", action="stop")
     refused("a node is no service", "params", "node reboot", rpc, "node.restart", service="node1")
-    refused("nor is a pattern", "params", "no name", rpc, "node.restart", service="*")
+    refused("nor is a pattern", "params", "not a valid service name", rpc, "node.restart", service="*")
     refused("nor an option", "", "no service", rpc, "node.restart", service="--all")
     refused("a unit that is none of ours is left alone", "", "use systemctl", rpc, "node.restart", service="other")
     refused("an operator may not", "not-allowed", "admin", lab.rpc(user="operator"), "node.restart", service="ssh")
@@ -151,7 +151,7 @@ def protected(lab, rpc):
     lib.becomes("corosync may be restarted while the others are a majority", None, harm)
     lab.fault("kill", "corosync", "node3")
     until(harm, "node3 is missed")
-    refused("but not otherwise", "", "no majority", rpc, "node.restart", service="corosync")
+    refused("but not otherwise", "", "not a majority", rpc, "node.restart", service="corosync")
     protect("db", "node1")
     for service in ("gantry-keeper", "corosync"):
         refused(f"{service} is not restarted under a protected guest", "", "watchdog", rpc, "node.restart",

@@ -53,7 +53,7 @@ def settings(lab, nodes):
     works("it is unset", gantry(lab, "-H", "node2", "cluster", "settings", "unset=move_bandwidth"))
     shown = gantry(lab, "-H", "node3", "cluster", "settings")
     works("they are shown", shown)
-    holds("with what they are for", "guests that go at once", shown.stdout)
+    holds("with what they are for", "guests migrate at once", shown.stdout)
     same("what was unset is as usual", (0, "Ask Anna"), tuple(
         nodes[1].rpc.call("cluster.settings")["settings"][key] for key in ("move_bandwidth", "notes")))
     holds("the status begins with what the cluster is", "Where we try", gantry(lab, "-H", "node1", "cluster", "status").stdout)

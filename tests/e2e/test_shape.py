@@ -52,7 +52,7 @@ def copy(lab, rpc):
 
 def template(lab, rpc):
     """A linked clone, which is what runs, and what protects the disks below it."""
-    refused("a VM that may run has no linked clones", "state", "no template", rpc, "guest.clone", guest="web",
+    refused("a VM that may run has no linked clones", "state", "not a template", rpc, "guest.clone", guest="web",
             name="web3", linked=True)
     done("it becomes a template", rpc, "guest.template", guest="web")
     becomes("and is shown as one", "template", lambda: rpc.state("web"))

@@ -110,7 +110,7 @@ def certificates(lab, ws):
     says("a certificate beside its key", 0, VIEWER, ws.whoami(host, config, json=True))
     elsewhere = key.with_name("signed-cert.pub").rename(key.with_name("elsewhere.pub"))
     says("without its certificate the key is refused, and what was tried is said", 4,
-         "tried: .*signed.*the server takes: publickey", ws.whoami(host, config))
+         "tried: .*signed.*the server accepts: publickey", ws.whoami(host, config))
     append(config, f"CertificateFile {elsewhere}")
     says("a certificate by CertificateFile", 0, VIEWER, ws.whoami(host, config, json=True))
 
@@ -121,7 +121,7 @@ def passwords(lab, ws):
     succeeds("keyboard-interactive", ws.whoami("node1", config, answers=[("assword:", "viewer")]))
     succeeds("password", ws.whoami(host, config, answers=[("Password:", "viewer")]))
     succeeds("a wrong password is asked again",
-             ws.whoami(host, config, answers=[("Password:", "wrong"), ("once more[^P]*Password:", "viewer")]))
+             ws.whoami(host, config, answers=[("Password:", "wrong"), ("try again[^P]*Password:", "viewer")]))
     says("Ctrl-C at a question cancels", 1, "cancelled", ws.whoami(host, config, answers=[("Password:", "\x03")]))
 
 
@@ -171,7 +171,7 @@ Host broken
 {(ws.home / ".ssh/config").read_text()}""")
     says("through two jump hosts", 0, '"node": "node2"', ws.whoami("inner", config, json=True))
     says("through a ProxyCommand", 0, '"node": "node1"', ws.whoami("piped", config, json=True))
-    says("a jump host that is not found is named", 4, "on the way there, nosuchhost: .*resolve hostname",
+    says("a jump host that is not found is named", 4, "jump host nosuchhost: .*resolve hostname",
          ws.whoami("broken", config))
 
 

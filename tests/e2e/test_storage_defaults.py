@@ -57,7 +57,7 @@ def defaults(lab, rpc):
 def sizes(lab, rpc):
     succeeds("+10M", gantry(lab, "guest disk-resize old sda +10M"))
     same("grows by that", 26 * MIB, disk(rpc, "old", "sda")["size"])
-    holds("where nothing can grow the + is refused", "leave out the +", gantry(lab, "guest disk-add old +1G").stderr)
+    holds("where nothing can grow the + is refused", "omit the +", gantry(lab, "guest disk-add old +1G").stderr)
 
 
 def shown(lab, rpc):

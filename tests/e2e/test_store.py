@@ -149,7 +149,7 @@ def roles(lab, nodes):
     refused("it is only that role", "not-allowed", "needs the role operator", anna, "guest.start", guest="c3")
     works("the group's role adds to it", lab.try_run("gantry", "role", "set", "@gantry", "admin"))
     becomes("for a session that is open, too", None, lambda: anna.refusal("role.list"))
-    refused("nobody takes his own last way in", "state", "would not be admin", anna, "role.remove", who="@gantry")
+    refused("nobody takes his own last way in", "state", "would lose the admin role", anna, "role.remove", who="@gantry")
     works("another does", lab.try_run("gantry", "role", "remove", "@gantry"))
     becomes("and it is gone at once", "not-allowed", lambda: getattr(anna.refusal("role.list"), "code", None))
     holds("the list says who has what", "anna", lab.run("gantry", "role", "ls"))

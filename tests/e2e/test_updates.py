@@ -89,13 +89,13 @@ def console_page(lab, repository):
         console.shows("node1")
         console.go("3", "▌.*node1 +● up")
         console.go("Enter", r"\[Summary\]")
-        console.go("Left", r"\[Updates\]", "Reboot needed +kernel 99", "No update waits")
+        console.go("Left", r"\[Updates\]", "Reboot needed +kernel 99", "No updates available")
         console.go("R", r"tls +2 +2\.1 +yes")
         lab.agent_session().await_tasks()  # the lists show before the refresh lets go of the node
         console.go("u", "upgrade all nodes")
         console.go("Enter", "Allow removal")
         console.go("F10", "1 update, 1 for security", "Go on")
-        console.go("y", "No update waits")
+        console.go("y", "No updates available")
         console.no_dialog()
         console.go("M", "node1: 1 package upgraded")
         console.escape()
@@ -135,7 +135,7 @@ def ceph(lab, gantry, repository):
     says("with an OSD, the plan names the way on", 1,
          ["Ceph's health can't be read", "--no-ceph"],
          gantry("node", "upgrade", "--all", "--plan"))
-    says("which works", 0, ["Ceph's health is not waited for", "The rolling upgrade is done"],
+    says("which works", 0, ["Ceph's health check is skipped", "The rolling upgrade is done"],
          gantry(*words, "--no-ceph", "--yes"))
     lab.run("umount", "/var/lib/ceph")
 

@@ -74,9 +74,9 @@ def pool_role(site, lab, node, far):
             ("only on the pool red", "nic-set r1 net0 --bridge red --no-firewall"),
             ("needs the role operator, and outsider is only admin on the pool red: db is in no pool", "stop db"),
             ("needs the role admin in the whole cluster", "rename r1 r2"),
-            ("no image or template for everybody", "create vm x1 --image .vm-900-disk-0"),
-            ("no image or template for everybody", "create vm x2 --image mail"),
-            ("no image or template for everybody", "create ct x3 --template files")):
+            ("not a public image or template", "create vm x1 --image .vm-900-disk-0"),
+            ("not a public image or template", "create vm x2 --image mail"),
+            ("not a public image or template", "create ct x3 --template files")):
         site.refused(f"the tenant may not {command}", words, "guest", *command.split(), user="outsider")
     site.gantry("guest", "nic-add", "r1", "--bridge", "vmbr0")
     site.gantry("guest", "snapshot", "r1", "open")

@@ -177,7 +177,7 @@ def refusals(site, lab, node, far):
     holds("a part of a wider route is taken with a warning", "no longer reaches the machines in 172.18.9.0/24",
           lab.try_run("gantry", "vnet", "add", "two", "--subnet", "172.18.9.0/24").stderr)
     site.gantry("vnet", "set", "two", "--pool", "shop")
-    site.refused("a pool stays while it has a network", "two is the pool's", "pool", "rm", "shop")
+    site.refused("a pool stays while it has a network", "two belongs to the pool", "pool", "rm", "shop")
     site.gantry("vnet", "remove", "two")
     site.refused("an address is given once", "as ct/100 web has it",
                  "guest", "nic-set", "db", "net0", "--address", "10.9.0.2/24")

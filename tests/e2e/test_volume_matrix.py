@@ -65,7 +65,7 @@ def foreign_root(site):
     data = hand.write(False)
     site.must("guest.snapshot", guest="hand", name="one")
     hand.write(False)
-    holds("snapshots outside of every storage stay, with a warning", "the snapshots of the disk / stay where they are",
+    holds("snapshots outside of every storage stay, with a warning", "the snapshots of the disk / are not moved",
           str(site.must("guest.disk_move", guest="hand", disk="/", storage="dir")["result"]))
     done("and are rolled back to", site.rpc, "guest.rollback", guest="hand", snapshot="one")
     same("with their data", data, hand.read(False))

@@ -16,7 +16,7 @@ check "which starts the agent" systemctl is-active gantryd
 check "and its launcher" systemctl is-active gantry-launcher
 check "it answers" says admin gantry -H local whoami
 check "the machine's own screen says how it is reached" within 120 says "gantry root@" cat /dev/vcs1
-check "and how it is" within 120 says "this machine stands alone" cat /dev/vcs1
+check "and how it is" within 120 says "standalone node" cat /dev/vcs1
 exposure=$(systemd-analyze security --no-pager gantryd.service | sed -n 's/.*level for gantryd.service: \([0-9.]*\).*/\1/p')
 check "systemd-analyze security says $exposure, under 4.0" awk "BEGIN {exit !(${exposure:-10} < 4)}"
 

@@ -114,8 +114,8 @@ gboolean guest_check_digest(const TaskStart *start, GError **error)
     g_autofree char *now = guest_digest(guest);
     return !digest || g_str_equal(digest, now) ||
            wire_fail_field(error, WIRE_ERROR_CONFLICT, "digest",
-                           "%s %s has changed since you read it: your change was not applied; "
-                           "reload and try again",
+                           "somebody has changed %s %s since you read it: your change was not "
+                           "applied; reload and try again",
                            guest->id, guest->summary->name);
 }
 

@@ -151,7 +151,7 @@ static gboolean check_link(const StorageHandle *base, const char *storage,
         why = *format == STORAGE_TREE ? "for containers this needs a btrfs or zfs storage"
                                       : failure->message;
     return !why || wire_fail_field(error, WIRE_ERROR_PARAMS, "linked",
-                                   "cannot create a linked clone: %s", why);
+                                   "no linked clone can be created: %s", why);
 }
 
 static gboolean copy_volume(Clone *clone, const GuestOrigin *origin, StorageAddress *copy,

@@ -309,7 +309,8 @@ static GPtrArray *ask_cluster(const GuestNeedsQuestion *question, gconstpointer 
         ask_members(self, question, users, &failure))
         return users;
     g_ptr_array_unref(users);
-    return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE,
-                          "no file is removed: cannot check whether other guests use it: %s",
-                          failure->message);
+    return wire_fail_null(
+        error, WIRE_ERROR_UNAVAILABLE,
+        "no file is removed while it is not known whether other guests use it: %s",
+        failure->message);
 }

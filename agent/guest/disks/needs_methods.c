@@ -47,16 +47,15 @@ static void ask(Request *request, const Guest *guest, WorkerFunction run)
     question->id = guest ? g_strdup(guest->id) : NULL;
     question->catalog = guest ? storage_catalog(request->agent) : NULL;
     /* Two nodes may ask each other at once: what others ask has threads of its own. */
-    worker_submit(
-        request->agent->workers,
-        &(WorkerJob){.key = request->peer ? "the file usage check for other nodes" : "needs",
-                     .deadline = GUEST_NEEDS_DEADLINE,
-                     .run = run,
-                     .data = question,
-                     .free_data = question_free,
-                     .free_result = wire_json_free,
-                     .done = request_on_worked,
-                     .user = request});
+    worker_submit(request->agent->workers,
+                  &(WorkerJob){.key = request->peer ? "needs of other nodes" : "needs",
+                               .deadline = GUEST_NEEDS_DEADLINE,
+                               .run = run,
+                               .data = question,
+                               .free_data = question_free,
+                               .free_result = wire_json_free,
+                               .done = request_on_worked,
+                               .user = request});
 }
 
 static json_t *users_json(const char *whom)

@@ -257,7 +257,7 @@ static void on_answers(const json_t *answers, gpointer user)
     gather_cluster(planning, agent->ha, answers);
     gather_guests(planning, agent->ha, answers);
     gather_load(planning, agent->store, answers);
-    worker_submit(agent->workers, &(WorkerJob){.key = "the placement planner",
+    worker_submit(agent->workers, &(WorkerJob){.key = "the search for a plan",
                                                .deadline = PLAN_MS,
                                                .run = make_plan,
                                                .data = planning,

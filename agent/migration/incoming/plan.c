@@ -127,7 +127,7 @@ static void refuse(const Planner *planner, const MigrationDisk *disk, const char
 
 static void refuse_taken(const Planner *planner, const MigrationDisk *disk, const char *path)
 {
-    g_autofree char *why = g_strdup_printf("%s already exists", path);
+    g_autofree char *why = g_strdup_printf("%s is there already", path);
     refuse(planner, disk, "choose a storage with --storage, or delete it if nobody needs it",
            why);
 }

@@ -38,7 +38,7 @@ gboolean outgoing_check_replica(Outgoing *outgoing, GError **error)
                               "it has a replica on %s, which uses the same storages as here",
                               node);
     if (survey.has_snapshots && !survey.streams)
-        migration_verdict_add(outgoing->verdict, "delete them, or run " WHOLE,
+        migration_verdict_add(outgoing->verdict, "delete the snapshots, or run " WHOLE,
                               "its replica on %s does not have its snapshots", node);
     PTR_EACH (MigrationDisk, disk, offer->disks) {
         disk->replicated =

@@ -429,8 +429,7 @@ static int set_keys(Tool *tool)
         const char *key = wire_get_string(entry, "key", "");
         if (g_str_has_prefix(key, "net") && json_object_get(tool->options, key) &&
             json_object_get(entry, "pending"))
-            (void)fprintf(stderr,
-                          "WARN: the container is running: %s takes effect at its next start\n",
+            (void)fprintf(stderr, "WARN: the container runs: %s holds from its next start on\n",
                           key);
     }
     return status;

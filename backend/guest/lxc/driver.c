@@ -18,7 +18,7 @@ static char *native_new(const GuestSettings *settings, const char *name, GError 
         return g_build_filename(settings->lxc_paths[0], name, NULL);
     return wire_fail_null(
         error, WIRE_ERROR_UNAVAILABLE,
-        "this node's gantryd.yaml names no directory for containers (lxc_paths)");
+        "this node's gantryd.yaml names no directory for containers (lxc.paths)");
 }
 
 static char *native_renamed(const char *native, const char *name)

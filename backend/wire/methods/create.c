@@ -262,7 +262,7 @@ const WireParameter wire_spec_guest[] = {
     {"keyboard", WIRE_TYPE_STRING, false, 2, 16, VM, .help = "the display's keymap, e.g. de"},
     {"genid", WIRE_TYPE_STRING, false, 36, 36, VM, .help = "the VM generation ID, a UUID"},
     {"identity", WIRE_TYPE_STRING, false, 1, 36, VM,
-     .help = "the UUID for which cloud-init keeps the guest's machine ID and host keys"},
+     .help = "if this is the VM's UUID, cloud-init keeps the machine ID and SSH host keys"},
     {"hostname", WIRE_TYPE_STRING, false, 1, 64, CT, .help = "default: the guest's name"},
     {"timezone", WIRE_TYPE_STRING, false, 1, 64, CT, .since = "0.2.0",
      .help = "Europe/Berlin, or host for the node's; default: the template's"},

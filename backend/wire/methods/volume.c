@@ -53,7 +53,7 @@ static const WireParameter rollback_parameters[] = {
 
 static const WireParameter delete_parameters[] = {
     VOLUME,
-    {"confirm", WIRE_TYPE_STRING, true, 1, 1024, .help = "the volume again, to confirm"},
+    {"confirm", WIRE_TYPE_STRING, true, 1, 1024, .help = "the volume's name, to confirm"},
     END_OF_PARAMETERS};
 
 static const WireParameter list_parameters[] = {

@@ -123,8 +123,8 @@ const char *volume_name_choose(const char *given, const GPtrArray *names, gboole
     }
     if (other)
         return wire_fail_field_null(error, WIRE_ERROR_AMBIGUOUS, "volume",
-                                    "the name matches both %s and %s: specify one of them",
-                                    found, other);
+                                    "the name fits both %s and %s: give one of these", found,
+                                    other);
     return found ? found : given;
 }
 

@@ -181,7 +181,7 @@ static void test_store_fails(void)
     check_keys(&facts, "cluster/store");
     g_autoptr(GPtrArray) problems = cluster_problems(&facts);
     const ClusterProblem *problem = problems->pdata[0];
-    g_assert_nonnull(strstr(problem->text, "n1 keeps nothing"));
+    g_assert_nonnull(strstr(problem->text, "n1 cannot save changes"));
     g_assert_nonnull(strstr(problem->text, "free some space"));
 }
 
@@ -287,7 +287,7 @@ static void test_device(void)
     facts.qdevice_report = report;
     check_device(&facts, "it says: Connect failed");
     json_object_set_new(report, "state", json_string("Connected"));
-    check_device(&facts, "has not made up its mind");
+    check_device(&facts, "has not decided yet");
     own->qdevice_votes = TRUE;
     check_device(&facts, NULL);
 }
@@ -350,11 +350,11 @@ static void test_unreachable_addresses(void)
         {"169.254.7.7", "link-local"},
         {"FE80::1", "link-local"},
         {"febf::1", "link-local"},
-        {"0.0.0.0", "one machine"},
-        {"::", "one machine"},
-        {"239.1.1.1", "one machine"},
-        {"ff02::1", "one machine"},
-        {"255.255.255.255", "one machine"},
+        {"0.0.0.0", "not a unicast address"},
+        {"::", "not a unicast address"},
+        {"239.1.1.1", "not a unicast address"},
+        {"ff02::1", "not a unicast address"},
+        {"255.255.255.255", "not a unicast address"},
         {"192.168.122.1", "bridge virbr0"},
         {"10.0.3.1", "bridge lxcbr0"},
         {"10.5.0.1", "bridge nat"},

@@ -29,11 +29,11 @@ static const BadFile bad[] = {
     {"skin: no-such", "f:1:7: skin: \"no-such\" is not a built-in skin"},
     {"styles: {no-role: bold}", "f:1:10: styles: \"no-role\" is not a role"},
     {"styles: {title: no-style}",
-     "f:1:17: styles: \"no-style\" is not a style, as bold white on #303030"},
+     "f:1:17: styles: \"no-style\" is not a style, such as bold white on #303030"},
     {"styles: {title: [bold]}", "f:1:17: styles.title: expected a text, found a list"},
     {"keys: {no-action: [g]}", "f:1:8: keys: \"no-action\" is not an action"},
     {"keys:\n  open: [g, no-key]\n",
-     "f:2:13: keys: \"no-key\" is not a key, as Ctrl-P, F5 or g"},
+     "f:2:13: keys: \"no-key\" is not a key, such as Ctrl-P, F5 or g"},
     {"keys: {open: g}", "f:1:14: keys.open: expected a list, found \"g\""},
     {"columns: {no-view: []}", "f:1:11: columns: \"no-view\" is not a view with columns"},
     {"columns: {guests: [id, no-x]}", "f:1:24: columns: \"no-x\" is not a column of this view"},
@@ -41,10 +41,11 @@ static const BadFile bad[] = {
     {"commands:\n- {name: x, command: []}\n",
      "f:2:22: commands[0].command: expected 1 to 64 entries, found 0"},
     {"commands:\n- {name: x, command: [ping, '{host}']}\n",
-     "f:2:29: commands[0].command[1]: expected a word, in it at most {id}, {name}, {node}, "
+     "f:2:29: commands[0].command[1]: expected a word with no placeholders but {id}, {name}, "
+     "{node}, "
      "found the quoted text \"{host}\""},
     {"commands:\n- {name: x, command: [a], key: no-key}\n",
-     "f:2:32: commands: \"no-key\" is not a key, as Ctrl-P, F5 or g"},
+     "f:2:32: commands: \"no-key\" is not a key, such as Ctrl-P, F5 or g"},
     {"commands:\n- {name: x, command: [a], applies: disk}\n",
      "f:2:36: commands[0].applies: expected one of guest, node, found \"disk\""},
 };
@@ -65,11 +66,11 @@ static const BadFile bad_clusters[] = {
     {"clusters:\n- {name: a, nodes: []}\n",
      "f:2:20: clusters[0].nodes: expected 1 to 32 entries, found 0"},
     {"clusters:\n- {name: a, nodes: [b]}\n- {name: a, nodes: [c]}\n",
-     "f:3:10: clusters[1].name: \"a\" names another one already"},
+     "f:3:10: clusters[1].name: \"a\" is already used by another cluster"},
     {"clusters:\n- {name: a, nodes: [b, c], via: {d: b}}\n",
      "f:2:34: clusters[0].via: \"d\" is not one of its nodes"},
     {"clusters:\n- {name: a, nodes: [b, c], via: {b: c}}\n",
-     "f:2:37: clusters[0].via: \"c\" is not one of its nodes before \"b\""},
+     "f:2:37: clusters[0].via: \"c\" is not one of its nodes listed before \"b\""},
     {"a: {nodes: [b]}", "f:1:1: unknown key \"a\", expected one of clusters"},
 };
 

@@ -54,7 +54,7 @@ static void test_checks(void)
         {"{'kvm':{'reason':'off'}}", "id", "no-kvm@a"},
         {"{'clock':{'synchronised':false}}", "command", "apt install chrony"},
         {"{'clock':{'synchronised':false,'source':'timesyncd'}}", "remedy",
-         "give timesyncd a server that it reaches"},
+         "configure timesyncd with a reachable time server"},
         {"{'updates':{'security':2,'reboot_needed':true}}", "id",
          "security-updates@a reboot@a"},
         {"{'cluster':{'nodes':[{'name':'a','agent':'0.10.0'},{'name':'b','agent':'0.9.0'},"

@@ -304,7 +304,7 @@ static void test_lines(void)
         {"reboot node", "there is no command 'reboot'. Did you mean node reboot?"},
         {"node poweroff n1", "node shutdown: {'node':'n1'}"},
         {"node reboot --node n2 --plan", "node reboot: {'node':'n2','plan':true}"},
-        {"node reboot n1 --node=n2", "'n2' is one word too many: gantry node reboot NODE"},
+        {"node reboot n1 --node=n2", "unexpected argument 'n2': gantry node reboot NODE"},
         {"list storage", "there is no command 'list'. Did you mean storage ls?"},
         {"user add anna", "there is no command 'user'. Did you mean role set?"},
         {"migrate web n2", "there is no command 'migrate'. Did you mean guest migrate?"},
@@ -324,11 +324,11 @@ static void test_lines(void)
          "NODE is missing (the target node): gantry guest migrate GUEST... NODE"},
         {"backup prune --keep-last 2 --dry-run", "backup prune: {'last':2,'preview':true}"},
         {"backup all --exclude 102", "backup all: {'except':['102']}"},
-        {"disk show sdb n2", "'n2' is one word too many: gantry disk show DISK [--node NODE]"},
-        {"node password n2", "'n2' is one word too many: gantry node password [--node NODE]"},
+        {"disk show sdb n2", "unexpected argument 'n2': gantry disk show DISK [--node NODE]"},
+        {"node password n2", "unexpected argument 'n2': gantry node password [--node NODE]"},
         {"disk create-storage t zfs sdb,sdc sdd",
          "disk create-storage: {'disks':['sdb','sdc','sdd'],'kind':'zfs','storage':'t'}"},
-        {"guest rm a b", "'b' is one word too many: gantry guest delete GUEST"},
+        {"guest rm a b", "unexpected argument 'b': gantry guest delete GUEST"},
     };
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
         g_autofree char *found = understand(rows[i][0]);

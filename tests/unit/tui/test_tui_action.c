@@ -123,14 +123,14 @@ static void test_refusals(void)
     check_refusal(model, "guest.start", false, "it is running");
     check_refusal(model, "guest.stop", false, NULL);
     check_refusal(model, "guest.stop", true, "the console was started with --readonly");
-    check_refusal(model, "guest.delete", false, "needs the role admin, here you are operator");
+    check_refusal(model, "guest.delete", false, "needs the role admin, your role is operator");
     check_refusal(model, "open", true, NULL);
-    check_refusal(model, "task.cancel", false, "not for this");
+    check_refusal(model, "task.cancel", false, "not applicable");
     model_node_hello(model, 0, "node1", "0.1.0", WIRE_ROLE_VIEWER);
-    check_refusal(model, "guest.stop", false, "needs the role operator, here you are viewer");
-    check_refusal(model, "console", false, "needs the role operator, here you are viewer");
+    check_refusal(model, "guest.stop", false, "needs the role operator, your role is viewer");
+    check_refusal(model, "console", false, "needs the role operator, your role is viewer");
     model_node_connection(model, 0, MODEL_CONNECTION_DOWN, "gone");
-    check_refusal(model, "guest.stop", false, "node1 is not reached");
+    check_refusal(model, "guest.stop", false, "node1 is unreachable");
 }
 
 static void check_run(const Model *model, const char *name, const ModelNode *node,
@@ -154,8 +154,8 @@ static void tell_cluster(Model *model, guint node, const char *name, gboolean qu
 static void test_refusals_of_commands(void)
 {
     g_autoptr(Model) model = model_new();
-    check_run(model, "cluster.join", NULL, "no node is reached");
-    check_run(model, "cluster.create", NULL, "no node is reached");
+    check_run(model, "cluster.join", NULL, "no node is reachable");
+    check_run(model, "cluster.create", NULL, "no node is reachable");
     for (guint i = 0; i < 2; i++) {
         model_node_add(model, i ? "b" : "a", NULL);
         model_node_hello(model, i, i ? "node2" : "node1", "0.1.0", WIRE_ROLE_ADMIN);
@@ -164,7 +164,7 @@ static void test_refusals_of_commands(void)
     const ModelNode *one = model_node(model, 0), *two = model_node(model, 1);
     check_run(model, "cluster.create", one, NULL);
     check_run(model, "cluster.join", NULL, "there is no cluster yet");
-    check_run(model, "cluster.leave", one, "it is in no cluster");
+    check_run(model, "cluster.leave", one, "it is not in a cluster");
     tell_cluster(model, 0, "node1", FALSE);
     check_run(model, "cluster.create", one, "it is in the cluster lab already");
     check_run(model, "cluster.join", NULL, "the cluster is not quorate");
@@ -174,12 +174,12 @@ static void test_refusals_of_commands(void)
     g_assert_true(action_member(model, two) == one);
     check_run(model, "cluster.join", NULL, NULL);
     check_run(model, "cluster.leave", two, NULL);
-    check_run(model, "cluster.remove", one, "it is there: it can leave the cluster by itself");
+    check_run(model, "cluster.remove", one, "it is online: use 'leave the cluster' instead");
     model_node_connection(model, 0, MODEL_CONNECTION_DOWN, "gone");
     check_run(model, "cluster.remove", one, NULL);
-    check_run(model, "cluster.leave", one, "node1 is not reached");
+    check_run(model, "cluster.leave", one, "node1 is unreachable");
     model_node_hello(model, 1, "node2", "0.1.0", WIRE_ROLE_OPERATOR);
-    check_run(model, "cluster.join", NULL, "needs the role admin, here you are operator");
+    check_run(model, "cluster.join", NULL, "needs the role admin, your role is operator");
 }
 
 static int consents, refusals;

@@ -258,7 +258,7 @@ static void test_filter(void)
         {"kind:ct", "ct/201"},
         {"colour:red", "error: colour is not a field here"},
         {"cpu>much", "error: cpu>much: much is not a number"},
-        {"name>3", "error: name>3: name is text, ask with : or ="},
+        {"name>3", "error: name>3: name is text, use : or ="},
         {"name:~(", "error: name:~(: not a regular expression"},
     };
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {

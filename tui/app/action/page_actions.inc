@@ -27,7 +27,7 @@
       .help = "the storage for the disks; default: the one of the same name, or the first"},
      {"bridge", WIRE_TYPE_STRING, false, 1, 15, .label = "Bridge", .names = WIRE_NAMES_BRIDGE,
       .help = "the bridge for the NICs; default: the one of the same name, or vmbr0"},
-     {"shutdown", WIRE_TYPE_BOOLEAN, false, .label = "Stop the source",
+     {"shutdown", WIRE_TYPE_BOOLEAN, false, .label = "Source shutdown",
       .help = "shut down a running source guest once most of its data is copied"},
      {"start", WIRE_TYPE_BOOLEAN, false, .label = "Start here",
       .help = "start each guest once it is imported"},

@@ -154,7 +154,7 @@ static gboolean save(const Act *act, const char *to, GError **error)
         return wire_fail_field(error, WIRE_ERROR_STATE, "to", "%s %s", to,
                                g_file_test(to, G_FILE_TEST_IS_DIR)
                                    ? "is a directory: name a new file in it"
-                                   : "already exists: choose another name");
+                                   : "is there already: choose another name");
     Download download = {act, .output = g_mkstemp_full(part, O_WRONLY | O_CLOEXEC, 0600),
                          .to = to};
     if (download.output < 0)

@@ -47,7 +47,7 @@ static gboolean has_connection(const json_t *node, int number, GError **error)
                              "the cluster has no link %d: see gantry cluster status", number);
     else if (count < 2)
         wire_error_set(error, WIRE_ERROR_STATE,
-                       "link %d is the only one and cannot be taken down: add another first, "
+                       "link %d is the only one, and the cluster needs it: add another first, "
                        "with gantry cluster link add NODE=ADDRESS...",
                        number);
     else

@@ -46,7 +46,7 @@ static gboolean define(const Act *act, Connection *connection, const json_t *sho
 static gboolean keep(const char *text, const char *name, GError **error)
 {
     g_autofree char *path = edit_keep(text, name);
-    return wire_fail_prefix(error, "your edits are saved in %s: ", path ? path : "no file");
+    return wire_fail_prefix(error, "the edited text is kept in %s: ", path ? path : "no file");
 }
 
 gboolean act_guest_edit(const Act *act, GError **error)

@@ -16,7 +16,7 @@ static gboolean check_new(const char *file, GError **error)
     return lstat(file, &status) != 0 ||
            wire_fail_field(error, WIRE_ERROR_STATE, "file", "%s %s", file,
                            S_ISDIR(status.st_mode) ? "is a directory: name a new file in it"
-                                                   : "already exists: choose another name");
+                                                   : "is there already: choose another name");
 }
 
 static gboolean fail_writing(const char *file, GError **error)

@@ -231,7 +231,7 @@ static void add_questions(Questions *questions, const json_t *plans, const json_
     JSON_EACH (plan, plans)
         running |= wire_get_boolean(plan, "running", FALSE);
     if (running)
-        add_question(questions, "Stop the source", "shutdown", NULL,
+        add_question(questions, "Source shutdown", "shutdown", NULL,
                      import_plan_params(params).shutdown ? "yes" : "no");
     JSON_EACH (plan, plans) {
         convertible |= wire_get_boolean(plan, "convertible", FALSE);

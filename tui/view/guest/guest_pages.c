@@ -222,7 +222,7 @@ static const ListSetup backups = {
     .identity = "storage id",
     .name = "id",
     .sort = "-time",
-    .empty = "No backups of this guest are visible from its node. Press + to back it up now.",
+    .empty = "No backups yet, as far as its node can see. Press + to back it up now.",
     .again = AGAIN};
 
 LIST_VIEW(view_guest_backups, backups, .name = "guest backups", .title = "Backups");

@@ -60,7 +60,7 @@ static char *refusal_of(const Choice *choice, const ModelNode *node)
 {
     const ModelNode *source = source_of(choice);
     if (all_are_on(choice, node->base.node))
-        return g_strdup(choice->subjects->len == 1 ? "its own node" : "their own node");
+        return g_strdup(choice->subjects->len == 1 ? "current node" : "current node");
     if (!source || !source->cluster)
         return g_strdup("guests can migrate only within one cluster");
     if (node->lost)
@@ -245,9 +245,9 @@ void console_move(Console *console, const Action *action, GPtrArray *targets)
         return;
     }
     char *title = subjects->len == 1
-                      ? g_strdup_printf("Migrate %s %s to", model_object_id(last),
+                      ? g_strdup_printf("Target node for %s %s", model_object_id(last),
                                         model_object_name(model, last))
-                      : g_strdup_printf("Migrate %u guests to", subjects->len);
+                      : g_strdup_printf("Target node for %u guests", subjects->len);
     Choice *choice = g_rc_box_new0(Choice);
     *choice =
         (Choice){.console = console, .action = action, .subjects = subjects, .title = title};

@@ -474,7 +474,7 @@ static bool place_picked(PickerWhat what, const PickerItem *item, gpointer user)
 
 static void choose_place(MovePlan *plan, const char *id, const char *title)
 {
-    g_autofree char *text = id ? g_strdup_printf("Migrate %s to", title) : g_strdup(title);
+    g_autofree char *text = id ? g_strdup_printf("Target node for %s", title) : g_strdup(title);
     Place *place = g_new(Place, 1);
     *place = (Place){plan, g_strdup(id)};
     console_push(plan->console, picker_new(&(PickerSetup){.title = text,

@@ -70,15 +70,15 @@ static const ListAction actions_of_updates[] = {
     {"Enter", NULL, "node.upgrade.resume"}, {"Enter", NULL, "node.upgrade.abandon"},
     {"b Enter", "reboot", "node.reboot"},   {0}};
 
-static const ListSetup updates = {.sources = sources,
-                                  .columns = columns,
-                                  .actions = actions_of_updates,
-                                  .identity = "package",
-                                  .sort = "package",
-                                  .about_node = true,
-                                  .head = head,
-                                  .plain = true,
-                                  .empty =
-                                      "No updates. Press R to fetch the package lists again."};
+static const ListSetup updates = {
+    .sources = sources,
+    .columns = columns,
+    .actions = actions_of_updates,
+    .identity = "package",
+    .sort = "package",
+    .about_node = true,
+    .head = head,
+    .plain = true,
+    .empty = "No updates available. Press R to fetch the package lists."};
 
 LIST_VIEW(view_node_updates, updates, .name = "node-updates", .title = "Updates");
