@@ -10,7 +10,7 @@
 #   sanitize  the unit tests, built with AddressSanitizer and UBSan
 #   fuzz      every fuzz target over its corpus, and a fixed number of runs
 #   lint      shellcheck and flake8 over the scripts; clang-format and clang-tidy over the C
-#   server    this tree's packages on a whole, emulated Debian 13 machine
+#   server    this tree's packages on a bare Debian 13: in a chroot, then on a whole, emulated machine
 #   long      the end-to-end tests with "# long: why" in their head, and the other whole machines
 # Installs the packages that the parts need, and builds into build-test*/. Needs root for the lab.
 set -uo pipefail
@@ -121,19 +121,25 @@ e2e() { # BUILD OPTION... <TESTS
     add_counts "$result"
 }
 
-server() {
-    local output=$scratch/server bad status
-    tests/vmlab/server </dev/null 2>&1 | tee "$output"
+# Once for all tests on a bare Debian.
+build_packages() {
+    local suite=${VMLAB_SUITE:-trixie}
+    tests/vmlab/readme-image.sh "${VMLAB:-/var/tmp/gantry-vmlab}/stock/$suite" "$suite" build && export VMLAB_BUILT=yes
+}
+
+bare_debian() { # TEST, of tests/vmlab
+    local output=$scratch/bare-debian bad status
+    "tests/vmlab/$1" </dev/null 2>&1 | tee "$output"
     status=$?
-    bad=$(sed -n 's/^not ok/FAILED server: &/p' "$output" | tee -a "$report" | wc -l)
+    bad=$(sed -n "s/^not ok/FAILED $1: &/p" "$output" | tee -a "$report" | wc -l)
+    [ "$bad" -gt 0 ] || [ "$status" -eq 0 ] || echo "FAILED $1: status $status" >>"$report"
     passed=$((passed + $(grep '^ok' "$output" | grep -cv '# SKIP')))
     failed=$((failed + (bad ? bad : status != 0)))
-    count_skips server "$output"
+    count_skips "$1" "$output"
 }
 
 whole_machines() {
-    tests/vmlab/readme.py &&
-        tests/vmlab/vmlab test packages node storage guests zfs machine &&
+    tests/vmlab/vmlab test packages node storage guests zfs machine &&
         BUILD=$PWD/build-test tests/vmlab/import_zfs.py &&
         BUILD=$PWD/build-test VMLAB_SUITE=bookworm VMLAB_ZFS=no tests/vmlab/vmlab test packages ha &&
         BUILD=$PWD/build-test VMLAB_SUITE=bookworm tests/vmlab/cluster.py
@@ -146,8 +152,8 @@ check() { # TITLE COMMAND...: a step that counts as a test
 lint() {
     check "shellcheck" shellcheck -S warning -e SC1091,SC2154 demo.sh test.sh .ci/run conf/*.sh conf/own-screen conf/before-start conf/bridge-vlans conf/vz-directory tests/lib/*.sh \
         tui/install/machine.sh tests/lab/lab tests/lab/lib/* tests/e2e/run tests/kernel-lab/{boot,init} \
-        tests/vmlab/{readme-image.sh,readme-lines,stock.sh,template.sh}
-    check "flake8" /usr/bin/python3 -m flake8
+        tests/vmlab/{*.sh,readme-lines,vmlab} debian/*.{postinst,postrm,prerm}
+    check "flake8" /usr/bin/python3 -m flake8 . tests/vmlab/{server,upgrade}
     check "each test has a subject" subjects_check
     check "the code's shape" tests/lib/shape.sh
     check "clang-format" find agent backend conf man tests tui -name '*.[ch]' -exec clang-format --dry-run -Werror {} +
@@ -177,7 +183,7 @@ if wanted lint fuzz; then roles+=(lint); fi
 if wanted server long; then roles+=(server); fi
 if wanted long; then roles+=(long); fi
 need "Installing what is missing" packages_install packages.txt "${roles[@]}" || exit
-if wanted unit sim quick "${subjects[@]}" e2e lint server long; then need "Building" build build-test || exit; fi
+if wanted unit sim quick "${subjects[@]}" e2e lint long; then need "Building" build build-test || exit; fi
 if wanted unit; then suite "Unit tests" build-test unit; fi
 if wanted sanitize e2e long; then
     need "Building with sanitizers" build build-test-sanitize "${sanitized[@]}" || exit
@@ -192,11 +198,18 @@ if wanted quick "${subjects[@]}"; then
     e2e build-test --short --limit 2400 < <(subjects_regular $parts)
 fi
 if wanted e2e; then e2e build-test-sanitize --short --limit 2400 < <(subjects_regular "${subjects[@]}"); fi
-if wanted server; then server; fi
-if wanted long; then
-    e2e build-test-sanitize --limit 7200 < <(subjects_long)
-    check "Whole machines" whole_machines
+if wanted long; then e2e build-test-sanitize --limit 7200 < <(subjects_long); fi
+if wanted server long && need "Building Debian packages" build_packages; then
+    if wanted server; then
+        bare_debian dependencies.sh
+        bare_debian server
+    fi
+    if wanted long; then
+        bare_debian upgrade
+        bare_debian readme.py
+    fi
 fi
+if wanted long; then check "Whole machines" whole_machines; fi
 wait "$computing"
 computing=
 cat "$scratch/computed"

@@ -52,6 +52,11 @@ systemctl stop 'systemd-journald*'
 systemctl start systemd-journald.service systemd-journald-dev-log.socket systemd-journald-audit.socket
 """
 
+# An installation reloads systemd thirty times, and each reload runs every generator. These have nothing to do here.
+MASK_GENERATORS = """mkdir -p /etc/systemd/system-generators && cd /etc/systemd/system-generators &&
+for name in cryptsetup debug gpt-auto hibernate-resume import integritysetup rc-local run ssh system-update tpm2 \\
+    veritysetup; do ln -sf /dev/null systemd-$name-generator; done"""
+
 
 def output(*words, **options):
     return subprocess.run(words, check=True, stdout=subprocess.PIPE, text=True, **options).stdout.strip()
@@ -145,6 +150,7 @@ def start(vm_image):
     images = make_media(vm_image)
     boot()
     vmlab("restore", "bare", timeout=600, stdin=subprocess.DEVNULL)
+    machine(MASK_GENERATORS)
     machine("mkdir -p /etc/gantry gantry && cat >/etc/gantry/images.yaml && blockdev --flushbufs /dev/vde && "
             "mount -r /dev/vde /mnt && systemd-run -q python3 -m http.server -b 127.0.0.1 -d /mnt 8000", input=images)
     lib.same("the machine has neither Gantry nor what it needs", "",
