@@ -75,20 +75,23 @@ static gboolean add_beside(GuestBackup *backup, KvmDomain *domain, const KvmXml 
            add_small(backup, GUEST_BACKUP_TPM, tpm, &backup->tpm, error);
 }
 
-/* 0.1.0 had no disks of the node, and backed up a block disk with snapshot='no' like any other.
- * Such a disk stays in the backups: for them it counts as the VM's own. */
-static void keep_block_disks(const GuestBackup *backup, GuestSpec *spec)
+/* Marks the writable passed-through disks that this backup includes as the VM's own. Every
+ * release has included those that a running VM has attached, and 0.1.0 also those of a stopped
+ * VM; an upgrade must not drop them. live: the running VM's definition, or NULL. */
+static void keep_block_disks(const GuestBackup *backup, GuestSpec *spec, KvmXml *live)
 {
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
-        if (!disk->name || !disk->passthrough || disk->readonly || disk->mapping)
+        if (!disk->name || !disk->passthrough || disk->readonly)
             continue;
         g_autofree char *archive = archive_name(disk->name, disk->bus);
-        disk->own = compat_keeps(COMPAT_BLOCK_BACKUPS) ||
-                    (backup->before && backup_reader_has(backup->before, archive));
+        gboolean kept = compat_keeps(COMPAT_BLOCK_BACKUPS) ||
+                        (backup->before && backup_reader_has(backup->before, archive));
+        disk->own = (live && kvm_disk_find(live, disk->name)) || (kept && !disk->mapping);
     }
 }
 
-static GuestSpec *add_definition(GuestBackup *backup, KvmDomain *domain, GError **error)
+static GuestSpec *add_definition(GuestBackup *backup, KvmDomain *domain, KvmXml *live,
+                                 GError **error)
 {
     char *text = virDomainGetXMLDesc(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE);
     if (!text)
@@ -102,7 +105,7 @@ static GuestSpec *add_definition(GuestBackup *backup, KvmDomain *domain, GError 
                           : NULL;
     free(text);
     if (spec)
-        keep_block_disks(backup, spec);
+        keep_block_disks(backup, spec, live);
     for (const GuestDiskSpec *disk = spec ? spec->disks : NULL; disk; disk = disk->next)
         if (disk->name && !disk->own && !disk->cdrom)
             job_warn(backup->job, "disk %s is not in the backup: it is %s", disk->name,
@@ -330,14 +333,13 @@ static gboolean save_image(GuestBackup *backup, KvmConnection *connection,
 /* Of a VM that runs these are cloud-init's seed, and disks that it has from its next start on.
  */
 static gboolean save_resting(GuestBackup *backup, KvmConnection *connection, KvmDomain *domain,
-                             gboolean runs, const json_t *archives, GError **error)
+                             KvmXml *live, const json_t *archives, GError **error)
 {
     g_autoptr(KvmXml) xml = kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE, error);
-    g_autoptr(KvmXml) live = xml && runs ? kvm_domain_xml(domain, 0, error) : NULL;
-    if (!xml || (runs && !live) || !guest_backup_note(backup, json_object(), error))
+    if (!xml || !guest_backup_note(backup, json_object(), error))
         return FALSE;
     g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
-    keep_block_disks(backup, spec);
+    keep_block_disks(backup, spec, live);
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         if (!disk->name || !disk->own ||
             wire_strings_contain(backup->info.excluded_disks, disk->name) ||
@@ -377,7 +379,7 @@ static gboolean save_stopped(const GuestSettings *settings, const char *native,
         VIR_DOMAIN_EVENT_CALLBACK((void (*)(void))on_lifecycle), &started, NULL);
     int active = callback < 0 ? -1 : virDomainIsActive(domain);
     gboolean good =
-        active != 0 || save_resting(backup, connection, domain, FALSE, archives, error);
+        active != 0 || save_resting(backup, connection, domain, NULL, archives, error);
     if (good && active == 0)
         active = virDomainIsActive(domain);
     if (good && active < 0)
@@ -403,7 +405,11 @@ static gboolean kvm_backup(const GuestSettings *settings, const char *native,
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
     g_autoptr(KvmDomain) domain =
         connection ? kvm_domain_find(connection, native, error) : NULL;
-    g_autoptr(GuestSpec) spec = domain ? add_definition(backup, domain, error) : NULL;
+    const gboolean runs = domain && virDomainIsActive(domain) == 1;
+    g_autoptr(KvmXml) live = runs ? kvm_domain_xml(domain, 0, error) : NULL;
+    if (!domain || (runs && !live))
+        return FALSE;
+    g_autoptr(GuestSpec) spec = add_definition(backup, domain, live, error);
     G_GNUC_UNUSED g_autoptr(GBytes) nvram = backup->nvram;
     G_GNUC_UNUSED g_autoptr(GBytes) tpm = backup->tpm;
     if (!spec)
@@ -412,9 +418,9 @@ static gboolean kvm_backup(const GuestSettings *settings, const char *native,
     guest_backup_exclude(backup, spec);
     backup->definition = spec->definition;
     backup->info.disks = archives;
-    if (virDomainIsActive(domain) != 1)
+    if (!runs)
         return save_stopped(settings, native, backup, archives, error);
-    return save_resting(backup, connection, domain, TRUE, archives, error) &&
+    return save_resting(backup, connection, domain, live, archives, error) &&
            save_running(backup, domain, archives, error);
 }
 
