@@ -6,6 +6,7 @@
 #include "tui/command/command.h"
 #include "tui/command/help.h"
 #include "tui/connection/connection.h"
+#include "tui/connection/ssh/known_hosts.h"
 
 #include <langinfo.h>
 #include <locale.h>
@@ -134,11 +135,24 @@ static int run_console(const Options *options, char *const *targets)
     return wire_error_exit_status(wire_error_code(error));
 }
 
+/* Words that look like a mistyped command are targets if SSH knows them all, since a node may
+ * be named "clone". A noun always begins a command. */
+static gboolean is_command(const Options *options, char *const *words)
+{
+    if (command_is_noun(words[0]))
+        return TRUE;
+    if (!command_is_meant(words))
+        return FALSE;
+    while (*words && known_hosts_has_target(options->command.ssh_config, *words))
+        words++;
+    return *words != NULL;
+}
+
 static int dispatch(Options *options, char *const *original, char **words)
 {
     if (words[0] && g_str_equal(words[0], "--"))
         words++;
-    else if (words[0] && !after_dashes(original, words[0]) && command_is_meant(words)) {
+    else if (words[0] && !after_dashes(original, words[0]) && is_command(options, words)) {
         if (!options->help)
             return command_run(&options->command, words);
         const char *const help[] = {"help", words[0], words[1], NULL};

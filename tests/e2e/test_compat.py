@@ -4,6 +4,7 @@
 test_release_scripts.py compares answers with those of the releases.
 """
 import json
+import pathlib
 
 import lib
 from lib import becomes, check, done, holds, refused, same
@@ -79,6 +80,22 @@ def block_disks(lab, rpc):
     done("the disk is taken out of the backups", rpc, "guest.disk_backup", guest="old", disk="vda", state="off")
     same("and leaves them", False, saves("a backup", "old")[0])
 
+    done("the VM whose disk was in no backup starts", rpc, "guest.start", guest="new", paused=True)
+    has, task = saves("a backup while it runs", "new")
+    same("has the disk, as in every release, and does not deny it", (True, False), (has, "vda is not" in str(task)))
+    done("the disk is taken out of the backups", rpc, "guest.disk_backup", guest="new", disk="vda", state="off")
+    same("and stays out", [False, False], [saves("a backup", "new")[0] for _ in range(2)])
+
+
+def node_named_as_verb(lab):
+    config = pathlib.Path(lib.LAB_DIRECTORY, "ws/home/.ssh/config")
+    config.write_text(config.read_text().replace("Host node1\n", "Host node1 clone\n"))
+    for words in [["clone"], ["node1", "clone"]]:
+        holds(f"gantry {' '.join(words)} opens the node that SSH knows by that name", "node1",
+              lab("gantry", "--plain", *words))
+    for words in [["migrate"], ["clone", "web"]]:
+        lib.fails(f"gantry {' '.join(words)} is still a mistyped command", lab.command("gantry", "--plain", *words), 2)
+
 
 def warnings(rpc):
     follow(rpc, "0.1")
@@ -101,6 +118,7 @@ def test(lab):
     status_fields(lab)
     block_disks(lab, rpc)
     warnings(rpc)
+    node_named_as_verb(lab)
 
 
 lib.run(test)

@@ -124,6 +124,45 @@ void known_hosts_find(GPtrArray *keys, const char *file, const char *host)
         read_plainly(keys, file, host);
 }
 
+GPtrArray *known_hosts_recall(const SshConfig *config, const char *host)
+{
+    static const char *const keywords[] = {"userknownhostsfile", "globalknownhostsfile"};
+    GPtrArray *known = known_hosts_new();
+    for (size_t i = 0; i < G_N_ELEMENTS(keywords); i++) {
+        g_auto(GStrv) files = ssh_config_paths(config, keywords[i]);
+        for (char **file = files; *file; file++)
+            known_hosts_find(known, *file, host);
+    }
+    return known;
+}
+
+char *known_hosts_bare_name(const SshConfig *config)
+{
+    const char *alias = ssh_config_get(config, "hostkeyalias");
+    return g_ascii_strdown(alias ? alias : ssh_config_get(config, "hostname"), -1);
+}
+
+char *known_hosts_name(const SshConfig *config)
+{
+    g_autofree char *name = known_hosts_bare_name(config);
+    int port = ssh_config_number(config, "port", 22);
+    return port == 22 || ssh_config_get(config, "hostkeyalias")
+               ? g_steal_pointer(&name)
+               : g_strdup_printf("[%s]:%d", name, port);
+}
+
+gboolean known_hosts_has_target(const char *ssh_config, const char *text)
+{
+    g_autoptr(Target) target = target_parse(text, NULL);
+    g_autoptr(SshConfig) config =
+        target && target->host ? ssh_config_read(ssh_config, target, NULL) : NULL;
+    if (!config)
+        return FALSE;
+    g_autofree char *name = known_hosts_name(config);
+    g_autoptr(GPtrArray) known = known_hosts_recall(config, name);
+    return known_hosts_search(known, NULL, NULL, NULL) != NULL;
+}
+
 void known_hosts_find_in(GPtrArray *keys, const char *text, const char *source,
                          const char *host)
 {

@@ -6,7 +6,7 @@
  * Without ssh-keygen, libssh reads the lines; it ignores "!" in patterns. */
 #pragma once
 
-#include <glib.h>
+#include "tui/connection/ssh/ssh_config.h"
 
 #define KNOWN_MARK_REVOKED   "@revoked"
 #define KNOWN_MARK_AUTHORITY "@cert-authority"
@@ -25,6 +25,16 @@ void known_hosts_find(GPtrArray *keys, const char *file, const char *host);
 void known_hosts_find_in(GPtrArray *keys, const char *text, const char *source,
                          const char *host);
 GPtrArray *known_hosts_new(void);
+/* Returns a new array with a host's entries from all files that the configuration names. */
+GPtrArray *known_hosts_recall(const SshConfig *config, const char *host);
+
+/* Return the configured host's name in known_hosts, and the same without a port, as
+ * certificates have it. The caller frees them. */
+char *known_hosts_name(const SshConfig *config);
+char *known_hosts_bare_name(const SshConfig *config);
+/* Returns whether the text is an SSH target whose host key is known. It runs ssh and
+ * ssh-keygen, but connects to nothing. ssh_config: as in ssh_config_read(). */
+gboolean known_hosts_has_target(const char *ssh_config, const char *text);
 
 /* Returns the first entry with this marker (NULL: no marker), type and key. A NULL type or key
  * matches any. */

@@ -154,26 +154,6 @@ static gboolean ask_command(Tunnel *tunnel, const Shown *shown, GError **error)
     return TRUE;
 }
 
-/* Returns the entries for a name from all known_hosts files. */
-static GPtrArray *recall(const Tunnel *tunnel, const char *name)
-{
-    static const char *const keywords[] = {"userknownhostsfile", "globalknownhostsfile"};
-    GPtrArray *known = known_hosts_new();
-    for (size_t i = 0; i < G_N_ELEMENTS(keywords); i++) {
-        g_auto(GStrv) files = ssh_config_paths(tunnel->config, keywords[i]);
-        for (char **file = files; *file; file++)
-            known_hosts_find(known, *file, name);
-    }
-    return known;
-}
-
-/* Returns the host's name as used in certificates, and in known_hosts for port 22. */
-static char *bare_name(const Tunnel *tunnel)
-{
-    const char *alias = ssh_config_get(tunnel->config, "hostkeyalias");
-    return g_ascii_strdown(alias ? alias : tunnel->host, -1);
-}
-
 /* Finds an entry with this marker, for the host's port or for port 22. */
 static const KnownKey *find_marked(const Tunnel *tunnel, const char *marker, const char *key)
 {
@@ -209,11 +189,11 @@ static void consider_certificate(Tunnel *tunnel, gboolean key_is_good)
 
 gboolean tunnel_recall_host_keys(Tunnel *tunnel, GError **error)
 {
-    g_autofree char *name = bare_name(tunnel);
-    gboolean bare = tunnel->port == 22 || ssh_config_get(tunnel->config, "hostkeyalias");
-    tunnel->known_name = bare ? g_strdup(name) : g_strdup_printf("[%s]:%d", name, tunnel->port);
-    tunnel->known = recall(tunnel, tunnel->known_name);
-    tunnel->known_bare = bare ? known_hosts_new() : recall(tunnel, name);
+    g_autofree char *name = known_hosts_bare_name(tunnel->config);
+    tunnel->known_name = known_hosts_name(tunnel->config);
+    gboolean bare = g_str_equal(name, tunnel->known_name);
+    tunnel->known = known_hosts_recall(tunnel->config, tunnel->known_name);
+    tunnel->known_bare = bare ? known_hosts_new() : known_hosts_recall(tunnel->config, name);
     if (!ask_command(tunnel, NULL, error))
         return FALSE;
     g_autofree char *algorithms = certificate_algorithms(tunnel);
@@ -323,7 +303,7 @@ static KnownVerdict judge(const Tunnel *tunnel, const Shown *shown, const char *
     if (revoked || is_revoked(tunnel, shown, certificate))
         return KNOWN_REVOKED;
     if (certificate && find_marked(tunnel, KNOWN_MARK_AUTHORITY, certificate->authority)) {
-        g_autofree char *name = bare_name(tunnel);
+        g_autofree char *name = known_hosts_bare_name(tunnel->config);
         const char *algorithms = ssh_config_get(tunnel->config, "casignaturealgorithms");
         *fault = host_certificate_find_fault(certificate, name, algorithms ? algorithms : "",
                                              g_get_real_time() / G_USEC_PER_SEC);
