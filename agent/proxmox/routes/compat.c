@@ -4,6 +4,8 @@
 #include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 
+#include <string.h>
+
 static const struct {
     GuestKind kind;
     const char *key, *value;
@@ -25,10 +27,46 @@ static const struct {
     {GUEST_KIND_CT, "net0", "dhcp", "ip"},
 };
 
+static int by_version(const void *a, const void *b)
+{
+    return strverscmp(*(char *const *)a, *(char *const *)b);
+}
+
+/* 0.1.0 turned the letters of `boot` into a list at creation, so a device that is added later
+ * does not boot. c stands for the disks, d for the CD drives and n for the network. */
+static void fix_boot_order(json_t *keys)
+{
+    const char *letters = wire_get_string(keys, "boot", "cdn");
+    const char *only = wire_get_string(keys, "bootdisk", NULL);
+    g_auto(GStrv) names = proxmox_sorted_keys(keys);
+    g_autoptr(GString) order = g_string_new(NULL);
+    if (letters[strspn(letters, "acdn")])
+        return;
+    qsort(names, g_strv_length(names), sizeof *names, by_version);
+    for (; *letters; letters++)
+        for (char **name = names; *name; name++) {
+            const char *text = wire_get_string(keys, *name, "");
+            gboolean is_disk =
+                g_regex_match_simple("^(ide|sata|scsi|virtio)[0-9]", *name, 0, 0);
+            char letter = g_str_equal(*name, "net0")              ? 'n'
+                          : !is_disk || strstr(text, "cloudinit") ? '-'
+                          : strstr(text, "media=cdrom")           ? 'd'
+                                                                  : 'c';
+            if (*text && letter == *letters &&
+                (letter != 'c' || !only || g_str_equal(only, *name)))
+                g_string_append_printf(order, "%s%s", order->len ? ";" : "order=", *name);
+        }
+    if (order->len)
+        json_object_set_new(keys, "boot", json_string(order->str));
+}
+
 void proxmox_compat_add_defaults(GuestKind kind, json_t *keys)
 {
-    for (size_t i = 0; compat_keeps(COMPAT_CREATE_DEFAULTS) && i < G_N_ELEMENTS(defaults);
-         i++) {
+    if (!compat_keeps(COMPAT_CREATE_DEFAULTS))
+        return;
+    if (kind == GUEST_KIND_VM)
+        fix_boot_order(keys);
+    for (size_t i = 0; i < G_N_ELEMENTS(defaults); i++) {
         const char *key = defaults[i].key, *option = defaults[i].option;
         const char *given = wire_get_string(keys, key, NULL);
         if (defaults[i].kind != kind)
@@ -43,6 +81,41 @@ void proxmox_compat_add_defaults(GuestKind kind, json_t *keys)
     }
 }
 
+/* cloud-init's seed has no label, and comes last. */
+static gboolean comes_before(const GuestDiskSpec *disk, const GuestDiskSpec *other)
+{
+    return disk->label && (!other->label || strverscmp(disk->label, other->label) < 0);
+}
+
+void proxmox_compat_sort_disks(GuestSpec *spec)
+{
+    if (spec->kind != GUEST_KIND_VM || !compat_keeps(COMPAT_CREATE_DEFAULTS))
+        return;
+    GuestDiskSpec *rest = g_steal_pointer(&spec->disks);
+    while (rest) {
+        GuestDiskSpec *disk = rest, **place = &spec->disks;
+        rest = disk->next;
+        while (*place && !comes_before(disk, *place))
+            place = &(*place)->next;
+        disk->next = *place;
+        *place = disk;
+    }
+}
+
+/* A container's key in the form of 0.1.0, or NULL if it has no other. The root had no size, and
+ * a NIC's options were sorted, except that ip=dhcp came last. The caller frees it. */
+static char *container_value(const char *key, const char *text)
+{
+    gboolean is_nic = proxmox_name_fits("net[n]", key);
+    if (!text || !(is_nic || g_str_equal(key, "rootfs")))
+        return NULL;
+    g_autoptr(json_t) options = proxmox_property_parse(text, "file", NULL);
+    gboolean dhcp = g_str_equal(wire_get_string(options, "ip", ""), "dhcp");
+    (void)json_object_del(options, dhcp ? "ip" : "size");
+    g_autofree char *rest = options ? proxmox_property_print(options, "file") : NULL;
+    return rest ? g_strconcat(rest, dhcp ? ",ip=dhcp" : "", NULL) : NULL;
+}
+
 void proxmox_compat_add_keys(const GuestSpec *spec, json_t *config)
 {
     static const char shown[] = "name|ostype|memory|swap|sockets|cores|machine|scsihw|vga|boot";
@@ -53,7 +126,14 @@ void proxmox_compat_add_keys(const GuestSpec *spec, json_t *config)
     native.remembered = NULL;
     g_autoptr(json_t) all = proxmox_config_write(&native);
     JSON_MEMBERS (key, value, all)
-        if (proxmox_is_one_of(key, shown) && !json_object_get(config, key))
+        if (proxmox_is_one_of(key, shown) &&
+            (!json_object_get(config, key) || g_str_equal(key, "machine")))
             json_object_set(config, key, value);
+    JSON_MEMBERS (key, value, config) {
+        g_autofree char *old =
+            spec->kind == GUEST_KIND_CT ? container_value(key, json_string_value(value)) : NULL;
+        if (old)
+            json_object_set_new(config, key, wire_string(old));
+    }
     (void)json_object_update_missing_new(config, json_pack("{s:i}", "cpuunits", 100));
 }

@@ -1,4 +1,4 @@
-/* routes/compat - a guest's keys as release 0.1.0 had them (backend/wire/compat.h). Both
+/* routes/compat - a guest's keys as release 0.1.0 had them (backend/wire/compat.h). These
  * functions do nothing unless this process follows that release. */
 #pragma once
 
@@ -6,5 +6,8 @@
 
 /* Adds 0.1.0's defaults to the keys of a new guest, an object of strings. */
 void proxmox_compat_add_defaults(GuestKind kind, json_t *keys);
-/* Adds the keys that 0.1.0 showed unasked to a result of proxmox_config_write(). */
+/* Sorts a new VM's disks by their keys, which decides their names and places on a bus. */
+void proxmox_compat_sort_disks(GuestSpec *spec);
+/* Adds the keys that 0.1.0 showed unasked to a result of proxmox_config_write(), and writes
+ * values as it did. */
 void proxmox_compat_add_keys(const GuestSpec *spec, json_t *config);

@@ -1,6 +1,7 @@
 /* Guests from archives: qmrestore, pct restore and pct create. */
 #include "agent/proxmox/tools/tool.h"
 #include "backend/formats/pveconf/schema.h"
+#include "backend/wire/compat.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -251,7 +252,11 @@ static int create_container(Tool *tool)
         return restore_container(tool);
     (void)is_file(tool, "ostemplate");
     replace_root_disk(tool);
-    add_default(tool, "memory", "512");
+    /* The greeting carries the setting compat. If it fails, so does the call below. */
+    const ProxmoxAgents *agents = api_agents_way(tool->command.agents);
+    json_decref(agents->greeting(agents->user, NULL));
+    if (!compat_keeps(COMPAT_CREATE_DEFAULTS))
+        add_default(tool, "memory", "512");
     add_default(tool, "swap", "512");
     int status = tool_do(tool, "POST", "lxc", json_copy(tool->options));
     if (!status && tool_switch(tool, "start", FALSE))

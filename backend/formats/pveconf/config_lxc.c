@@ -2,6 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/formats/pveconf/config.h"
+#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -39,7 +40,7 @@ static GPtrArray *native_lines(const GuestSpec *spec)
     GPtrArray *lines = g_ptr_array_new_with_free_func(g_free);
     const char *line;
     for (gsize i = 0; (line = wire_strings_at(spec->unknown, i)); i++)
-        if (!spec->remembered || !is_usual(line))
+        if (!spec->remembered || compat_keeps(COMPAT_CONFIG_KEYS) || !is_usual(line))
             add_lines(lines, line);
     return lines;
 }

@@ -408,6 +408,7 @@ static json_t *create(const ProxmoxCall *call, json_t *keys, GError **error)
                   : json_object());
     if (!proxmox_config_read(spec, keys, NULL, error))
         return NULL;
+    proxmox_compat_sort_disks(spec);
     if (!spec->name)
         spec->name = guest_spec_take(spec, g_strdup_printf("VM%d", call->number));
     const char *wanted = spec->name;
