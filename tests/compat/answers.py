@@ -6,12 +6,17 @@ import re
 import shlex
 
 NODES = ["node1", "node2", "node3"]
+# Gantry's own sentences, which may be reworded. Their presence still counts.
+WORDING = {"doing", "error", "help", "message", "outcome", "problem", "reason", "remarks", "takes", "title", "warning"}
 # What is measured or derived at the time of the question. Its presence and type still count.
-MOMENTARY = {"agent", "allocation", "available", "changed", "cpus", "digest", "disk_used", "doing", "free", "kvm",
-             "log_size", "memory", "next", "progress", "total", "used", "volumes"}
+MOMENTARY = {"age", "agent", "allocation", "available", "bytes", "changed", "cpus", "digest", "disk_used", "free",
+             "kvm", "log_size", "memory", "ms", "next", "progress", "total", "used", "volumes"}
+# The texts of events and failed tasks are stored, so they must come back unchanged.
+MOMENTARY |= WORDING - {"error", "message"}
 # Fields that are there only on some machines, or only when something is wrong.
-CIRCUMSTANTIAL = re.compile(r"\.(psi_\w+|\w*reason|cpu_model|physical_cores|sockets|system|time_\w+|updates) "
-                            r"|^\.(disks|disk_rates|filesystems)\[|\.disk_(read|write) ")
+CIRCUMSTANTIAL = re.compile(r"\.(psi_\w+|\w*reason|cpu_model|physical_cores|sockets|system|time_\w+|\w*updates|"
+                            r"reboot_needed|disk_read|disk_write) "
+                            r"|^\.(disks|disk_rates|filesystems)\[|^\.unreachable_addresses\.fe80")
 
 
 def ask(lab, line):

@@ -176,9 +176,9 @@ role remove rita
 ++backup verify --storage vault
 ++backup run inner --storage vault
 """
-KEPT = ["etc/corosync/authkey", "etc/corosync/corosync.conf", "etc/gantry/gantryd.yaml", "etc/libvirt/qemu",
-        "etc/libvirt/libvirtd.conf", "etc/subuid", "etc/subgid", "var/lib/corosync", "var/lib/gantry",
-        "var/lib/libvirt/images", "var/lib/libvirt/qemu/snapshot", "var/lib/lxc"]
+KEPT = ["etc/corosync/authkey", "etc/corosync/corosync.conf", "etc/gantry/gantryd.yaml", "etc/gantry/secret.key",
+        "etc/libvirt/qemu", "etc/libvirt/libvirtd.conf", "etc/subuid", "etc/subgid", "var/lib/corosync",
+        "var/lib/gantry", "var/lib/libvirt/images", "var/lib/libvirt/qemu/snapshot", "var/lib/lxc"]
 
 
 def commands(text):
@@ -224,7 +224,7 @@ def pack(lab, target):
 def record_script(lab):
     steps = script.run(lab, script.commands(NAME))
     for step in steps:
-        lib.note(f"{step['status']} {step['command']} {step['said']}")
+        lib.note(f"{step['status']} {step['command']} {step.pop('said')}")
     (HERE / NAME / "script.json").write_text(json.dumps(steps, indent=1, ensure_ascii=False) + "\n")
 
 

@@ -9,7 +9,7 @@ from xml.etree import ElementTree
 import lib
 import making
 import proxmox
-from answers import missing
+from answers import WORDING, missing
 
 PRELUDE = r"""
 get() { pvesh get "$@" --output-format json; }
@@ -47,12 +47,18 @@ quietly qm create 312 --name cloud --scsi0 local:0,import-from=local:import/tiny
 quietly qm set 312 --ciuser ada --net0 virtio,bridge=vmbr0 --ipconfig0 ip=dhcp --scsi1 local:1
 vm cloud
 qm config 312
+quietly qm create 322 --scsi10 local:1 --scsi2 local:1 --sata0 local:1 --ide2 none,media=cdrom --boot dc
+vm VM322
+qm config 322
 quietly pct create 313 $template --rootfs local:1
 ct CT313
 pct config 313
 quietly pct create 314 $template --hostname box --features keyctl=1 --net0 name=eth0,bridge=vmbr0
 ct box
 get /nodes/node1/lxc/314/config
+quietly pct create 323 $template --memory 64 --net0 name=eth0,bridge=vmbr0,ip=192.0.2.9/24,gw=192.0.2.1
+ct CT323
+pct config 323
 gantry -o json guest create vm plain --number 315 --memory 32M --disk 8M --storage zeta
 vm plain
 get /nodes/node1/qemu/315/config
@@ -64,6 +70,10 @@ quietly gantry guest disk-add plain 8M
 qm config 315
 quietly qm clone 310 318 --name twin --full 1
 vm twin
+quietly gantry guest clone plain double --number 324
+vm double
+quietly gantry guest clone crate basket --number 325
+ct basket
 https /nodes/node1/qemu -d vmid=319 -d name=remote -d virtio0=local:1
 vm remote
 https /nodes/node1/qemu/319/config
@@ -80,7 +90,7 @@ pct exec 316 -- sh -c 'exit 7'
 quietly pct stop 316
 get /nodes/node1/status
 get /nodes/node1/storage
-get /nodes/node1/storage/local/content
+truncate -s 1M /var/lib/libvirt/images/import/bare.img; get /nodes/node1/storage/local/content
 get /cluster/nextid
 https /version
 https /nodes
@@ -96,6 +106,8 @@ echo two >/tmp/up.iso; https /nodes/node1/storage/local/upload -F content=iso -F
 cat /var/lib/libvirt/images/template/iso/up.iso
 quietly gantry backup run plain --storage zeta
 heads gantry backup ls
+quietly pvesh create /nodes/node1/qemu --vmid 326 --archive "zeta:backup/$(backup_of plain)" --unique 1 --name back
+vm back
 macs plain >/tmp/macs; quietly gantry guest delete plain --confirm plain --all-disks
 quietly gantry backup restore "$(backup_of plain)" --storage zeta --name again
 vm again
@@ -113,12 +125,16 @@ heads gantry volume ls
 heads gantry image ls
 heads gantry task ls
 heads gantry audit ls
+quietly gantry schedule add weekly 'sun 04:00' backup.verify --with storage=zeta; heads gantry schedule ls
+quietly gantry notify add ops root; heads gantry notify ls
 heads pvesm status
 heads qm list
 heads pct list
 quietly qm destroy 310
 qm status 310
 +quietly vzdump 317 --storage zeta
++quietly pct restore 327 "zeta:backup/$(backup_of tiny)" --hostname small --storage local
++ct small
 +quietly pct clone 317 321 --hostname sibling --full 1
 +ct sibling
 +quietly gantry import /var/lib/libvirt/images/import/tiny.qcow2 --name imported --storage zeta --yes
@@ -130,10 +146,13 @@ MASKS = [(r"\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b", "UUID"),
          (r"\b([0-9a-f]{2}:){5}[0-9a-f]{2}\b(?<![0-9:]{17})", "mac"),
          (r"\b([0-9]{2}:){5}[0-9]{2}\b", "caseless"),
          (r"UPID:[^\"]*", "UPID"), (r"\b[0-9a-f]{40}\b", "DIGEST"), (r"\b10\.77\.\d+\.", "NET."),
-         (r"fe80:[0-9a-f:]+", "fe80"), (r"pc-(q35|i440fx)-[\d.]+", r"pc-\1")]
+         (r"fe80:[0-9a-f:]+", "fe80"), (r"pc-(q35|i440fx)-[\d.]+", r"pc-\1"),
+         (r"(tiny\.iso,media=cdrom,size=)\w+", r"\1SIZE"),  # each lab builds its own
+         (r"cgroup2?\.memory\.(limit_in_bytes|max)\b", "memory"), (r"cgroup2?\.cpuset", "cpuset"),
+         (r"cgroup2?\.memory\.(memsw\.limit_in_bytes|swap\.max)([ :=\",]+)\d+", r"swap\2LIMIT")]
 # What is measured, or tells of the machine. Its presence and type still count.
 MEASURED = re.compile("avail|available|cpu|cpuinfo|created|ctime|disk|diskread|diskwrite|ended|free|id|kversion|"
-                      "loadavg|log_size|maxcpu|maxdisk|mem|message|native|netin|netout|pid|release|ssl_fingerprint|"
+                      "loadavg|log_size|maxcpu|maxdisk|mem|native|netin|netout|pid|release|ssl_fingerprint|"
                       "started|total|uptime|used|used_fraction|wait|size")
 
 
@@ -143,6 +162,9 @@ def commands(release):
 
 def run(lab, lines):
     """[{command, status, output}], on a lab of one node."""
+    if lab.try_run("test", "-e", "/dev/kvm").returncode == 0:  # the records are of emulated VMs
+        lab.run("rm", "/dev/kvm")
+        lab.agent_restart()
     making.media(lab)
     proxmox.serve(lab)
     lab.sh("gantry token add script --role admin >/root/token")
@@ -161,11 +183,15 @@ def masked(text):
 
 
 def unmeasured(value, key=""):
+    if key == "content":
+        return value.split(",")
+    if key == "lxc":
+        return [" = ".join(pair) for pair in value]
     if isinstance(value, dict):
         return {name: unmeasured(item, key if key == "cpuinfo" else name) for name, item in value.items()}
     if isinstance(value, list):
         return [unmeasured(item, key) for item in value]
-    if MEASURED.fullmatch(key) and not (isinstance(value, str) and key == "cpu"):
+    if key in WORDING or (MEASURED.fullmatch(key) and not (isinstance(value, str) and key == "cpu")):
         return "a text" if isinstance(value, str) else "a number"
     return value
 
@@ -173,6 +199,8 @@ def unmeasured(value, key=""):
 def hardware(element, path=""):
     """A VM's definition as a set of facts, without what libvirt numbers and what Gantry notes for itself."""
     if element.tag in ("metadata", "address", "alias") or element.get("model") == "pcie-root-port":
+        return set()
+    if element.tag == "link" and element.get("state") == "up":  # libvirt's default
         return set()
     target = element.find("target[@dev]")
     name = target.get("dev") if target is not None else element.get("type") if element.tag == "controller" else None
@@ -184,8 +212,9 @@ def hardware(element, path=""):
 
 
 def settings(config):
-    """The same of a container's. Which CPUs it gets depends on the machine."""
-    return {re.sub(r"(cpuset.cpus) *=.*", r"\1", line) for line in config.splitlines() if line.startswith("lxc.")}
+    """The same of a container's. Which CPUs it gets depends on the machine; start.auto = 0 is LXC's default."""
+    lines = {re.sub(r"(cpuset.cpus) *=.*", r"\1", line) for line in config.splitlines() if line.startswith("lxc.")}
+    return lines - {"lxc.start.auto = 0"}
 
 
 def differences(recorded, present):
@@ -201,4 +230,6 @@ def differences(recorded, present):
         return [f"no {fact}" for fact in sorted(old - new)] + [f"new {fact}" for fact in sorted(new - old)]
     if old.startswith(("{", "[")) and new.startswith(("{", "[")):
         return missing(unmeasured(json.loads(old)), unmeasured(json.loads(new)), momentary=())
+    if "heads " in recorded["command"] and old and new.startswith(old.rstrip() + " "):  # further columns at the end
+        return []
     return [f"no {line}" for line in old.splitlines() if line not in new.splitlines()]

@@ -87,7 +87,7 @@ def compare(lab, name, recorded):
             status, present, said = ask(lab, line)
             lacks[:] = [said] if status else missing(answer, present)
             return not lacks
-        check(f"{name}: {line} answers all that it did", eventually(agrees, 60), "\n".join(lacks))
+        check(f"{name}: {line} answers all that it did", lib.poll(agrees, 60), "\n".join(lacks))
 
 
 def run_step(lab, step):
@@ -105,7 +105,7 @@ def run_program(lab, name, recorded):
         wrong = run_step(lab, step)
         # Rates are there only after a second measurement.
         if wrong and {"ls", "show", "status"} & set(step["command"].split()):
-            eventually(lambda: not run_step(lab, step), 60)
+            lib.poll(lambda: not run_step(lab, step), 60)
             wrong = run_step(lab, step)
         check(f"{name}: {step['command']} ends with {step['status']}, and has its fields", not wrong, wrong)
 
