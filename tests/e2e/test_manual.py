@@ -36,7 +36,7 @@ NOT_RUN = {
 CALL = re.compile(r"(^|\| |\$\()(gantry|qm|pct|pvesh) ")
 # How a command ends without an agent and a terminal, once the parser has accepted it.
 PARSED = re.compile(r"no socket /nowhere|needs? a terminal|: --confirm NAME|arguments, not with -H")
-NO_COMMANDS = ("gantry [-H NODE] NOUN VERB [ARGUMENTS]", "gantry root@node1")
+NO_COMMANDS = ("gantry [-H NODE] NOUN VERB [ARGUMENTS]", "gantry root@node1", "gantry clone")  # two are nodes
 
 # What the reader has or answers in the place of the example's words: page, pattern, replacement.
 OURS = [
