@@ -57,6 +57,14 @@ inside() {
     check "and autoremove has left what guests and the bridge need" \
         none comm -23 <(printf '%s\n' bridge-utils libvirt-daemon-system lxc lxcfs ovmf qemu-system-x86 | sort) <(installed)
     check "but not the rest" none grep -x 'corosync\|smartmontools' <(installed)
+
+    before=$(apt-mark showmanual)
+    echo 'DPkg::Pre-Invoke {"false";};' >/etc/apt/apt.conf.d/99interrupt
+    check "an installation is interrupted" refused "apt failed" install_step
+    rm /etc/apt/apt.conf.d/99interrupt
+    check "and resumed" install_step
+    check "and only Gantry is marked as manually installed" \
+        test "$(comm -13 <(echo "$before") <(apt-mark showmanual) | xargs)" = "gantry gantry-agent"
 }
 
 "${1:-outside}"

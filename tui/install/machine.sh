@@ -236,6 +236,7 @@ follow() {
 # whatever becomes of SSH. The job has the lock; apt and the services that it starts do not.
 # Progress needs a descriptor of its own: apt closes it for dpkg, and a maintainer script that
 # cannot write to its standard output fails.
+# A resumed run names the pending packages, which marks them as manual; the file `new` lists those to mark back.
 detach() {
     # An earlier error message may point to the last log.
     [ ! -s $log ] || cat $log >>$log.old
@@ -245,8 +246,11 @@ detach() {
     NEEDRESTART_SUSPEND=1 setsid -f $scope sh -c 'place=$1; shift
         if [ -e "$place/begun" ]; then dpkg --force-confdef --force-confold --configure -a 9>&-; fi
         "$@" --download-only 9>&- || exit
-        "$@" -s 9>&- | sed -En "/^Inst gantry(-agent)? /d; s/^Inst ([^ ]+) .*/\1/p" >"$place/list" &&
-            sync "$place/list" && mv "$place/list" "$place/begun" && sync "$place" && "$@" 9>&- && rm -r "$place"' sh $place \
+        "$@" -s 9>&- | grep -vE "^Inst gantry(-agent)? " >"$place/plan"
+        sed -En "s/^Inst ([^ ]+) \(.*/\1/p" "$place/plan" >>"$place/new" &&
+            sed -En "s/^Inst ([^ ]+) .*/\1/p" "$place/plan" >"$place/list" &&
+            sync "$place/new" "$place/list" && mv "$place/list" "$place/begun" && sync "$place" && "$@" 9>&- &&
+            xargs -r apt-mark -qq auto <"$place/new" 9>&- && rm -r "$place"' sh $place \
         apt-get $apt_options -o APT::Status-Fd=3 -o DPkg::Lock::Timeout=120 --no-remove install "$@" \
         </dev/null >$log 2>&1 3>&1
 }
