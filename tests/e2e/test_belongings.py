@@ -1,11 +1,14 @@
 #!/usr/bin/env python3
 """test_belongings.py - a VM is more than its disks: the variables of its firmware and the state of its TPM go
 along when it moves while it is off, comes back, is renamed, or is restored from a backup."""
+import re
+
 import lib
 from lib import becomes, done, same, skip
 from migration import NODES
 
-DOMAIN = """<domain type='qemu'><name>efi</name><memory unit='MiB'>64</memory><vcpu>1</vcpu><os firmware='efi'>
+DOMAIN = """<domain type='qemu'><name>efi</name><genid/>
+<memory unit='MiB'>64</memory><vcpu>1</vcpu><os firmware='efi'>
 <type arch='x86_64' machine='q35'>hvm</type></os><features><acpi/></features><devices>{tpm}</devices></domain>"""
 TPM = "<tpm model='tpm-crb'><backend type='emulator' version='2.0'/></tpm>"
 VARIABLES, TPMS = "/var/lib/libvirt/qemu/nvram", "/var/lib/libvirt/swtpm"
@@ -34,6 +37,26 @@ class Vm:
                 "tpm": self.lab.sh("cat $1 2>&1; :", tpm, node=node) if self.has_tpm else ""}
 
 
+def rollback(lab, rpc, vm):
+    """The snapshot travels to the other node, and is rolled back there."""
+    def generation(node):
+        return re.findall("<genid>(.+)</genid>", lab.run("virsh", "dumpxml", "uefi", node=node))
+    done("it gets a disk", rpc["node1"], "guest.disk_add", guest="uefi", size=8 << 20, storage="local")
+    done("and a snapshot", rpc["node1"], "guest.snapshot", guest="uefi", name="before")
+    lab.sh(f'for file in {VARIABLES}/* {TPMS}/*/tpm2/*; do [ ! -f "$file" ] || echo later >"$file"; done')
+    before = generation("node1")
+    done("it moves with its snapshot", rpc["node1"], "guest.migrate", guest="uefi", node="node2", with_disks=True)
+    becomes("it has arrived", "stopped", lambda: rpc["node2"].state("uefi"))
+    same("with its later variables", "later", vm.belongings("node2", "uefi")["variables"])
+    done("it is rolled back", rpc["node2"], "guest.rollback", guest="uefi", snapshot="before")
+    same("and has the variables and the TPM of the snapshot", vm.wanted, vm.belongings("node2", "uefi"))
+    lib.check("but a new generation ID", before and generation("node2") not in ([], before), before)
+    done("the snapshot is deleted", rpc["node2"], "guest.snapshot_delete", guest="uefi", snapshot="before")
+    same("with its files", "", lab.sh("find /srv/local -name '*.before.*'", node="node2"))
+    done("it returns", rpc["node2"], "guest.migrate", guest="uefi", node="node1", with_disks=True)
+    becomes("and is seen", "stopped", lambda: rpc["node1"].state("uefi"))
+
+
 def test(lab):
     rpc = {node: lab.rpc(node) for node in NODES}
     same("a cluster that is made raises no alarm", [], [
@@ -52,6 +75,7 @@ def test(lab):
     done("it comes back", rpc["node2"], "guest.migrate", guest="uefi", node="node1")
     same("with all of it", vm.wanted, vm.belongings("node1", "uefi"))
     becomes("it is seen again", "stopped", lambda: rpc["node1"].state("uefi"))
+    rollback(lab, rpc, vm)
     saved = done("it is saved", rpc["node1"], "backup.run", guest="uefi", storage="local")
     done("and restored beside itself", rpc["node1"], "backup.restore", backup=saved["result"]["backup"], name="again")
     same("the new one has its own of each", vm.wanted, vm.belongings("node1", "again"))

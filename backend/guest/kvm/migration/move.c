@@ -1,6 +1,7 @@
 #include "backend/guest/kvm/migration/move.h"
 
 #include "backend/guest/kvm/disk.h"
+#include "backend/guest/kvm/snapshot/snapshots.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -46,7 +47,7 @@ static gboolean have_same_source(const xmlNode *one, const xmlNode *other)
 static void repoint_snapshot(xmlNode *snapshot, const MigrationDisk *disk,
                              const xmlNode *element, const MigrationDestination *to)
 {
-    static const char *const files[] = {"memory", "nvram"};
+    static const char *const files[] = {KVM_SNAPSHOT_FILES};
     for (size_t i = 0; disk->of_snapshot && i < G_N_ELEMENTS(files); i++)
         if (g_strcmp0(kvm_xml_attribute(snapshot, files[i]), disk->path) == 0)
             kvm_edit_attribute(snapshot, files[i], to->path);

@@ -40,7 +40,7 @@ static gboolean vm_open(Vm *vm, const GuestSettings *settings, const char *nativ
 
 static void add_snapshots(const xmlNode *one, GuestDescription *description)
 {
-    static const char *const files[] = {"memory", "nvram"};
+    static const char *const files[] = {KVM_SNAPSHOT_FILES};
     for (; one; one = kvm_xml_next(one)) {
         g_autofree char *tag =
             g_strconcat(KVM_SNAPSHOT_PREFIX, kvm_xml_attribute(one, "name"), NULL);

@@ -1,6 +1,7 @@
 /* Taking, rolling back and deleting a VM's snapshots: see snapshots.h. */
 #include "backend/guest/kvm/snapshot/snapshots.h"
 
+#include "backend/guest/file.h"
 #include "backend/guest/kvm/backup/frozen.h"
 #include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/needs.h"
@@ -13,6 +14,7 @@
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -21,7 +23,7 @@
 #define JOURNAL(X) X(STRING, name) X(STRING, snapshot) X(BOOLEAN, runs) X(BOOLEAN, pauses)
 WIRE_STRUCT(Journal, journal_from, JOURNAL)
 
-static const char *const state_files[] = {"memory", "nvram"};
+static const char *const state_files[] = {KVM_SNAPSHOT_FILES};
 
 /* An act on one snapshot. */
 typedef struct {
@@ -82,13 +84,22 @@ static gboolean copy_file(const char *from, const char *to, GError **error)
     g_autofree char *content = NULL;
     gsize length = 0;
     g_autoptr(GError) failure = NULL;
+    g_autofree char *directory = g_path_get_dirname(to);
+    if (!guest_directories_make(directory))
+        return wire_fail(error, WIRE_ERROR_STORAGE, "cannot create %s: %s", directory,
+                         g_strerror(errno));
     if (g_file_get_contents(from, &content, &length, &failure) &&
         g_file_set_contents_full(to, content, (gssize)length,
                                  G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
                                  0600, &failure))
         return TRUE;
-    return wire_fail(error, WIRE_ERROR_STORAGE, "the firmware's variables can't be copied: %s",
-                     failure->message);
+    return wire_fail(error, WIRE_ERROR_STORAGE,
+                     "cannot copy the UEFI variables or the TPM's state: %s", failure->message);
+}
+
+static gboolean exists(const char *path)
+{
+    return path && g_file_test(path, G_FILE_TEST_EXISTS);
 }
 
 static const KvmSnapshotDisk *disk_at(const GPtrArray *disks, guint index)
@@ -192,8 +203,9 @@ static gboolean add_entry(Work *work, KvmXml *saved, const char *description, gb
 {
     xmlNode *root = kvm_edit_root(work->record);
     g_autofree char *nvram = kvm_xml_nvram(saved, work->act->name), *prefix = NULL;
-    const gboolean has[] = {memory, nvram && g_file_test(nvram, G_FILE_TEST_EXISTS)};
-    if ((has[0] || has[1]) &&
+    g_autofree char *tpm = kvm_xml_tpm(saved);
+    const gboolean has[G_N_ELEMENTS(state_files)] = {memory, exists(nvram), exists(tpm)};
+    if ((has[0] || has[1] || has[2]) &&
         !(prefix = kvm_snapshot_state_prefix(work->act, work->disks, error)))
         return FALSE;
     g_autofree char *created =
@@ -213,12 +225,20 @@ static gboolean add_entry(Work *work, KvmXml *saved, const char *description, gb
     return set_state(work, "making", error);
 }
 
-static gboolean copy_variables(const Work *work, GError **error)
+/* Copies the UEFI variables and the TPM's state into the snapshot, or back from it. */
+static gboolean copy_firmware(const Work *work, gboolean back, GError **error)
 {
-    const char *copy = file_of(work, "nvram");
-    g_autoptr(KvmXml) xml = copy ? kvm_snapshot_definition(work->entry) : NULL;
-    g_autofree char *nvram = copy ? kvm_xml_nvram(xml, work->act->name) : NULL;
-    return !copy || copy_file(nvram, copy, error);
+    g_autoptr(KvmXml) xml = kvm_snapshot_definition(work->entry);
+    g_autofree char *nvram = kvm_xml_nvram(xml, work->act->name), *tpm = kvm_xml_tpm(xml);
+    const struct {
+        const char *own, *saved;
+    } files[] = {{nvram, file_of(work, "nvram")}, {tpm, file_of(work, "tpm")}};
+    for (size_t i = 0; i < G_N_ELEMENTS(files); i++)
+        if (files[i].own && files[i].saved &&
+            !(back ? copy_file(files[i].saved, files[i].own, error)
+                   : copy_file(files[i].own, files[i].saved, error)))
+            return FALSE;
+    return TRUE;
 }
 
 /* While the guest stands still, or is off. */
@@ -226,7 +246,7 @@ static gboolean take_in_use(gpointer user, GError **error)
 {
     const Work *work = user;
     return kvm_snapshot_disks_take(work->act, work->disks, TRUE, work->tag, error) &&
-           copy_variables(work, error);
+           copy_firmware(work, FALSE, error);
 }
 
 /* A storage takes one volume after the other, and knows nothing of what QEMU has cached. */
@@ -256,7 +276,7 @@ static gboolean take_paused(Work *work, GError **error)
     gint64 began = g_get_monotonic_time();
     if (virDomainSuspend(act->domain) < 0)
         return kvm_fail(error, "vm %s can't be paused for its snapshot", act->name);
-    gboolean taken = waits ? take_in_use(work, error) : copy_variables(work, error);
+    gboolean taken = waits ? take_in_use(work, error) : copy_firmware(work, FALSE, error);
     if (virDomainResume(act->domain) < 0)
         job_warn(act->job, "vm %s is still paused: run 'gantry guest resume %s'", act->name,
                  act->name);
@@ -497,6 +517,10 @@ static gboolean put_definition_back(const Work *work, GError **error)
         return FALSE;
     xmlNode *domain = kvm_edit_root(then);
     kvm_edit_text(domain, "name", "%s", act->name);
+    /* A new generation ID tells the guest that it has gone back in time. */
+    g_autofree char *generation = g_uuid_string_random();
+    if (kvm_edit_find(domain, "genid"))
+        kvm_edit_text(domain, "genid", "%s", generation);
     kvm_definition_keep(then, now);
     g_autofree char *text = kvm_edit_print(then);
     g_autoptr(KvmDomain) defined = kvm_define(act->connection, text, 0);
@@ -557,17 +581,13 @@ static gboolean put_back(const Work *work, const GPtrArray *newer, gboolean runs
                          GError **error)
 {
     const KvmAct *act = work->act;
-    const char *copy = file_of(work, "nvram");
     if (virDomainIsActive(act->domain) == 1 && virDomainDestroy(act->domain) < 0) {
         kvm_end_error_set(error, act->domain, "can't be stopped");
         return FALSE;
     }
     (void)virDomainManagedSaveRemove(act->domain, 0);
-    if (!put_disks_back(work, newer, error) || !put_definition_back(work, error))
-        return FALSE;
-    g_autoptr(KvmXml) then = kvm_snapshot_definition(work->entry);
-    g_autofree char *nvram = copy ? kvm_xml_nvram(then, act->name) : NULL;
-    if (copy && !copy_file(copy, nvram, error))
+    if (!put_disks_back(work, newer, error) || !put_definition_back(work, error) ||
+        !copy_firmware(work, TRUE, error))
         return FALSE;
     kvm_checkpoints_forget(act->domain);
     gboolean started = let_run(work, runs, error);
@@ -657,6 +677,14 @@ static gboolean make_plan(Work *work, Plan *plan, GError **error)
             (const char *)name, work->name, (const char *)where);
         json_array_append_new(plan->warnings, wire_string(text));
     }
+    g_autoptr(KvmXml) then = kvm_snapshot_definition(work->entry);
+    g_autofree char *tpm = kvm_xml_tpm(then);
+    if (exists(tpm) && !file_of(work, "tpm"))
+        json_array_append_new(
+            plan->warnings,
+            json_sprintf("the TPM keeps its current state, as the snapshot '%s' has none: a "
+                         "disk that it unlocks may need its recovery key",
+                         work->name));
     return TRUE;
 }
 

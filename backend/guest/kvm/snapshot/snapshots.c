@@ -80,7 +80,7 @@ void kvm_snapshots_describe(KvmDomain *domain, json_t *list)
 
 GPtrArray *kvm_snapshot_files(KvmDomain *domain)
 {
-    static const char *const keys[] = {"memory", "nvram"};
+    static const char *const keys[] = {KVM_SNAPSHOT_FILES};
     GPtrArray *files = g_ptr_array_new_with_free_func(g_free);
     g_autoptr(KvmXml) record = kvm_snapshots_load(domain, NULL);
     XML_EACH (one, kvm_xml_root(record), "snapshot")

@@ -11,7 +11,7 @@
  *
  *   <snapshots current='before'>
  *     <snapshot name='before' parent='clean' created='SECONDS' state='made'
- *               memory='PATH' nvram='PATH'>
+ *               memory='PATH' nvram='PATH' tpm='PATH'>
  *       <description>TEXT</description>
  *       <domain>...</domain>        as it was, without this record
  *     </snapshot>
@@ -29,6 +29,8 @@
 
 #define KVM_SNAPSHOT_PREFIX "gantry-"
 #define KVM_SNAPSHOTS_MAX   100
+/* The attributes of a snapshot that name files of its own. */
+#define KVM_SNAPSHOT_FILES "memory", "nvram", "tpm"
 
 /* Loads the record, or returns a new one if the domain has none. */
 KvmXml *kvm_snapshots_load(KvmDomain *domain, GError **error);
@@ -37,7 +39,7 @@ gboolean kvm_snapshots_store(KvmDomain *domain, KvmXml *record, GError **error);
 xmlNode *kvm_snapshot_find(KvmXml *record, const char *name);
 /* Appends {name, parent, description, created, state, current} of each. */
 void kvm_snapshots_describe(KvmDomain *domain, json_t *list);
-/* Returns the paths (char *) of the snapshots' memory and NVRAM files. */
+/* Returns the paths (char *) of the snapshots' memory, NVRAM and TPM files. */
 GPtrArray *kvm_snapshot_files(KvmDomain *domain);
 
 /* The definition in a snapshot's element: a new document. */
@@ -78,7 +80,7 @@ gboolean kvm_snapshot_disks_take(const KvmAct *act, const GPtrArray *disks, gboo
 /* Deletes the disk's snapshot; a missing one is not an error. */
 gboolean kvm_snapshot_disk_release(const KvmAct *act, const KvmSnapshotDisk *disk,
                                    const char *tag, GError **error);
-/* Returns the path prefix for memory and NVRAM files: next to a file-based disk, or else in a
+/* Returns the path prefix for memory, NVRAM and TPM files: next to a file-based disk, or else in a
  * file storage, which is shared if the disk is. The caller frees it. */
 char *kvm_snapshot_state_prefix(const KvmAct *act, const GPtrArray *disks, GError **error);
 
