@@ -9,6 +9,7 @@
 #include "backend/storage/drivers/files.h"
 #include "backend/storage/handle.h"
 #include "backend/storage/transfer.h"
+#include "backend/storage/tree/tree.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -48,6 +49,22 @@ static gboolean resize(const Work *work, const GuestDisk *disk, guint64 size, GE
     return TRUE;
 }
 
+/* A directory's limit may be lowered, but not below its data. */
+static gboolean check_tree_fits(const Work *work, const GuestDisk *disk, guint64 size,
+                                GError **error)
+{
+    guint64 limit = guest_volumes_limit(work->volumes.catalog, disk->address.path), used = 0;
+    if (limit && size >= limit)
+        return TRUE;
+    if (!tree_measure(disk->address.path, &used, error))
+        return FALSE;
+    g_autofree char *text = g_format_size_full(used, G_FORMAT_SIZE_IEC_UNITS);
+    return used <= size || wire_fail_field(error, WIRE_ERROR_PARAMS, "size",
+                                           "the disk %s holds %s, which is more than that "
+                                           "size; to add to its size, put + before the number",
+                                           disk->name, text);
+}
+
 static gboolean run_resize(Work *work, json_t **result, GError **error)
 {
     g_auto(GuestDisk) disk = {0};
@@ -81,7 +98,8 @@ static gboolean run_resize(Work *work, json_t **result, GError **error)
                                "its end would be lost",
                                disk.name, now);
     }
-    return resize(work, &disk, size, error);
+    return (disk.address.format != STORAGE_TREE || check_tree_fits(work, &disk, size, error)) &&
+           resize(work, &disk, size, error);
 }
 
 /* ---- elsewhere ---- */

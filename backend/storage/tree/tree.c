@@ -1,6 +1,7 @@
 #include "backend/storage/tree/tree.h"
 
 #include "backend/base/error.h"
+#include "backend/base/program.h"
 #include "backend/storage/tree/subvolume.h"
 
 #include <dirent.h>
@@ -229,4 +230,18 @@ gboolean tree_remove(const char *path, GError **error)
     if (folder >= 0)
         (void)close(folder);
     return gone || tree_walk(top, unprotect, remove_entry, top, error);
+}
+
+gboolean tree_measure(const char *top, guint64 *bytes, GError **error)
+{
+    const guint seconds = 3600;
+    const char *const argv[] = {"du", "-sB1", "--", top, NULL};
+    g_autofree char *output = NULL;
+    /* Not by its exit status: du also fails when a running container deletes a file. */
+    if (!program_read(argv, seconds, &output, error))
+        return wire_fail_prefix(error, "the size of %s cannot be measured: ", top);
+    *bytes = g_ascii_strtoull(output, NULL, 10);
+    return g_ascii_isdigit(*output) ||
+           wire_fail(error, WIRE_ERROR_STORAGE,
+                     "the size of %s cannot be measured: it is missing or unreadable", top);
 }

@@ -20,6 +20,9 @@ typedef struct {
     gboolean mount;     /* something is mounted here; never set for the top */
 } TreeEntry;
 
+/* Sets *bytes to the space that the tree's files take, as du(1) counts it. */
+gboolean tree_measure(const char *top, guint64 *bytes, GError **error);
+
 /* FALSE, with an error, ends the walk. */
 typedef gboolean (*TreeVisit)(const TreeEntry *entry, gpointer user, GError **error);
 

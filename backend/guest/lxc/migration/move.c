@@ -10,6 +10,7 @@
 #include "backend/guest/lxc/spec/config.h"
 #include "backend/guest/lxc/spec/mounts.h"
 #include "backend/storage/handle.h"
+#include "backend/storage/tree/tree.h"
 #include "backend/wire/struct.h"
 
 #include <errno.h>
@@ -45,19 +46,13 @@ static char *locate_snapshot(const GuestSettings *settings, const char *path, co
 
 /* ---- at the source ---- */
 
-/* Bytes that the file system of a directory has in use: what a copy moves at the most. */
 static guint64 tree_bytes(const char *path, MigrationVerdict *verdict)
 {
-    const guint seconds = 3600;
-    const char *const argv[] = {"du", "-sB1", "--", path, NULL};
-    g_autofree char *output = NULL;
+    guint64 bytes = 0;
     g_autoptr(GError) error = NULL;
-    /* Not by its exit status: du also fails when a running container deletes a file. */
-    if (program_read(argv, seconds, &output, &error) && g_ascii_isdigit(*output))
-        return g_ascii_strtoull(output, NULL, 10);
-    migration_verdict_add(verdict, "check its storage", "the size of %s cannot be measured: %s",
-                          path, error ? error->message : "it is missing or unreadable");
-    return 0;
+    if (!tree_measure(path, &bytes, &error))
+        migration_verdict_add(verdict, "check its storage", "%s", error->message);
+    return bytes;
 }
 
 static void offer_trees(LxcHandle *handle, MigrationOffer *offer, MigrationVerdict *verdict)
