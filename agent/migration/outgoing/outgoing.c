@@ -5,6 +5,8 @@
 #include "agent/migration/outgoing/private.h"
 #include "agent/migration/place.h"
 #include "agent/migration/withdrawn.h"
+#include "agent/replication/loss.h"
+#include "agent/replication/tasks.h"
 #include "backend/base/error.h"
 #include "backend/base/wait.h"
 #include "backend/guest/migration/activate.h"
@@ -203,6 +205,20 @@ static gboolean check_target(const Outgoing *outgoing, GError **error)
     return TRUE;
 }
 
+/* A guest whose disk is lost cannot migrate, but its replica can be taken over. */
+static gboolean fail_with_replica_advice(const Outgoing *outgoing, GError **error)
+{
+    g_auto(ReplicaSite) site = replica_task_site(outgoing->request, NULL, outgoing->job);
+    if (!error || !*error || !replica_record(site.record).source ||
+        replica_check_copy(&site, NULL))
+        return FALSE;
+    g_autofree char *reason = (*error)->message;
+    (*error)->message = g_strdup_printf("%s. To continue from its replica instead, run 'gantry "
+                                        "guest take %s --confirm %s' on the replica's node",
+                                        reason, outgoing->request->object, site.own);
+    return FALSE;
+}
+
 /* The verdict of both; the probes are still there. */
 static gboolean check(Outgoing *outgoing, GError **error)
 {
@@ -221,8 +237,9 @@ static gboolean check(Outgoing *outgoing, GError **error)
     job_progress(outgoing->job, 2, "checking");
     MigrationOffer *offer = outgoing->offer = outgoing->driver->mover->offer(
         outgoing->settings, outgoing->request->native, &options, outgoing->verdict, error);
-    if (!offer || !outgoing_find_volumes(outgoing, error) ||
-        !outgoing_check_replica(outgoing, error) || !outgoing_write_journal(outgoing, error))
+    if (!offer || !outgoing_find_volumes(outgoing, error))
+        return fail_with_replica_advice(outgoing, error);
+    if (!outgoing_check_replica(outgoing, error) || !outgoing_write_journal(outgoing, error))
         return FALSE;
     outgoing->mode = offer->mode;
     offer->document = json_deep_copy(outgoing->context.document);

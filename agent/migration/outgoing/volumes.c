@@ -113,6 +113,12 @@ void outgoing_check_volumes(const Outgoing *outgoing)
             migration_verdict_copy(outgoing->verdict, disk->target);
         if (to)
             check_volume(outgoing, disk, handle_of(outgoing, i), to);
+        else if (outgoing->offer->storage && disk->storage &&
+                 !g_str_equal(disk->storage, outgoing->offer->storage))
+            job_warn(outgoing->job,
+                     "disk %s stays in the storage %s, which both nodes share: move it to %s "
+                     "with 'gantry guest disk-move'",
+                     disk->target, disk->storage, outgoing->offer->storage);
     }
 }
 

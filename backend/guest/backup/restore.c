@@ -102,7 +102,7 @@ gboolean guest_restore_describe(const GuestRestore *restore, GError **error)
     if (spec->onboot && !restore->imported)
         guest_source_warn(
             source,
-            "it does not start with the node until you run 'gantry guest set %s --onboot'",
+            "it does not start with the node until you run 'gantry guest autostart %s on'",
             restore->name);
     GUEST_UNSET(spec, onboot);
     guest_spec_complete(spec, NULL);
