@@ -1,6 +1,7 @@
 #include "agent/ha/away.h"
 
 #include "agent/agent.h"
+#include "agent/cluster/cluster.h"
 #include "agent/cluster/settings/settings.h"
 #include "agent/guest/last_runs.h"
 #include "agent/ha/manager/private.h"
@@ -15,6 +16,23 @@
 static char *path_of(const char *node)
 {
     return g_strdup_printf("ha/away/%s", node);
+}
+
+gboolean ha_away_is_marked(void)
+{
+    return access(HA_AWAY_MARK, F_OK) == 0;
+}
+
+gboolean ha_away_all_others(const Agent *agent)
+{
+    g_autoptr(json_t) nodes = cluster_part_nodes(agent->cluster);
+    JSON_EACH (node, nodes) {
+        const char *name = wire_get_string(node, "name", "");
+        if (wire_get_boolean(node, "member", FALSE) && !g_str_equal(name, agent->node) &&
+            ha_away_find(agent->store, name) == HA_STAYS)
+            return FALSE;
+    }
+    return TRUE;
 }
 
 HaAway ha_away_find(const Store *store, const char *node)
@@ -145,7 +163,7 @@ static void on_back(const json_t *result, const GError *error, gpointer user)
 void ha_away_review(Agent *agent)
 {
     g_autofree char *path = path_of(agent->node);
-    if (access(HA_AWAY_MARK, F_OK) == 0)
+    if (ha_away_is_marked())
         return;
     if (store_get(agent->store, path))
         request_call(agent, "ha", "ha.leave", json_pack("{s:s}", "how", "stay"), on_back,

@@ -20,6 +20,10 @@
 #define HA_AWAY_MARK "/run/gantry-leaving"
 
 HaAway ha_away_find(const Store *store, const char *node);
+/* Whether this machine has said since its boot that it goes down. */
+gboolean ha_away_is_marked(void);
+/* Whether no other node is online and stays, so that guests have nowhere to go. */
+gboolean ha_away_all_others(const Agent *agent);
 /* Writes what the request says, ha.leave; answers it. */
 void ha_away_serve(Request *request);
 /* Takes back what was said before the machine started, if so. May be called again and again. */

@@ -58,7 +58,8 @@ static gboolean await_guests(const char *socket, GError **error)
         if (!list)
             return FALSE;
         guint left = count_left(list, wire_get_string(list, "leaves", ""));
-        if (left == 0)
+        /* When the whole cluster shuts down, as on a UPS, waiting only drains the battery. */
+        if (left == 0 || wire_get_boolean(list, "stranded", FALSE))
             return TRUE;
         if (!wait_next(&waiter))
             return wire_fail(error, WIRE_ERROR_TIMEOUT,

@@ -16,8 +16,10 @@ static void serve_list(Request *request)
     json_t *freeze = ha_freeze_describe(agent->store);
     if (freeze)
         json_object_set_new(answer, "freeze", freeze);
-    if (ha_away_find(agent->store, agent->node) == HA_LEAVES)
+    if (ha_away_find(agent->store, agent->node) == HA_LEAVES) {
         json_object_set_new(answer, "leaves", wire_string(agent->node));
+        json_object_set_new(answer, "stranded", json_boolean(ha_away_all_others(agent)));
+    }
     request_answer(request, answer);
 }
 

@@ -45,11 +45,6 @@ static void power_task(Agent *agent, const TaskInfo *info, gboolean run)
     ha_manager_note_wish(agent->ha, info, run);
 }
 
-static gboolean node_is_leaving(void)
-{
-    return access(HA_AWAY_MARK, F_OK) == 0;
-}
-
 const GuestSupervisor ha_supervisor = {
     .has = has,
     .state = state,
@@ -59,5 +54,5 @@ const GuestSupervisor ha_supervisor = {
     .lets_go = lets_go,
     .lets_take = lets_take,
     .power_task = power_task,
-    .node_is_leaving = node_is_leaving,
+    .node_is_leaving = ha_away_is_marked,
 };

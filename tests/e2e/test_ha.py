@@ -144,6 +144,22 @@ def on_purpose(lab):
     lab.run("gantryd", "leave", "stay", node=home)
 
 
+def all_at_once(lab):
+    """The whole cluster shuts down, as on a UPS."""
+    home = runs_on(lab, "db")[0]
+    for node in NODES:
+        if node != home:
+            lab.agent_session(node).call("ha.leave", how="shutdown")
+    lib.succeeds("a node does not wait for guests that have nowhere to go",
+                 lab.try_run("gantryd", "leave", "shutdown", node=home))
+    lab.try_run("virsh", "destroy", "db", node=home)
+    for node in sorted(NODES, key=lambda name: name != home):
+        lab.run("rm", "/run/gantry-leaving", node=node)  # as a boot does
+    becomes("afterwards they start where they were", [home], lambda: runs_on(lab, "db"))
+    for node in NODES:
+        becomes(f"and {node} is back", None, lambda n=node: lab.agent_session(n).call("ha.list").get("leaves"))
+
+
 def outages(lab):
     """Without a majority nothing runs; when it is back, all does by itself."""
     home = runs_on(lab, "db")[0]
@@ -255,6 +271,7 @@ def test(lab):
     come_back(lab, home, rpc)
     keep_running(lab, home, rpc)
     on_purpose(lab)
+    all_at_once(lab)
     outages(lab)
     leave(lab)
 

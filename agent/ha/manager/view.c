@@ -48,6 +48,11 @@ void ha_view_fill(const HaManager *manager, HaView *view)
         view->nodes[place] =
             (HaNode){ha_away_find(agent->store, name), ha_alone_out_at(manager, name)};
     }
+    /* After a boot, the store says that this node leaves until ha_away_review() has corrected
+     * it. Its guests wait for that, and stay here. */
+    if (view->own < view->cluster.count && view->nodes[view->own].away == HA_LEAVES &&
+        !ha_away_is_marked())
+        view->nodes[view->own].away = HA_RETURNS;
 }
 
 HaGuest ha_view_guest(const HaEntry *entry)
