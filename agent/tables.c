@@ -1,5 +1,6 @@
 #include "agent/tables.h"
 
+#include "agent/cluster/settings/settings.h"
 #include "agent/guest/change/mappings.h"
 #include "agent/guest/subject.h"
 #include "agent/guest/tasks.h"
@@ -140,6 +141,8 @@ static void add_settings(const Agent *agent, json_t *settings)
     json_object_set_new(settings, "storages", storage_catalog(agent));
     json_object_set_new(settings, "mappings", mappings_here(agent));
     json_object_set_new(settings, "compat", json_string(compat_release()));
+    json_object_set_new(settings, "move_link",
+                        json_integer(cluster_settings_integer(agent->store, "move_link")));
     vnet_add_task_settings(agent, settings);
 }
 

@@ -490,6 +490,8 @@ static int dial(const ReplicaSite *site, const char *node, GAsyncQueue *ended, G
     g_autoptr(json_t) agreed = replica_site_call(site, node, "replica.receive",
                                                  replica_receive_params_json(&params), error);
     g_autoptr(PeerBook) book = agreed ? peer_book_read(error) : NULL;
+    if (book)
+        book->link = site->link;
     g_autoptr(PeerStream) stream = book ? peer_book_ask(book, site->own, node, site->port,
                                                         peer_purpose_line(&purpose), error)
                                         : NULL;

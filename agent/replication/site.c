@@ -19,6 +19,7 @@ ReplicaSite replica_site_open(int number, const json_t *settings, const json_t *
     ReplicaSite site = {.number = number,
                         .own = wire_get_string(settings, "node", ""),
                         .port = (guint)wire_get_integer(settings, "cluster_port", PEER_PORT),
+                        .link = (guint)wire_get_integer(settings, "move_link", 0),
                         .person = "replication",
                         .document = document,
                         .record = replica_record_read(number),

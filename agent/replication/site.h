@@ -47,6 +47,7 @@ typedef struct {
     int number;
     const char *own; /* this node */
     guint port;
+    guint link;         /* the cluster link that carries the disks */
     const char *person; /* for whom other agents are asked */
     GuestSettings settings;
     GPtrArray *lxc_paths;
