@@ -140,3 +140,35 @@ char *proc_boot_id(void)
     char *id = proc_attribute_read(AT_FDCWD, "/proc/sys/kernel/random/boot_id");
     return id ? id : g_strdup("");
 }
+
+/* The last number in the line that begins with that word, or 0. */
+static guint64 find_value(const char *text, const char *name)
+{
+guint64 value = 0;
+for (bool more = text != NULL; more; more = proc_scan_line(&text)) {
+const char *word;
+size_t length;
+if (!proc_scan_word(&text, &word, &length) || length != strlen(name) || memcmp(word, name, length) != 0)
+continue;
+for (guint64 number; proc_scan_number(&text, &number);)
+value = number;
+break;
+}
+return value;
+}
+
+guint64 proc_zfs_cache(const char *arcstats)
+{
+g_autofree char *text = NULL;
+if (!arcstats && g_file_get_contents("/proc/spl/kstat/zfs/arcstats", &text, NULL, NULL))
+arcstats = text;
+const guint64 size = find_value(arcstats, "size"), least = find_value(arcstats, "c_min");
+return size - MIN(size, least);
+}
+
+guint64 proc_memory_available(void)
+{
+g_autofree char *text = proc_attribute_read(AT_FDCWD, "/proc/meminfo");
+const guint64 available = find_value(text, "MemAvailable:") * 1024;
+return available ? available + proc_zfs_cache(NULL) : 0;
+}

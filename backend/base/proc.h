@@ -44,6 +44,12 @@ gint64 proc_attribute_number(int directory, const char *path, gint64 fallback);
 /* Returns the kernel's random ID of this boot, or "" if it cannot be read. The caller frees. */
 char *proc_boot_id(void);
 
+/* Returns the bytes that ZFS's cache would give back on demand. The kernel counts them as used.
+ * arcstats is the text of /proc/spl/kstat/zfs/arcstats, or NULL to read that file. */
+guint64 proc_zfs_cache(const char *arcstats);
+/* Returns the bytes of memory that a new guest could get, or 0 if that is unknown. */
+guint64 proc_memory_available(void);
+
 /* Scanners for this text. Each advances *cursor past what it consumed, but never past the end
  * of the line or the text. */
 bool proc_scan_number(const char **cursor, guint64 *number); /* saturates */

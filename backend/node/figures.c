@@ -154,7 +154,8 @@ static gboolean read_memory(NodeReader *reader, NodeFigures *figures, GError **e
     if (!node_parse_memory(reader->memory.text, &memory))
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "/proc/meminfo has no MemTotal");
     figures->mem_total = memory.total;
-    figures->mem_used = memory.total - memory.available;
+    figures->mem_used =
+        memory.total - MIN(memory.total, memory.available + proc_zfs_cache(NULL));
     figures->swap_total = memory.swap_total;
     figures->swap_used = memory.swap_total - memory.swap_free;
     return TRUE;

@@ -1,5 +1,6 @@
 #include "backend/base/error.h"
 #include "backend/base/mounts.h"
+#include "backend/base/proc.h"
 #include "backend/base/program.h"
 #include "backend/node/facts.h"
 #include "backend/node/setup.h"
@@ -53,6 +54,16 @@ static void test_mounts(void)
     g_assert_true(nfs->remote);
     g_assert_true(nfs->read_only);
     g_assert_true(ssh->remote);
+}
+
+static void test_zfs_cache(void)
+{
+    g_assert_cmpuint(proc_zfs_cache("9 1 0x01 147 39984 1 2\nname  type data\nc_min  4  "
+                                    "1000\nc_max 4 9000\nsize   4    7000\ndata_size 4 6000\n"),
+                     ==, 6000);
+    g_assert_cmpuint(proc_zfs_cache("c_min 4 1000\nsize 4 10\n"), ==, 0);
+    g_assert_cmpuint(proc_zfs_cache(""), ==, 0);
+    g_assert_cmpuint(proc_memory_available(), >, 0);
 }
 
 static void test_mounts_here(void)
@@ -221,6 +232,7 @@ int main(int argc, char **argv)
     g_test_add_func("/facts/processors", test_processors);
     g_test_add_func("/facts/mounts", test_mounts);
     g_test_add_func("/facts/mounts-here", test_mounts_here);
+    g_test_add_func("/facts/zfs-cache", test_zfs_cache);
     g_test_add_func("/facts/here", test_facts_here);
     g_test_add_func("/facts/clock", test_clock);
     g_test_add_func("/facts/timesyncd", test_timesyncd);

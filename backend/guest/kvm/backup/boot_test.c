@@ -131,11 +131,8 @@ static gboolean write_state(const char *path, GBytes *content, GError **error)
 /* The kernel would kill a real guest to make room for it. */
 static gboolean check_memory(const GuestSpec *spec, GError **error)
 {
-    static const char key[] = "MemAvailable:";
-    g_autofree char *text = proc_attribute_read(AT_FDCWD, "/proc/meminfo");
-    const char *line = text ? strstr(text, key) : NULL;
-    const gint64 available = line ? g_ascii_strtoll(line + strlen(key), NULL, 10) * 1024 : 0;
-    return !line || spec->memory <= available ||
+    const gint64 available = (gint64)proc_memory_available();
+    return !available || spec->memory <= available ||
            wire_fail(error, WIRE_ERROR_LIMIT,
                      "the copy needs %d MiB of memory, and this node has %d MiB free: test it "
                      "on another node",

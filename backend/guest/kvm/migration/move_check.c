@@ -1,5 +1,6 @@
 /* Whether a domain of another node could live here. Everything that stands in the way is
  * said at once. */
+#include "backend/base/proc.h"
 #include "backend/guest/kvm/migration/move.h"
 #include "backend/guest/kvm/spec/spec.h"
 #include "backend/storage/credentials.h"
@@ -188,14 +189,7 @@ static void check_secrets(const KvmMoveCheck *check)
 
 static void check_memory(const KvmMoveCheck *check)
 {
-    unsigned long long free_bytes = 0;
-    g_autofree char *text = NULL;
-    const char *line;
-    if (!check->offer->memory)
-        return;
-    if (g_file_get_contents("/proc/meminfo", &text, NULL, NULL) &&
-        (line = strstr(text, "MemAvailable:")))
-        free_bytes = g_ascii_strtoull(line + strlen("MemAvailable:"), NULL, 10) * 1024;
+    const guint64 free_bytes = proc_memory_available();
     if (!free_bytes || free_bytes >= check->offer->memory)
         return;
     g_autofree char *need = g_format_size_full(check->offer->memory, G_FORMAT_SIZE_IEC_UNITS);
