@@ -281,7 +281,7 @@ def proxmox(site, lab, node, far):
         return json.loads(lab.run("pvesh", *words, "--output-format", "json") or "null")
     subnets = "/cluster/sdn/vnets/pve1/subnets"
     pvesh("create", "/cluster/sdn/zones", "--zone", "z", "--type", "vxlan", "--mtu", "1400")
-    pvesh("create", "/cluster/sdn/vnets", "--vnet", "pve1", "--zone", "z", "--tag", "77")
+    pvesh("create", "/cluster/sdn/vnets", "--vnet", "pve1", "--zone", "z", "--tag", "77", "--type", "vnet")
     pvesh("create", subnets, "--type", "subnet", "--subnet", "10.7.0.0/24", "--gateway", "10.7.0.254", "--snat", "1")
     holds("Proxmox's apply is a task", "reloadnetworkall", lab.run("pvesh", "set", "/cluster/sdn"))
     made = site.json("vnet", "show", "pve1")

@@ -82,9 +82,9 @@ static json_t *make_zone(const ProxmoxCall *call, const json_t *zone, const json
     return made;
 }
 
-static json_t *list_zones(const ProxmoxCall *call, GError **error)
+/* type may be NULL. */
+static json_t *zones_of_type(const ProxmoxCall *call, const char *type, GError **error)
 {
-    const char *type = wire_get_string(call->params, "type", NULL);
     g_autoptr(json_t) zones = proxmox_ask_list(call, "zone.list", NULL, "zones", error);
     g_autoptr(json_t) vnets = zones ? ask_vnets(call, error) : NULL;
     json_t *made = vnets ? json_array() : NULL;
@@ -96,9 +96,14 @@ static json_t *list_zones(const ProxmoxCall *call, GError **error)
     return made;
 }
 
+static json_t *list_zones(const ProxmoxCall *call, GError **error)
+{
+    return zones_of_type(call, wire_get_string(call->params, "type", NULL), error);
+}
+
 static json_t *show_zone(const ProxmoxCall *call, GError **error)
 {
-    g_autoptr(json_t) zones = list_zones(call, error);
+    g_autoptr(json_t) zones = zones_of_type(call, NULL, error);
     return find(zones, "zone", text_of(call->params, "zone"), error);
 }
 
