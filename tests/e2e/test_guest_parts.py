@@ -54,6 +54,13 @@ def stable_disk_name(lab, rpc):
     holds("under a name that outlasts formatting", "/dev/disk/by-id/scsi-1", lab.virsh("dumpxml", "web"))
 
 
+def restore_deleted(rpc):
+    backup = done("the container is backed up", rpc, "backup.run", guest="box", storage="local")["result"]["backup"]
+    done("and deleted without its disk", rpc, "guest.delete", guest="box", confirm="box")
+    done("it is restored under its name", rpc, "backup.restore", backup=backup, storage="local")
+    lib.becomes("and is there again", "stopped", lambda: rpc.state("box"))
+
+
 def test(lab):
     media(lab)
     lab.run("ip", "link", "add", "tenant", "up", "type", "bridge")
@@ -64,6 +71,7 @@ def test(lab):
     for guest in ("box", "web"):
         restore_over(lab, rpc, guest)
     stable_disk_name(lab, rpc)
+    restore_deleted(rpc)
     done("the container starts", rpc, "guest.start", guest="box")
     same("its programs do not inherit the agent's umask", "0022", eventually(lambda: inside(lab, "box", "umask")))
 

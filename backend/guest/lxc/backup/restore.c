@@ -228,9 +228,10 @@ static char *find_privilege(const char *config)
 
 static gboolean check(const GuestRestore *restore, GuestSpec **present, GError **error)
 {
+    /* A deleted container may have left its directory, with its old configuration put aside. */
+    g_autofree char *taken = g_build_filename(restore->native, "config", NULL);
     if (!restore->over)
-        return (lxc_name_valid(restore->name) &&
-                (rmdir(restore->native) == 0 || errno == ENOENT)) ||
+        return (lxc_name_valid(restore->name) && access(taken, F_OK) != 0 && errno == ENOENT) ||
                wire_fail_field(error, WIRE_ERROR_CONFLICT, "name",
                                "cannot create a new container at %s: choose another name",
                                restore->native);
