@@ -221,13 +221,16 @@ def proxmox(site):
 
 def importing(site):
     site.lab.sh(r"""mkdir /tmp/fw; cd /tmp/fw; printf '[RULES]\r\nIN ACCEPT -source +nowhere\r\nIN WHAT\r\n' >100.fw
-        printf '[options]\nenable: 1\n\n[rules]\nIN ACCEPT -p tcp -dport 99' >101.fw""")
+        printf '[options]\nenable: 1\n\n[rules]\nIN ACCEPT -p tcp -dport 99' | tee 999.fw >101.fw""")
     site.g("import", "/tmp/fw/101.fw")
     site.expect("an imported file is in force", Try(NODE, site.db_ip, 99, "open", site.db),
                 Try(NODE, site.db_ip, 8080, "dropped", site.db))
     ended = site.lab.try_run("gantry", "firewall", "import", "/tmp/fw")
     check("one with a wrong line is refused", ended.returncode and "line 3, 'IN WHAT'" in ended.stderr, ended)
+    ended = site.lab.try_run("gantry", "firewall", "import", "/tmp/fw/101.fw", "/tmp/fw/999.fw")
+    check("a failure names what was imported", ended.returncode and "101.fw was imported" in ended.stderr, ended)
     ended = site.lab.try_run("gantry", "firewall", "import", "/tmp/fw", "--partial")
+    check("a file without a guest is skipped", "skipped /tmp/fw/999.fw" in ended.stderr, ended)
     check("or taken in part, with warnings", not ended.returncode and "no IP set 'nowhere'" in ended.stderr, ended)
     ended = site.lab.try_run("env", "EDITOR=sed -i s,dport,port,", "setsid", "-w", "gantry", "firewall", "edit", "db")
     check("a wrong edit is kept", ended.returncode and ".fw --target ct/101' takes it" in ended.stderr, ended)

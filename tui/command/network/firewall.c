@@ -463,21 +463,35 @@ gboolean act_firewall_import(const Act *act, GError **error)
     const FirewallArguments arguments = firewall_arguments(act->params);
     g_autoptr(GPtrArray) paths = find_files(arguments.files);
     g_autoptr(json_t) answers = json_array();
+    guint settled = 0;
     if (!paths->len || (arguments.target && paths->len > 1))
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          paths->len ? "--target is for a single file" : "there is no .fw file");
     for (guint i = 0; i < paths->len; i++) {
         Connection *connection = NULL;
-        json_t *answer = import_file(act, paths->pdata[i], &connection, error);
+        g_autoptr(GError) failure = NULL;
+        json_t *answer = import_file(act, paths->pdata[i], &connection, &failure);
+        /* Guests come over one by one, so some files have no guest yet. */
+        if (!answer && firewall_import_params(act->params).partial && paths->len > 1 &&
+            kind_of(paths->pdata[i]) == OF_GUEST &&
+            wire_error_code(failure) == WIRE_ERROR_NOT_FOUND) {
+            act_remark("warning: skipped %s", failure->message);
+            g_ptr_array_remove_index(paths, i--);
+            continue;
+        }
         if (!answer && changed_of(json_array_get(answers, i - 1)).trial && !arguments.trial)
             json_decref(act_call(act, firewall_connection(act, NULL, NULL), "firewall.revert",
                                  json_object(), NULL));
+        for (guint done = 0; !answer && done < settled; done++)
+            act_remark("%s was imported before the failure", (const char *)paths->pdata[done]);
         if (!answer)
-            return FALSE;
+            return wire_pass(error, &failure);
         json_array_append_new(answers, answer);
-        if ((i + 1 == paths->len || kind_of(paths->pdata[i + 1]) == OF_GUEST) &&
-            !settle(act, connection, answer, error))
+        if (i + 1 < paths->len && kind_of(paths->pdata[i + 1]) != OF_GUEST)
+            continue;
+        if (!settle(act, connection, answer, error))
             return FALSE;
+        settled = i + 1;
     }
     for (guint i = 0; act_is_table(act) && i < paths->len; i++)
         (void)act_line(act, "%s has the rules of %s",
