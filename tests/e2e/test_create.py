@@ -104,7 +104,7 @@ def refusals(lab, rpc):
     lab.sh(f"cd {IMAGES}/import && qemu-img create -q -f qcow2 -b /etc/shadow -F raw trap.qcow2")
     refused("an image that stands on a file of the node is refused", "params", "depends on another file", rpc,
             "guest.create", type="vm", name="trap", image="trap")
-    refused("an image that is not there too", "not_found", "no volume 'nothing'", rpc, "guest.create", type="vm",
+    refused("an image that is not there too", "not-found", "no volume 'nothing'", rpc, "guest.create", type="vm",
             name="none", image="nothing")
     refused("what a container lacks is said", "params", "only for type=vm", rpc, "guest.create", type="ct", name="x",
             template="busybox", bios="ovmf")

@@ -112,7 +112,7 @@ def guards(lab, rpc):
     tenant = lab.rpc(user="viewer")
     becomes("a tenant may take a snapshot", True, lambda: lab.try_run(
         "runuser", "-u", "viewer", "--", "gantry", "guest", "snapshot", "box", "mine").returncode == 0)
-    refused("but not roll back to other raw lines", "not_allowed", "lxc.* lines", tenant, "guest.rollback", guest="box",
+    refused("but not roll back to other raw lines", "not-allowed", "lxc.* lines", tenant, "guest.rollback", guest="box",
             snapshot="before")
     lab.run("pct", "rollback", "310", "before")
     same("an admin gets them back", LINES, config(lab, "lxc", 310)["lxc"])
@@ -133,7 +133,7 @@ def guards(lab, rpc):
     box = rpc.call("guest.spec", guest="box")["spec"]
     for guest, change in (("box", {"lxc": "lxc.cap.drop ="}), ("web", {"args": "-S"}), ("web", {"hookscript": HOOK}),
                           ("box", {"devices": [one | {"mode": "0666"} for one in box["devices"]]})):
-        refused(f"nor may root's token of that role change {next(iter(change))}", "not_allowed", "role admin", token,
+        refused(f"nor may root's token of that role change {next(iter(change))}", "not-allowed", "role admin", token,
                 "guest.change", guest=guest, spec=token.call("guest.spec", guest=guest)["spec"] | change)
     lab.sh("runuser -u operator -- pct set 310 --tags a && runuser -u operator -- qm set 300 --tags a")
     same("an operator's change keeps them", (LINES, "-name secret"),

@@ -230,7 +230,7 @@ def refusals(lab, rpc):
     reason(rpc, "stranger", "keyring")
     volume = rpc.task("volume.create", storage="dir", name="gone", size=MIB)["result"]["volume"]
     lab.sh("rm /srv/local/plain/images/gone.qcow2")
-    refused("a volume that somebody has removed is said to be gone", "not_found", "No such file", rpc, "volume.resize",
+    refused("a volume that somebody has removed is said to be gone", "not-found", "No such file", rpc, "volume.resize",
             volume=volume, size=2 * MIB)
     for storage in ("locked", "stranger"):
         rpc.call("storage.remove", storage=storage, confirm=storage)
