@@ -238,7 +238,7 @@ def container_as_it_is(lab, rpc):
     lab.sh("""echo under >$1/srv/data/hidden; echo far >$3/file; chown --reference=$3 $3/file; echo x >$2/stranger
            python3 -c 'import os, sys; os.setxattr(sys.argv[1], "trusted.a", b"b")' $2/stranger""", root, data, deep)
     result = done("the container is backed up", rpc, "backup.run", guest="db")["result"]
-    holds("what a volume hides is named", "/srv/data: a volume hides it", result.get("warnings"))
+    holds("what a volume hides is named", "/srv/data: a volume is mounted over it", result.get("warnings"))
     files = {entry["path"]: entry for entry in map(json.loads, lab.run(
         "python3", READER, "tree", STORE, result["backup"], "root").splitlines())}
     table = files["/srv/data/again"]

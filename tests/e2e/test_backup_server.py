@@ -186,7 +186,7 @@ def faults(site, backup):
                          ("garbage _close", "HTTP/2"), ("garbage /json/backup", "not HTTP"),
                          ("flip /fixed_index", "reply is invalid")):
         site.fault(fault)
-        refused(f"a backup fails at: {fault}", "", words, rpc, "backup.run", guest="web")
+        refused(f"a backup fails at: {fault}", "unavailable", words, rpc, "backup.run", guest="web")
     site.fault("cut /finish /reader")
     holds("one whose server then stays away is not called good", "only chunks remain of the incomplete backup",
           rpc.task("backup.run", guest="web")["error"])
@@ -195,7 +195,8 @@ def faults(site, backup):
     for fault, words, more in (("flip /chunk", "is damaged", {}), ("endless /chunk", "longer than", {}),
                                ("cut /chunk", "connection was cut", {"salvage": True})):
         site.fault(fault)
-        refused(f"a restore fails at: {fault}", "", words, rpc, "backup.restore", backup=backup, name="no", **more)
+        refused(f"a restore fails at: {fault}", "parse" if "flip" in fault else "unavailable", words, rpc,
+                "backup.restore", backup=backup, name="no", **more)
     becomes("and leaves no guest", None, lambda: rpc.guest("no"))
     site.fault("")
     rpc.call("storage.add", storage="hasty", timeout=5, unchecked=True, **site.settings)
@@ -205,7 +206,8 @@ def faults(site, backup):
         refused(f"there is an end to: {fault}", "timeout", "not answered for 5 s", rpc, method, storage="hasty", **more)
     site.fault("")
     rpc.call("storage.add", storage="hasty", **{**site.settings, "token": "node@pbs!append", "secret": "s3cret-append"})
-    refused("a token may not add to another's backups", "", "owner check failed", rpc, "backup.run", guest="web",
+    refused("a token may not add to another's backups", "not-allowed", "owner check failed", rpc, "backup.run",
+            guest="web",
             storage="hasty")
     refused("nor delete without the permission", "not-allowed", "permissions", rpc, "backup.delete", backup=backup,
             storage="hasty")
@@ -301,7 +303,7 @@ def copies(site):
     same("so one backup and one chunk are sent, and the old one goes", (1, 1, [last]),
          (result["copied"], site.requests("_chunk?"), site.ids("pbs")))
     same("a second run has nothing to do", 0, site.copy("another run", "local", "pbs", keep_last=1)["copied"])
-    refused("a guest without backups is told", "", "no such backups", rpc, "backup.copy", guests=["999"],
+    refused("a guest without backups is told", "not-found", "no such backups", rpc, "backup.copy", guests=["999"],
             **{"from": "local", "to": "pbs"})
 
     site.copy("a server's backups are copied to a storage that encrypts", "pbs", "usb", guests=["web"])
@@ -327,7 +329,7 @@ def copies(site):
     site.gantry("schedule", "run", "home")
     check("damage is not copied, and is an alarm",
           eventually(lambda: re.search("home.*does not decrypt", site.gantry("alarm", "ls", "--json"))))
-    refused("verifying finds it", "", "1 chunks are damaged", rpc, "backup.verify", storage="usb")
+    refused("verifying finds it", "failed", "1 chunks are damaged", rpc, "backup.verify", storage="usb")
     rpc.call("backup.delete", backup=damaged, storage="usb")
 
 
@@ -356,7 +358,8 @@ def copy_jobs(site):
               "a second has passed")
     site.backup("pbs")
     lab.sh("mkdir $1/backup/vm/100/$(date -ud '1 minute' +%FT%TZ)", SLOW)
-    refused("a copy fails if the server refuses its newest finished backup", "", "not all backups were copied", rpc,
+    refused("a copy fails if the server refuses its newest finished backup", "failed", "not all backups were",
+            rpc,
             "backup.copy", **{"from": "slow", "to": "pbs"})
     site.gantry("backup", "copy-set", "home", "--from", "usb", "--to", "local")
     rpc.call("storage.remove", storage="slow", confirm="slow")

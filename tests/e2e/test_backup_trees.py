@@ -182,7 +182,8 @@ def read_errors(lab, rpc):
     rpc.call("storage.add", storage="rotting", kind="dir", path="/srv/rotting", content=["backup"])
     task(rpc, "backup.run", guest="plain", storage="rotting", exclude_paths=["/data"])
     chunk = lab.run("python3", "-c", ROT)
-    refused("a chunk that can't be read fails the verification", "", "1 chunks cannot be read, 0 are damaged", rpc,
+    refused("a chunk that can't be read fails the verification", "failed", "1 chunks cannot be read, 0 are damaged",
+            rpc,
             "backup.verify", storage="rotting")
     same("its backup is not relied on, and it stays put", ("damaged", chunk), (state(), lab.sh("ls $1*", chunk)))
     lab.run("python3", "-c", ROT)

@@ -73,7 +73,7 @@ def stopping(lab, rpc):
     done("a guest is started by hand", rpc, "guest.start", guest="manual")
     done("and another is paused", rpc, "guest.pause", guest="second")
     before = listed(rpc)
-    lib.fails("a time that is none is refused", lab.try_run("gantryd", "stop-guests", "soon"))
+    lib.fails("a time that is none is refused", lab.try_run("gantryd", "stop-guests", "soon"), status=2)
     lib.succeeds("the guests are stopped", lab.try_run("gantryd", "stop-guests", "8"))
     same("all of them", ["stopped"] * 5, [rpc.state(name) for name in GUESTS])
     rpc.await_tasks()

@@ -30,9 +30,10 @@ def test(lab):
     lib.succeeds("in that storage, with the data", lab.try_run(
         "sh", "-c", f"qemu-io -rU -c 'read -P {mark} 5M 4k' /srv/local/far/images/*.qcow2", node="node2"))
 
-    refused("a node that is no member gets none", None, "node9", rpc, "guest.clone", guest="web", name="lost",
+    refused("a node that is no member gets none", "not-found", "node9", rpc, "guest.clone", guest="web",
+            name="lost",
             target="node9")
-    refused("nor does a storage that is not there", None, "cannot create a clone on node2",
+    refused("nor does a storage that is not there", "failed", "cannot create a clone on node2",
             rpc, "guest.clone", guest="web",
             name="lost", target="node2", storage="nowhere")
     same("nothing of these is left", (["web"], ["twin"], before),

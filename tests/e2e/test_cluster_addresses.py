@@ -32,12 +32,12 @@ def unreachable(lab, nodes):
     settled("joined", nodes, True, 2)
     before = version(nodes[0])
     for address, why in kinds:
-        refused(f"address refuses {why}", "params", why, nodes[0].rpc, "cluster.address", node="node2", link=1,
+        refused(f"address refuses {why}", "failed", why, nodes[0].rpc, "cluster.address", node="node2", link=1,
                 address=address.format(2))
     refuses("so does its command, without a plan", lab, "bridge guests", "address", "node2", "1", "10.250.0.2")
     refuses("and link add", lab, "bridge guests", "link", "add", "node1=10.250.0.1", "node2=10.250.0.2", "--yes")
     lab.sh("echo '127.0.1.1 second' >>/etc/hosts", node="node2")
-    refused("a name that resolves to loopback is refused", "params", "resolves to 127.0.1.1", nodes[0].rpc,
+    refused("a name that resolves to loopback is refused", "failed", "resolves to 127.0.1.1", nodes[0].rpc,
             "cluster.address", node="node2", link=1, address="second")
     same("none of them changed anything", before, version(nodes[0]))
 

@@ -93,7 +93,7 @@ def twins(lab, nodes):
     becomes("a VM runs", "running", lambda: one.rpc.state("v1"))
     plan = one.rpc.task("guest.plan", guest="v1", node="node2")
     texts = [o["text"] + o["fix"] for o in (plan["result"] or {}).get("obstacles", [])]
-    check("the plan of a move does, too, with the remedy", any("same host" in t and "host_uuid" in t for t in texts), plan)
+    check("the plan of a move does, too, with the remedy", any("one host" in t and "host_uuid" in t for t in texts), plan)
 
 
 def test(lab):

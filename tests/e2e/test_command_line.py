@@ -152,7 +152,7 @@ def test(lab):
     # No node can log in to another from here on.
     lab.sh("mkdir -p /tmp/no-ssh && echo 'ProxyCommand false' >/tmp/no-ssh/config")
     local = ["gantry", "-F", "/tmp/no-ssh/config"]
-    lib.fails("node1 has no SSH to node2", lab.try_run(*local, "-H", "node2", "whoami"))
+    lib.fails("node1 has no SSH to node2", lab.try_run(*local, "-H", "node2", "whoami"), status=4)
     same("yet it shows node2", "node2", json.loads(lab.run(*local, "--json", "node", "show", "node2"))["id"])
     same("and runs a program in a guest there", "c", lab.run(*local, "guest", "exec", "c", "--", "hostname"))
     out("guest migrate pool:shop a node2 --with-disks --yes")

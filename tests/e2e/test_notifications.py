@@ -87,7 +87,7 @@ def formats(lab, rpc):
     for name in ("discord", "slack", "ntfy", "gotify", "mail"):
         rpc.call("notify.remove", name=name)
     rpc.call("notify.add", name="moved", to=f"{URL}/moved")
-    refused("a redirection is no delivery", "", "302", rpc, "notify.test", name="moved")
+    refused("a redirection is no delivery", "failed", "302", rpc, "notify.test", name="moved")
     rpc.call("notify.remove", name="moved")
 
 

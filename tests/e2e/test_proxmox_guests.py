@@ -147,7 +147,8 @@ def rights(lab):
     step = '{"method": "guest.rename", "params": {"guest": "box", "name": "mine"}}'
     for what, steps in (("step", f"[{step}]"), ("way back", f'[{{"method": "guest.stop", "params": {{"guest": "box"}}, "undo": {step}}}]')):
         lib.refused(f"no {what} of a sequence is beyond a role", "not-allowed", "admin", operator, "task.sequence", title="x", steps=steps)
-    lib.refused("nor does an admin get at root's files by one", "", "root", admin, "task.sequence", title="x",
+    lib.refused("nor does an admin get at root's files by one", "not-allowed", "root", admin, "task.sequence",
+                title="x",
                 steps='[{"method": "guest.insert", "params": {"guest": "web", "iso": "/etc/shadow"}}]')
 
 

@@ -69,29 +69,30 @@ def restarts(lab, rpc):
     lib.succeeds("a restart from another node",
                  lab.try_run("gantry", "node", "restart", "sshd.service", "node1", node="node2"))
     check("which systemd has seen", run_of(lab, "ssh") not in ("", before))
-    refused("ssh is not stopped", "", "--force", rpc, "node.service", service="ssh", action="stop")
+    refused("ssh is not stopped", "state", "--force", rpc, "node.service", service="ssh", action="stop")
     refused("a node is no service", "params", "node reboot", rpc, "node.restart", service="node1")
     refused("nor is a pattern", "params", "not a valid service name", rpc, "node.restart", service="*")
-    refused("nor an option", "", "no service", rpc, "node.restart", service="--all")
-    refused("a unit that is none of ours is left alone", "", "use systemctl", rpc, "node.restart", service="other")
+    refused("nor an option", "params", "not a valid service", rpc, "node.restart", service="--all")
+    refused("a unit that is none of ours is left alone", "not-found", "use systemctl", rpc, "node.restart",
+            service="other")
     refused("an operator may not", "not-allowed", "admin", lab.rpc(user="operator"), "node.restart", service="ssh")
 
     lab.ct("c1", "--wait")
     lib.becomes("a container runs", "running", lambda: rpc.state("c1"))
     before = run_of(lab, "lxcfs")
-    refused("lxcfs is not restarted under it", "", "would lose files", rpc, "node.restart", service="lxcfs")
-    refused("nor lxc", "", "would be shut down", rpc, "node.restart", service="lxc")
+    refused("lxcfs is not restarted under it", "state", "would lose files", rpc, "node.restart", service="lxcfs")
+    refused("nor lxc", "state", "would be shut down", rpc, "node.restart", service="lxc")
     same("and was not", before, run_of(lab, "lxcfs"))
     holds("unless by force, with a warning", "forced", done("forced", rpc, "node.restart", service="lxcfs", force=True))
-    refused("networking never is", "", "takes the bridges down", rpc, "node.restart", service="networking")
+    refused("networking never is", "state", "takes the bridges down", rpc, "node.restart", service="networking")
 
     lab.run("gantry", "guest", "create", "vm", "deaf", "--memory", "64M", "--disk", "1M")
     done("a VM starts", rpc, "guest.start", guest="deaf")
     lib.becomes("and runs", "running", lambda: rpc.state("deaf"))
-    refused("virtlogd is not restarted under it", "", "lose their log", rpc, "node.restart", service="virtlogd")
+    refused("virtlogd is not restarted under it", "state", "lose their log", rpc, "node.restart", service="virtlogd")
     task = rpc.call("guest.shutdown", guest="deaf", timeout=3000)["task"]
     until(lambda: rpc.guest("deaf").get("task"), "a task works on it")
-    refused("nor libvirtd under a task", "", "would fail", rpc, "node.restart", service="libvirtd")
+    refused("nor libvirtd under a task", "state", "would fail", rpc, "node.restart", service="libvirtd")
     lab.run("virsh", "destroy", "deaf")
     rpc.call("task.wait", task=task)
 
@@ -151,10 +152,10 @@ def protected(lab, rpc):
     lib.becomes("corosync may be restarted while the others are a majority", None, harm)
     lab.fault("kill", "corosync", "node3")
     until(harm, "node3 is missed")
-    refused("but not otherwise", "", "not a majority", rpc, "node.restart", service="corosync")
+    refused("but not otherwise", "state", "not a majority", rpc, "node.restart", service="corosync")
     protect("db", "node1")
     for service in ("gantry-keeper", "corosync"):
-        refused(f"{service} is not restarted under a protected guest", "", "watchdog", rpc, "node.restart",
+        refused(f"{service} is not restarted under a protected guest", "state", "watchdog", rpc, "node.restart",
                 service=service)
 
 
