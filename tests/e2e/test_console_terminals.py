@@ -72,7 +72,7 @@ def types():
                 raise Failed(console.screen())
     with proves("an unknown TERM is refused with advice"):
         with Terminal("node1", term="no-such-terminal") as console:
-            if console.ends() == 0 or "TERM=xterm" not in console.screen():
+            if console.ends() == 0 or "set TERM to" not in console.screen():
                 raise Failed(console.screen())
     with proves("no terminal at all is refused with advice"):
         with Terminal(command=["sh", "-c", f"TERM=xterm {LAB_COMMAND} ws {GANTRY} node1 </dev/null | cat"]) as console:

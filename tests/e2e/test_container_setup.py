@@ -107,7 +107,7 @@ def unpacking(lab, rpc):
     refused("so is a root that has no init", "params", "has no /sbin/init", rpc, "guest.create", type="ct", name="no",
             template=template(lab, {"etc/passwd": "", "sbin/init": "-> /bin/sh"}, init=False))
     lab.sh("yes '<html>404</html>' | head -99 >/srv/page.tar.gz")
-    refused("and what is no archive", "failed", "it is a web page", rpc, "guest.create", type="ct", name="no",
+    refused("and what is no archive", "params", "it is a web page", rpc, "guest.create", type="ct", name="no",
             template="/srv/page.tar.gz")
     same("nothing is left of these", "4", lab.sh("ls /var/lib/libvirt/images/rootdir | wc -l"))
 

@@ -84,7 +84,7 @@ def journal(lab):
     same("the kernel's are not those of programs", [], messages(lab, "--unit", "kernel", "--priority", "info"))
     same("up to a time", [], messages(lab, "--until", "2d"))
     for field, value in (("since", "soon"), ("priority", "loud"), ("after", "--boot"), ("unit", ["a b"])):
-        refused(f"a wrong {field} is named", "params", "is no ", rpc, "node.journal", **{field: value})
+        refused(f"a wrong {field} is named", "params", "is not a ", rpc, "node.journal", **{field: value})
     refused("a viewer may not read it", "not-allowed", "admin", lab.rpc(user="viewer"), "node.journal")
     check("node syslog has the same", lib.eventually(lambda: "last" in lab.try_run("gantry", "node", "syslog").stdout))
 

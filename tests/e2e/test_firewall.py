@@ -233,7 +233,7 @@ def importing(site):
     check("a file without a guest is skipped", "skipped /tmp/fw/999.fw" in ended.stderr, ended)
     check("or taken in part, with warnings", not ended.returncode and "no IP set 'nowhere'" in ended.stderr, ended)
     ended = site.lab.try_run("env", "EDITOR=sed -i s,dport,port,", "setsid", "-w", "gantry", "firewall", "edit", "db")
-    check("a wrong edit is kept", ended.returncode and ".fw --target ct/101' takes it" in ended.stderr, ended)
+    check("a wrong edit is kept", ended.returncode and ".fw --target ct/101'" in ended.stderr, ended)
 
 
 def in_the_console(site):

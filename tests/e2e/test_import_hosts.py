@@ -129,7 +129,8 @@ def obstacles(lab, rpc, host, wire):
           "ha-manager set vm:101 --state ignored")
     tells("so is one whose disks would change at the shutdown", plan["102"]["obstacles"], "pending .* scsi0",
           "pending .* tpmstate0")
-    tells("a locked one, and a storage that is not there", plan["103"]["obstacles"], r"locked there \(backup\)",
+    tells("a locked one, and a storage that is not there", plan["103"]["obstacles"],
+          r"locked on the source host \(backup\)",
           "'gone' does not exist")
     tells("and a container's volume that could not be mounted", plan["104"]["obstacles"], "mp0.*no ext4 file system")
     tells("what fsck has saved is named", plan["104"]["omitted"], r"lost\+found of its volume rootfs")

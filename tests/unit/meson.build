@@ -45,7 +45,7 @@ if build_agent
     ['guest/lxc', [guest]],
     ['guest/lxc_cpuset', [guest]],
     ['wire/methods', [agent]],
-    ['guest/move', [move]],
+    ['guest/move', [agent]],
     ['guest/needs', [guest]],
     ['network/net', [net]],
     ['network/net_plan', [net]],
