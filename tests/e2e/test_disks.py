@@ -88,6 +88,9 @@ def container(lab, rpc):
     same("at once", "", inside(lab, "box", "ls /srv/data"))
     done("and gets it back elsewhere", rpc, "guest.disk_attach", guest="box", volume=volume, path="/mnt/old")
     same("with its files", "kept", inside(lab, "box", "cat /mnt/old/word"))
+    inside(lab, "box", "head -c 2000000 /dev/urandom >/filler")
+    refused("its root does not shrink below its data", "params", "more than that size", rpc, "guest.disk_resize",
+            guest="box", disk="/", size=MIB)
     refused("its root does not move while it runs", "state", "stop it first", rpc, "guest.disk_move", guest="box",
             disk="/", storage="fast")
     done("it stops", rpc, "guest.stop", guest="box")

@@ -58,7 +58,8 @@ def flat(lab, rpc, host, wire):
     check("and has its port group's VLAN", "VLAN 30" in plan, plan)
     ended = run(lab, "outsider@esx1 12 --yes --shutdown --bridges net0=none")
     check("a disk that stays locked ends the import, which tells the way back", ended.returncode and
-          "is shut down: 'vim-cmd vmsvc/power.on 12' there starts it again" in ended.stderr, ended)
+          "is shut down: 'vim-cmd vmsvc/power.on 12' on the source host starts it again" in ended.stderr,
+          ended)
     host.sh("rm /run/guests/12.pid")
     start()
     lock(host, 12, disk)

@@ -285,7 +285,7 @@ static void test_device(void)
     own->qdevice_alive = TRUE;
     check_device(&facts, "10.0.0.9 gives no vote on n1:");
     facts.qdevice_report = report;
-    check_device(&facts, "it says: Connect failed");
+    check_device(&facts, "state: Connect failed");
     json_object_set_new(report, "state", json_string("Connected"));
     check_device(&facts, "has not decided yet");
     own->qdevice_votes = TRUE;

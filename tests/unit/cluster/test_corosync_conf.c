@@ -225,7 +225,7 @@ static void test_refused(void)
     refuse("move_to_root_cgroup: no", "a: b\x1b[0m", "not UTF-8");
     refuse("\n}\nsystem", "\nsystem", "not closed");
     refuse("# our own", "}", ":1: this } closes no section");
-    refuse("# our own", "a: b", ":1: a value must stand in a section");
+    refuse("# our own", "a: b", ":1: a value must be inside a section");
     refuse("# our own", "a{\nb{\nc{\nd{\ne{\nf{\ng{\nh{\ni{\n", "too deeply");
 }
 
