@@ -27,7 +27,7 @@ def headers(lab, rpc):
     check("what a raw disk names is no part of it", "/srv/trap" not in str(removal["files"]), removal)
     done("nor is a pipe opened where the definition says that it is a header", rpc, "guest.delete", guest="layered",
          confirm="layered")
-    refused("an image that stands on another file is not copied", "failed", "depends on another file", rpc, "guest.create",
+    refused("an image that stands on another file is not copied", "params", "depends on another file", rpc, "guest.create",
             type="vm", name="copy", image=f"{IMAGES}/evil.img", bridge="none")
 
 
@@ -56,7 +56,7 @@ def templates(lab, rpc):
     lab.run("sh", "-c", "cat >/srv/evil.tar; truncate -s 1M /srv/disk;"
             "losetup /dev/loop250 /srv/disk", input=template(), text=False)
     try:
-        refused("a template's device in place of a file is not written to", "failed", "etc/hostname", rpc, "guest.create",
+        refused("a template's device in place of a file is not written to", "storage", "etc/hostname", rpc, "guest.create",
                 type="ct", name="evil", template="/srv/evil.tar", unprivileged=False, bridge="none")
         same("the disk is as it was", "0", lab.sh("tr -d '\\0' </srv/disk | wc -c"))
     finally:
@@ -85,7 +85,8 @@ def admins(lab, rpc):
     same("there is an admin", "admin", admin.hello["role"])
     refused("no second line in a container's configuration", "params", "must be a line", admin, "guest.create", type="ct",
             name="hooked", template="local:x", address="10.9.9.9/24\nlxc.hook.pre-start = /x")
-    refused("no file of the node", "failed", "only root may name a file", admin, "guest.create", type="vm", name="shadow",
+    refused("no file of the node", "not-allowed", "only root may name a file", admin, "guest.create",
+            type="vm", name="shadow",
             image="/etc/shadow", bridge="none")
     for option in ("post-up=touch /srv/owned", "wpa-conf=/srv/x", "alias=${__import__('os').system('id')}"):
         refused(f"no program of the network's: {option.split('=')[0]}", "not-allowed", "only root may set", admin,

@@ -109,9 +109,9 @@ def downloads(lab, rpc):
     is_the_disk(lab, rpc, "the download", "listed")
     digest = lab.run("sha256sum", f"{FILES}/disk.qcow2.xz").split()[0]
     done("and by sha256:SUM", rpc, "image.get", image="summed", url=url, checksum=f"sha256:{digest}")
-    refused("a list of MD5 sums is refused", "failed", "such as MD5", rpc, "image.get", image="weak", url=url,
+    refused("a list of MD5 sums is refused", "not-found", "such as MD5", rpc, "image.get", image="weak", url=url,
             checksum=f"{URL}/MD5")
-    refused("so is a web page", "failed", "it is a web page", rpc, "image.get", image="page", url=f"{URL}/page.qcow2",
+    refused("so is a web page", "params", "it is a web page", rpc, "image.get", image="page", url=f"{URL}/page.qcow2",
             unchecked=True)
 
 
@@ -120,12 +120,14 @@ def refusals(lab, rpc):
         return lab.sh(f"find {IMAGES} -maxdepth 3 | sort; virsh list --all --name; lxc-ls")
     before = everything()
     for name, words in NO_DISKS.items():
-        refused(f"{name} is no disk", "failed", words, rpc, "guest.create", **vm("no", image=f"{FILES}/{name}"))
+        code = {"tail.img.gz": "parse", "cut-disk.qcow2.xz": "parse", "bomb.raw.zst": "limit",
+                "cut-disk.vhdx": "failed"}.get(name, "params")
+        refused(f"{name} is no disk", code, words, rpc, "guest.create", **vm("no", image=f"{FILES}/{name}"))
     for name, words in NO_ROOTS.items():
-        refused(f"{name} is no template", "failed", words, rpc, "guest.create", type="ct", name="no",
+        refused(f"{name} is no template", "params", words, rpc, "guest.create", type="ct", name="no",
                 template=f"{FILES}/{name}")
-    refused("a web page is no CD", "failed", "a web page", rpc, "guest.create", **vm("no", iso=f"{FILES}/page.qcow2"))
-    refused("a CPU model that does not exist is refused", "failed", "no CPU type 'nonsense'", rpc, "guest.create",
+    refused("a web page is no CD", "params", "a web page", rpc, "guest.create", **vm("no", iso=f"{FILES}/page.qcow2"))
+    refused("a CPU model that does not exist is refused", "params", "no CPU type 'nonsense'", rpc, "guest.create",
             **vm("no", disk=MIB, cpu="nonsense"))
     refused("so is a user that is no login name", "params", "user must be", rpc, "guest.create",
             **vm("no", user="Joe Doe"))
@@ -146,7 +148,7 @@ def cpus(lab, rpc):
     xml = lab.virsh("dumpxml", "cpu")
     holds("to the node's CPU, or all that is emulated",
           "mode='host-passthrough'" if "<domain type='kvm'" in xml else "mode='maximum'", xml)
-    refused("which refuses what does not exist, too", "failed", "no CPU type", rpc, "guest.configure", guest="cpu",
+    refused("which refuses what does not exist, too", "params", "no CPU type", rpc, "guest.configure", guest="cpu",
             cpu="Pentium9")
 
 

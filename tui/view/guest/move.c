@@ -60,7 +60,7 @@ static char *refusal_of(const Choice *choice, const ModelNode *node)
 {
     const ModelNode *source = source_of(choice);
     if (all_are_on(choice, node->base.node))
-        return g_strdup(choice->subjects->len == 1 ? "current node" : "current node");
+        return g_strdup("current node");
     if (!source || !source->cluster)
         return g_strdup("guests can migrate only within one cluster");
     if (node->lost)
