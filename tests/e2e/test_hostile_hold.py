@@ -60,7 +60,7 @@ def consoles(lab, rpc):
 def descriptors(lab, rpc):
     """Without descriptors the agent waits, and says so once in a while; then all is well."""
     pid = lab.agent_pid()
-    log = "grep -c 'nobody can come in' /var/log/gantryd.log || :"
+    log = "grep -c 'not accepting connections' /var/log/gantryd.log || :"
     used = int(lab.sh(f"ls /proc/{pid}/fd | wc -l"))
     lab.run("prlimit", "--pid", str(pid), f"--nofile={used + 20}:")
     opener = lab.popen("run", "node1", "python3", "-c", OPENER, stdout=subprocess.PIPE)

@@ -138,7 +138,7 @@ def layers_of_snapshots(site):
 def nodes_that_are_silent(site):
     site.vm("lone", "/srv/shared/lone.qcow2")
     site.lab("fault", "stop", "node2", "gantryd")
-    refused("while another node's agent is silent, no file goes", "failed", "not known", site.rpc["node1"], "guest.delete",
+    refused("while another node's agent is silent, no file goes", "unavailable", "not known", site.rpc["node1"], "guest.delete",
             guest="lone", confirm="lone", all_disks=True)
     check("it is still there", site.there("/srv/shared/lone.qcow2"))
     done("it can be forgotten", site.rpc["node1"], "guest.delete", guest="lone", confirm="lone")
