@@ -20,7 +20,9 @@ typedef struct {
     ApiWebsocket *socket;
     ApiTalk talk;
     struct event *clock;
-    gint64 begun; /* monotonic */
+    gint64 begun;          /* monotonic */
+    gboolean has_ended;    /* the agent has closed the stream */
+    gboolean is_last_look; /* it began after that */
 
     /* While is_looking, these belong to a worker. */
     gboolean is_looking;
@@ -115,6 +117,7 @@ static void look(Console *console, gboolean due)
         return;
     }
     console->is_looking = TRUE;
+    console->is_last_look = console->has_ended;
     api_queue_run(console->queue, run_look, on_looked, console);
 }
 
@@ -127,8 +130,10 @@ static void on_looked(gpointer data)
     else if (console->is_unwelcome)
         say_goodbye(console, API_CLOSE_REFUSED,
                     "the account, its token or its role is no longer valid");
+    else if (console->guest && console->is_last_look)
+        say_goodbye(console, API_CLOSE_NORMAL, "the console has ended");
     else if (console->guest)
-        look(console, FALSE);
+        look(console, console->has_ended);
 }
 
 static void on_tick(evutil_socket_t unused, short what, void *user)
@@ -201,10 +206,13 @@ static void on_bytes(struct bufferevent *side, void *user)
 static void on_event(struct bufferevent *side, short what, void *user)
 {
     Console *console = user;
-    if (side == console->client)
+    if (side == console->client) {
         end(console);
-    else if (console->talk.is_open || console->talk.screen)
-        say_goodbye(console, API_CLOSE_NORMAL, "the console has ended");
+    } else if (console->talk.is_open || console->talk.screen) {
+        /* The agent also ends the stream of a revoked token, for which clients expect 1008. */
+        console->has_ended = TRUE;
+        look(console, TRUE);
+    }
 }
 
 void api_console_start(ApiQueue *queue, ApiConnection *connection, ApiRequest *request,
