@@ -125,7 +125,9 @@ def undone(server):
          state(lab).get("vmbr0", {}).get("addresses"))
     cancelled("the change is cancelled", rpc, task)
     same("the file, links, addresses and routes are as before, also those set by hand", before, server.snapshot())
-    refused("a command that fails ends the change", "failed", "the earlier network is back", rpc, "network.set",
+    # ifupdown2 goes on after a command that fails, so there the change ends because nobody confirms it.
+    code = "timeout" if "ifupdown2" in lab.run("ifup", "--version") else "failed"
+    refused("a command that fails ends the change", code, "the earlier network is back", rpc, "network.set",
             network="eth0", options=["address=198.51.100.1/24", "pre-up=false"])
     refused("so does what the kernel does not show, though ifup is content", "failed",
             "did not take effect: eth0 does not have the address 198.51.100.1/24", rpc, "network.set", network="eth0",

@@ -134,7 +134,7 @@ def test(lab):
         with proves("root finds the console after the log-in, and in it what sets the machine up"):
             screen.go(["root", "Enter"], AGAIN + "Password:")
             screen.type("secret", "Enter")
-            screen.shows("^.─ Set up .*node1", "Host name +node1", "Network +vmbr0 10.77.", "Cluster +none")
+            screen.shows("^.─ Set up .*node1", "Host name +node1", "Network .*vmbr0 10.77.", "Cluster +none")
         set_up(lab, screen)
         with proves("leaving the console leads back to the first page, which knows the new name"):
             screen.escape()
