@@ -1,7 +1,6 @@
-/* agent - the parts of a running gantryd, and who owns them: agent/run.c makes
- * them in this order and frees them in the reverse one. Each part is described
- * in its own header. Everything here belongs to the main loop's thread.
- */
+/* agent - the components of a running gantryd. agent/run.c creates them in this order and frees
+ * them in reverse. Each is described in its own header. Use them only from the main loop's
+ * thread. */
 #pragma once
 
 #include "agent/core/worker.h"
@@ -13,38 +12,38 @@ typedef struct Agent Agent;
 
 struct Agent {
     AgentConfig *config; /* replaced as a whole by a reload */
-    const char *node;    /* this node's name; config's */
+    const char *node;    /* this node's name; owned by config */
     GMainLoop *loop;
-    gboolean again; /* the loop ends so that whoever started the agent starts it again */
+    gboolean again; /* the main loop is quitting so that the agent gets restarted */
     WorkerPool *workers;
     struct Inventory *inventory;
-    struct Local *local; /* tasks, audit, events: this node's own */
+    struct Local *local; /* node-local database: tasks, audit log, events */
     struct Store *store; /* documents, replicated in a cluster */
     struct EventLog *events;
-    struct HistoryKeeper *history; /* history of figures */
+    struct HistoryKeeper *history; /* metrics history */
     struct TaskBoard *tasks;
     struct GuestTable *guests;                /* NULL until the store is read */
-    struct GuestBoot *boot;                   /* NULL until then, too */
-    struct ConsoleSettings *console_settings; /* NULL until then, too */
-    struct NodeMonitor *monitor;              /* this node's figures */
-    struct Survey *survey;                    /* what takes time to find out */
+    struct GuestBoot *boot;                   /* NULL until the store is read */
+    struct ConsoleSettings *console_settings; /* NULL until the store is read */
+    struct NodeMonitor *monitor;              /* this node's metrics */
+    struct Survey *survey;                    /* results of slow probes */
     struct StorageTable *storages;
     struct DiskMonitor *disks; /* NULL until the store is read */
     struct LinkTable *links;
     struct VnetManager *vnets; /* virtual networks; NULL until the store is read */
     struct AlarmTable *alarms;
-    struct Notifier *notifier;       /* tells who looks at no console; NULL until then, too */
-    struct ScheduleTable *schedules; /* what the clock starts; NULL until the store is read */
+    struct Notifier *notifier;       /* sends notifications; NULL until the store is read */
+    struct ScheduleTable *schedules; /* scheduled jobs; NULL until the store is read */
     struct StreamTable *streams;
     struct ClusterPart *cluster;
     struct HaManager *ha;            /* high availability; NULL until the store is read */
-    struct ReplicaManager *replicas; /* NULL until then, too */
-    struct Firewall *firewall;       /* NULL until then, too */
-    struct UpdateManager *updates;   /* NULL until the tasks on record are read */
+    struct ReplicaManager *replicas; /* NULL until the store is read */
+    struct Firewall *firewall;       /* NULL until the store is read */
+    struct UpdateManager *updates;   /* NULL until the task records are loaded */
     struct Peers *peers;             /* the other agents of the cluster */
     struct SessionTable *sessions;
 
-    /* What the lower folders are told of the higher ones; see tables.h. */
+    /* Hooks through which lower layers call higher ones; see tables.h. */
     const struct RequestRoutes *routes;
     const struct GuestSupervisor *supervisor;
 };

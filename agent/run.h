@@ -1,10 +1,9 @@
-/* run - the agent itself: makes its parts, runs the main loop, takes them down.
+/* run - the agent's life cycle: creates the components, runs the main loop, shuts down.
  *
- * SIGTERM and SIGINT stop it: sessions and streams end, tasks go on by themselves.
- * SIGHUP reads the configuration again: roles, limits, storages and the log's level
- * are put into use at once; a changed node name, socket, state directory or path of
- * guests is reported to need a restart. A file that is wrong changes nothing.
- */
+ * SIGTERM and SIGINT stop the agent: sessions and streams end, tasks keep running. SIGHUP
+ * reloads the configuration: roles, limits, storages and the log level apply at once; a changed
+ * node name, socket, state directory or guest path is reported as needing a restart. An invalid
+ * file changes nothing. */
 #pragma once
 
 #include "conf/agent.h"

@@ -1,12 +1,10 @@
-/* conf/agent - /etc/gantry/gantryd.yaml: what the agent is told.
+/* conf/agent - the agent's configuration, /etc/gantry/gantryd.yaml.
  *
- * Every key may be absent. The shipped conf/gantryd.yaml lists them all with
- * their defaults; the table in agent.c is where they are defined, and
- * conf_agent_entries() hands it to whoever prints a reference.
+ * All keys are optional. The table in agent.c defines them, and conf_agent_entries() returns it
+ * for generating a reference. The shipped conf/gantryd.yaml lists them all with their defaults.
  *
- * root is always an admin and need not be listed. A person has the highest role
- * that a user or group entry gives; who is in no entry has none.
- */
+ * root is always an admin and need not be listed. A user has the highest role that a user or
+ * group entry grants, and no role without an entry. */
 #pragma once
 
 #include "backend/wire/vocabulary.h"
@@ -40,7 +38,7 @@ typedef struct {
     AgentRole roles[WIRE_ROLE_ADMIN + 1]; /* by WireRole; that of NONE is empty */
     char *libvirt_uri;
     char **lxc_paths;
-    char **cluster_start; /* commands as words; empty: systemctl */
+    char **cluster_start; /* commands as argument lists; empty: systemctl */
     char **cluster_stop;
     char **device_start; /* of the quorum device's daemon */
     char **device_stop;
@@ -52,22 +50,22 @@ typedef struct {
     AgentStorage *storages;
     guint storage_count;
     guint task_parallel;  /* short tasks that run at once */
-    guint task_bulk;      /* those that move much data */
-    guint task_patient;   /* those that wait for guests */
+    guint task_bulk;      /* concurrent tasks that move much data */
+    guint task_patient;   /* concurrent tasks that wait for guests */
     guint task_keep_days; /* how long ended tasks are kept */
     guint session_max;
-    guint session_max_per_user; /* root is only held to session_max */
-    guint session_changes;      /* of the store, a second, for each user */
+    guint session_max_per_user; /* root is limited only by session_max */
+    guint session_changes;      /* store changes per second and user */
     guint session_changes_at_once;
     ConfLogLevel log_level;
-    GPtrArray *warnings; /* of char *: the keys that were ignored, each with its place */
+    GPtrArray *warnings; /* of char *: the ignored keys, each with its location */
 } AgentConfig;
 
-/* Reads and checks the whole file; errors as in conf/yaml.h. With path NULL it is
- * CONF_AGENT_PATH, and that this one is absent is no error: the defaults hold. An unknown key
- * is a warning. */
+/* Reads and validates the file; errors as in conf/yaml.h. If path is NULL, reads
+ * CONF_AGENT_PATH, and uses the defaults if that is missing. An unknown key is a warning. */
 AgentConfig *conf_agent_load(const char *path, GError **error);
-/* The same for text, where an unknown key is an error; name stands for the file in messages. */
+/* Like conf_agent_load(), for text, but an unknown key is an error. name is the file name in
+ * messages. */
 AgentConfig *conf_agent_parse(const char *name, const char *text, size_t length,
                               GError **error);
 void conf_agent_free(AgentConfig *config);

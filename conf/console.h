@@ -1,15 +1,14 @@
-/* conf/console - what the console is told: config.yaml and clusters.yaml in
+/* conf/console - the console's configuration: config.yaml and clusters.yaml in
  * $XDG_CONFIG_HOME/gantry (~/.config/gantry).
  *
- * Both files may be absent. Names that only the console knows (actions, keys,
- * roles of a skin, columns) are checked through ConsoleNames, so that a wrong
- * one is refused with its place like everything else. The shipped
- * conf/config.yaml and conf/clusters.yaml are examples; the tables in console.c
- * are where keys are defined.
+ * Both files are optional. Names that only the console knows (actions, keys, skin roles,
+ * columns) are validated through ConsoleNames, so that an invalid one is reported with its
+ * location like any other error. The tables in console.c define the keys; the shipped
+ * conf/config.yaml and conf/clusters.yaml are examples.
  *
- * Where a function takes warnings (of char *, to be g_freed) and they are not NULL, an unknown
- * key, action, role, view or column is left out and told there: settings outlive releases.
- */
+ * If a function's warnings (of char *, to be g_freed) is not NULL, an unknown key, action,
+ * role, view or column is skipped and reported there, since configuration files outlive
+ * releases. */
 #pragma once
 
 #include "conf/schema.h"
@@ -31,27 +30,27 @@ typedef enum {
 
 typedef enum { CONSOLE_APPLIES_GUEST, CONSOLE_APPLIES_NODE } ConsoleApplies;
 
-/* A name with words: a role and its style, an action and its keys, a view and
- * its columns. */
+/* A name with a list of values: a role and its style, an action and its keys, or a view and its
+ * columns. */
 typedef struct {
     char *name;
     char **words;
 } ConsoleWords;
 
-/* A command of the user's own, run here, never through a shell: {id}, {name} and
- * {node} in a word are replaced by those of the object. */
+/* A user-defined command, run locally and never through a shell. {id}, {name} and {node} in an
+ * argument are replaced with the object's values. */
 typedef struct {
     char *name;
     char *key; /* NULL: from the palette only */
     char **command;
-    gboolean dangerous; /* asks first */
+    gboolean dangerous; /* asks for confirmation */
     ConsoleApplies applies;
 } ConsoleCommand;
 
 typedef struct {
     char *name;
     char **nodes;      /* targets */
-    ConsoleWords *via; /* node: one before it in nodes, through which it is reached */
+    ConsoleWords *via; /* node: its jump host, an earlier entry of nodes */
 } ConsoleCluster;
 
 typedef struct {
@@ -61,13 +60,13 @@ typedef struct {
     gboolean readonly;
     ConsoleCharts charts;
     char *skin;            /* a built-in one */
-    ConsoleWords *styles;  /* role: style; a name of NULL ends each of these */
+    ConsoleWords *styles;  /* role: style; a NULL name ends each of these arrays */
     ConsoleWords *keys;    /* action: keys */
     ConsoleWords *columns; /* view: columns */
     ConsoleCommand *commands;
 } ConsoleConfig;
 
-/* What the console knows; a NULL function accepts everything. */
+/* Validators for the console's names; a NULL function accepts everything. */
 typedef struct {
     bool (*action)(const char *name);
     bool (*key)(const char *text);
@@ -84,9 +83,9 @@ ConsoleConfig *conf_console_load(const char *path, const ConsoleNames *names,
                                  GPtrArray *warnings, GError **error);
 ConsoleConfig *conf_console_parse(const char *name, const char *text, size_t length,
                                   const ConsoleNames *names, GError **error);
-/* What a cluster says for the consoles of all its people: charts, skin, styles, keys and
- * columns of config.yaml, and nothing else. Least of all commands: whoever may change the
- * cluster would run programs on everybody's machine. All else is as by default. */
+/* Parses the cluster-wide console settings, which may contain only charts, skin, styles, keys
+ * and columns of config.yaml. Commands in particular are excluded, or anyone who can change the
+ * cluster could run programs on every user's machine. All other keys get their defaults. */
 ConsoleConfig *conf_shared_parse(const char *name, const char *text, size_t length,
                                  const ConsoleNames *names, GPtrArray *warnings,
                                  GError **error);
@@ -101,8 +100,8 @@ ConsoleCluster *conf_clusters_parse(const char *name, const char *text, size_t l
                                     GError **error);
 void conf_clusters_free(ConsoleCluster *clusters);
 
-/* The argv of a command for an object. Free with g_strfreev(). NULL: what the object is called
- * would be an option of the program. */
+/* Returns a command's argv for an object; free it with g_strfreev(). Returns NULL if the
+ * program would take the object's name for an option. */
 char **conf_command_expand(const ConsoleCommand *command, const char *id, const char *name,
                            const char *node, GError **error);
 

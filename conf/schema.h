@@ -1,16 +1,15 @@
-/* conf/schema - what a configuration file may hold, as constant tables.
+/* conf/schema - configuration file schemas, as constant tables.
  *
- * A table is an array of ConfEntry ended by one without a name. Checking a tree
- * (conf/yaml.h) against it refuses, with file, line and column, a key that the
- * table does not name, one that is missing, a value of another kind or outside
- * its limits; and it fills in the defaults. After that the getters below can't
- * fail: asking for a key that the table does not have is a defect of Gantry and
- * aborts.
+ * A table is an array of ConfEntry, terminated by one without a name. Validating a tree
+ * (conf/yaml.h) against it rejects unknown keys, missing keys, and values of the wrong type or
+ * out of range, with file, line and column; it also fills in the defaults. After that the
+ * getters below cannot fail; requesting a key that is not in the table is a programming error
+ * and aborts.
  *
- *     static const ConfEntry tasks[] = {
- *         {"parallel", CONF_INTEGER, .min = 1, .max = 64, .fallback = "4",
- *          .help = "tasks that run at once"},
- *         {NULL}};
+ *      static const ConfEntry tasks[] = {
+ *          {"parallel", CONF_INTEGER, .min = 1, .max = 64, .fallback = "4",
+ *           .help = "tasks that run at once"},
+ *          {NULL}};
  */
 #pragma once
 
@@ -34,27 +33,29 @@ struct ConfEntry {
     ConfType type;
     bool required;
     gint64 min, max;
-    const char *choices;      /* with | between: "auto|8|16" */
-    const char *fallback;     /* when it is not given; of a list: with commas between */
+    const char *choices;      /* separated by |: "auto|8|16" */
+    const char *fallback;     /* the default; comma-separated for a list */
     const ConfEntry *members; /* of a mapping */
     const ConfEntry *item;    /* of a list or table: one entry, its name is not used */
-    /* For a string, or the keys of a table: false when it is not well formed;
-     * expected then says in words what was. */
+    /* Validates a string, or the keys of a table. If it returns false, `expected` describes the
+     * valid form. */
     bool (*check)(const char *text);
     const char *expected;
     const char *help; /* what it is for, one line */
 };
 
-/* Checks a tree that must be a mapping with these members, and completes it. */
+/* Validates a tree as a mapping with these members, and fills in the defaults. */
 gboolean conf_schema_apply(ConfNode *root, const ConfEntry *members, GError **error);
 
-/* Takes the keys that the table does not name out of a tree, before it is checked: a file that
- * is in use may be that of another release. Each becomes a line (to be g_freed) in warnings. */
+/* Removes unknown keys from a tree before validation, since the file may be from another
+ * release. Adds a line (to be g_freed) to warnings for each. */
 void conf_schema_prune(ConfNode *root, const ConfEntry *members, GPtrArray *warnings);
-/* The same for one child of a mapping or list, which is freed; why is taken. */
+/* Removes and frees one child of a mapping or list, and adds a warning. Takes ownership of
+ * why. */
 void conf_leave_out(ConfNode *parent, guint index, GError *why, GPtrArray *warnings);
 
-/* Kind and limits in words: "a whole number from 1 to 64". Caller frees. */
+/* Describes an entry's type and limits: "a whole number from 1 to 64". The caller frees the
+ * result. */
 char *conf_entry_describe(const ConfEntry *entry);
 
 /* The member of a checked mapping. Never NULL; given is FALSE for a default. */
@@ -73,8 +74,8 @@ char **conf_strings(const ConfNode *mapping, const char *key);
 guint conf_length(const ConfNode *node);
 const ConfNode *conf_item(const ConfNode *node, guint index);
 
-/* Checks that several entries use: an absolute path without "..", a Unix user
- * or group name, a host name's label or a name of ours (letters, digits, . _ -). */
+/* Common validators: an absolute path without "..", a Unix user or group name, and a host name
+ * label or Gantry name (letters, digits, . _ -). */
 bool conf_check_path(const char *text);
 bool conf_check_account(const char *text);
 bool conf_check_name(const char *text);

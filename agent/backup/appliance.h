@@ -1,21 +1,21 @@
-/* backup/appliance - keeps libguestfs's appliance for a VM's backup while somebody browses it.
+/* backup/appliance - keeps a libguestfs appliance running while a user browses a VM's backup.
  *
- * `gantryd appliance` has one backup open and listens on a socket in STATE/appliances, which
- * only root can reach. It takes one client at a time: it greets with an empty line, reads the
- * work as a line, and answers as files.h says. It ends when it has been idle for
- * APPLIANCE_IDLE_SECONDS, or when its appliance has failed and a client has been told so.
- */
+ * `gantryd appliance` has one backup open and listens on a root-only socket in
+ * STATE/appliances. It serves one client at a time: it sends an empty line, reads a one-line
+ * request, and replies as described in files.h. It exits after APPLIANCE_IDLE_SECONDS of
+ * inactivity, or after reporting a failed appliance to a client. */
 #pragma once
 
 #include "agent/backup/files.h"
 
 #define APPLIANCE_IDLE_SECONDS 120
-#define APPLIANCES_MAX         4 /* on a node; each may take about 1 GiB of memory */
+#define APPLIANCES_MAX         4 /* per node; each may use about 1 GiB of memory */
 
-/* Has the backup's appliance, which is started if need be, do the work, and copies its answer
- * to `to`. A listing that would have to wait long is answered with {"waiting": true}.
- * FALSE: nothing was written. Blocks. */
+/* Sends work to the backup's appliance, starting it if needed, and copies the reply to `to`. A
+ * listing that would wait long gets {"waiting": true}. Returns FALSE if nothing was written.
+ * Blocks. */
 gboolean appliance_ask(const FilesWork *work, const char *store, int to, GError **error);
 
-/* `gantryd appliance PATH`: the work is on standard input, and descriptor 3 listens at PATH. */
+/* `gantryd appliance PATH`: the request is on standard input, and descriptor 3 listens at
+ * PATH. */
 int appliance_main(int argc, char **argv);

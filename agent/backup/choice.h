@@ -1,24 +1,26 @@
-/* backup/choice - which guests a backup job is about. Pure.
+/* backup/choice - the guests that a backup job selects. Pure.
  *
- * All guests are, also new ones, but for those of "except"; with "guests" only these, with
- * "tags" only those that have one of the tags. A guest is named as vm/100, 100 or by its name.
- */
+ * By default it selects all guests, including new ones, but not those in "except". "guests"
+ * restricts it to those listed, and "tags" to those with one of the tags. A guest is given as
+ * vm/100, 100 or its name. */
 #pragma once
 
 #include "backend/wire/params/backup.h"
 
 /* guest: an object with id, name and tags. */
 gboolean backup_choice_takes(const BackupAllParams *params, const json_t *guest);
-/* The choice in words: "all", "web db", "all but db", "with the tag prod". Caller frees. */
+/* Describes the selection: "all", "web db", "all but db", "with the tag prod". The caller frees
+ * the result. */
 char *backup_choice_words(const BackupAllParams *params);
-/* The first word of the parameter `guests` that names none of these guests, or NULL. */
+/* Returns the first entry of the parameter `guests` that matches none of these guests, or
+ * NULL. */
 const char *backup_choice_find_unknown(const BackupAllParams *params, const json_t *guests);
-/* Why the choice does not do what it says among these guests, the cluster's: it names a guest
- * that is not there, or not on `node` (NULL: any), or it has filters that no guest passes.
- * NULL: it is sound, or COMPAT_STALE_SELECTION applies, and the next function names such
- * guests. Caller frees. */
+/* Checks the selection against the cluster's guests. Returns a message if it names a guest that
+ * does not exist or is not on `node` (NULL: any), or if its filters match no guest. Returns
+ * NULL if it is valid, or if COMPAT_STALE_SELECTION applies; the next function then names such
+ * guests. The caller frees the result. */
 char *backup_choice_problem(const BackupAllParams *params, const json_t *guests,
                             const char *node);
-/* The words of "tags", "pools" and "except" that match none of them: "tag prdo, pool shpo".
- * NULL: each matches. Caller frees. */
+/* Returns the entries of "tags", "pools" and "except" that match no guest, as in "tag prdo,
+ * pool shpo", or NULL if all match. The caller frees the result. */
 char *backup_choice_unmatched(const BackupAllParams *params, const json_t *guests);

@@ -1,21 +1,20 @@
 /* backup/files - the methods backup.files and backup.get (backend/import/browse/files.h).
  *
- * Both are answered by a `gantryd stream` process, with root's rights and outside of the agent.
- * It writes an answer of one form to its descriptor, which for backup.get is the client's:
+ * A `gantryd stream` process serves both, as root and outside the agent. It writes this format
+ * to its descriptor, which for backup.get is the client's:
  *
- *     frames of data, each its length in four bytes (big-endian) and then so many bytes;
- *     a length of 0; a JSON-RPC response or failure, as a line
+ *      data frames, each a four-byte length (big-endian) and that many bytes;
+ *      a length of 0; one line with a JSON-RPC response or error
  *
- * So whoever reads can tell a whole file from a broken connection. A VM's answers come from
- * the process that keeps its appliance (appliance.h), and are passed on as they are.
- */
+ * So the reader can tell a complete file from a broken connection. For a VM, the reply comes
+ * from the appliance process (appliance.h) and is relayed unchanged. */
 #pragma once
 
 #include "backend/backup/store.h"
 #include "backend/import/browse/files.h"
 #include "backend/wire/struct.h"
 
-/* What the process is asked. get: else it lists. */
+/* The request to the process. get: download instead of list. */
 #define FILES_WORK(X)                                                                          \
     X(BOOLEAN, get) X(JSON, params) X(JSON, catalog) X(STRING, node) X(STRING, state)
 WIRE_STRUCT(FilesWork, files_work, FILES_WORK)
@@ -26,14 +25,14 @@ typedef struct {
     GuestSource *source;
 } FilesBackup;
 
-/* The backup that the work is about. It must be cleared also after a failure. */
+/* Opens the backup that work refers to. backup must be cleared even after a failure. */
 gboolean files_backup_open(FilesBackup *backup, const FilesWork *work, GError **error);
 void files_backup_clear(FilesBackup *backup);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(FilesBackup, files_backup_clear)
 
-/* Does the work and writes the whole answer. The error is the one that the answer has. */
+/* Serves work and writes the complete reply. error gets the same error as the reply. */
 gboolean files_answer(BackupFiles *files, const FilesWork *work, int to, GError **error);
-/* Ends an answer with the failure, or else with the result, which is taken over. */
+/* Ends a reply with failure, if set, or else with result. Takes ownership of result. */
 gboolean files_answer_end(int to, json_t *result, const GError *failure);
 
 /* A StreamReceive, for work in which `get` is given. */

@@ -1,28 +1,28 @@
-/* backup/halt - a guest that stands still for its whole backup, as vzdump's modes have it.
+/* backup/halt - halts a guest for its whole backup, as in these vzdump modes:
  *
- *   stop      it is shut down, and started again afterwards
- *   suspend   it is paused, and resumed
+ *    stop      shuts the guest down, and starts it again afterwards
+ *    suspend   pauses the guest, and resumes it afterwards
  *
- * Both are tasks of their own, beside the backup. A guest that was not running is left as it
- * is. Every note of the backup says that the guest is halted, so its recovery lets it go on,
- * also after a kill. Blocks: for the process of backup.run.
- */
+ * These operations are separate tasks, running alongside the backup. A guest that was not
+ * running is left alone. Every journal entry of the backup records that the guest is halted, so
+ * recovery restarts or resumes it, even after a kill. Blocks; for the backup.run process. */
 #pragma once
 
 #include "agent/backup/hook.h"
 
 typedef struct {
     Job job;                /* for all work between begin and end; borrows this struct */
-    const BackupHook *hook; /* with the task and its own job */
+    const BackupHook *hook; /* holds the task and its original job */
     gboolean is_halted;
 } BackupHalt;
 
 /* Whether the parameters of a backup.run ask for one of these modes. */
 gboolean backup_halt_is_asked(const json_t *params);
 
-/* They run the hook's phases pre-stop, and pre-restart and post-restart. After a failure of
- * these or of the work between them, it is the recovery that lets the guest go on. */
+/* Halt and release the guest, running the hook phase pre-stop, and then pre-restart and
+ * post-restart. If these or the work between them fail, the recovery restarts or resumes the
+ * guest. */
 gboolean backup_halt_begin(BackupHalt *halt, const BackupHook *hook, GError **error);
 gboolean backup_halt_end(const BackupHalt *halt, GError **error);
-/* Warns if the guest does not go on. */
+/* Restarts or resumes the guest during recovery; warns if that fails. */
 void backup_halt_recover(const TaskRequest *request, const json_t *note, const Job *job);

@@ -1,22 +1,21 @@
 /* backup/restore - the task backup.restore.
  *
- * A restored guest is made as any other (agent/guest/create/create.h): it gets its number
- * first, and its volumes are named after it, on a storage of any kind. What a restore that does
- * not end has made goes again. A new guest gets the saved tags, notes, pool and template flag;
- * one whose place is taken keeps its own. It also gets the saved number, UUID and MAC
- * addresses, each unless a guest of the cluster has it.
- */
+ * A restored guest is created like any other (agent/guest/create/create.h): its number is
+ * reserved first, and its volumes, on any kind of storage, are named after it. An unfinished
+ * restore is rolled back. A new guest gets the saved tags, notes, pool and template flag; a
+ * guest restored in place keeps its own. The saved number, UUID and MAC addresses are each
+ * restored unless a guest in the cluster uses them. */
 #pragma once
 
 #include "agent/rpc/request.h"
 #include "backend/wire/params/backup.h"
 
-/* What a backup says of its guest. */
+/* The guest metadata in a backup. */
 typedef struct SavedGuest SavedGuest;
 
 /* Blocks. */
 SavedGuest *backup_restore_inspect(const json_t *storages, const BackupRestoreParams *params,
                                    GError **error);
 void saved_guest_free(gpointer saved);
-/* Answers the request with the task for such a guest. */
+/* Starts the restore task for saved, and replies to the request with it. */
 void backup_restore_begin(Request *request, const SavedGuest *saved);

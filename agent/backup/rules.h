@@ -1,16 +1,14 @@
-/* backup/rules - the firewall rules that a source has, for the task that restores or imports
- * it.
+/* backup/rules - applies a source's firewall rules in a restore or import task.
  *
- * A new guest gets them before it is defined, so it never exists without them; they go with its
- * number if it does not come to be. Blocks.
- */
+ * A new guest gets its rules before it is defined, so it never exists without them; if creation
+ * fails, they are removed with its number. Blocks. */
 #pragma once
 
 #include "agent/task/kind.h"
 #include "backend/guest/backup/source.h"
 
-/* Gives them to the task's guest, if the source has any. The job is warned of those that can't
- * be taken. */
+/* Applies the source's rules, if any, to the task's guest. Warns the job about rules that
+ * cannot be applied. */
 gboolean backup_bring_rules(const TaskRequest *request, const GuestSource *source,
                             const Job *job, GError **error);
 

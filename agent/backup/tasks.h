@@ -5,14 +5,15 @@
 #include "backend/backup/backup.h"
 #include "backend/wire/params/backup.h"
 
-/* The check() of a task about a whole storage. It locks nothing: the store keeps such tasks
- * out of each other's way. */
+/* The check() of a task on a whole storage. It locks nothing, since the backup store does its
+ * own locking. */
 gboolean backup_task_check_storage(struct TaskStart *start, GError **error);
 /* The catalog of storages, for place.h. Borrowed. */
 const json_t *backup_task_storages(const TaskRequest *request);
 /* The directory of the storage that `scratch` names, to be freed. Blocks. */
 char *backup_task_scratch(const TaskRequest *request, const char *storage, GError **error);
-/* "ns/berlin/vm/100" of vm/100. namespace may be NULL. The caller frees it. */
+/* Returns the group for a guest: "ns/berlin/vm/100" for vm/100. namespace may be NULL. The
+ * caller frees it. */
 char *backup_group_in(const char *namespace, const char *guest);
 /* The name of the backup job or other schedule that started the task, or NULL. Borrowed. */
 const char *backup_task_job(const TaskRequest *request);

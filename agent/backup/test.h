@@ -7,9 +7,9 @@
 #include "backend/backup/notes.h"
 #include "backend/backup/store.h"
 
-/* Tests a backup of the store and records the result; FALSE also when it does not boot. The
- * task's parameters have `scratch` and `test_timeout`. journal is the task's: a key is added
- * for backup_test_recover(). *text (g_free) says how it has passed. */
+/* Boot-tests a backup and records the result. Returns FALSE on error or if it does not boot.
+ * The task's parameters have `scratch` and `test_timeout`. Adds a key for backup_test_recover()
+ * to the task's journal. *text (g_free) describes how the test passed. */
 gboolean backup_test(const TaskRequest *request, BackupStore *store, const char *backup,
                      json_t *journal, const Job *job, char **text, GError **error);
 /* Removes the copy that the journal names, if any. */

@@ -1,11 +1,10 @@
-/* cluster/cluster - this node's part in a cluster: membership as it is, in words, in the
- * inventory and as alarms.
+/* cluster/cluster - this node's cluster membership, published as status text, in the inventory
+ * and as alarms.
  *
- * A node without /etc/corosync/corosync.conf is in no cluster, and all here is quiet.
- * Otherwise the node's object says cluster, quorate, members and cluster_size, and whatever
- * is not well is an alarm (problems.h). The file is read in a worker when corosync
- * says that something changed, never in the main loop.
- */
+ * A node without /etc/corosync/corosync.conf is standalone, and this module is idle. Otherwise
+ * the node's object has cluster, quorate, members and cluster_size, and each problem raises an
+ * alarm (problems.h). When corosync reports a change, the file is read in a worker, never in
+ * the main loop. */
 #pragma once
 
 #include "agent/agent.h"
@@ -14,18 +13,19 @@
 #include "backend/corosync/conf.h"
 #include "backend/corosync/membership.h"
 
-/* The groups of backend/corosync/membership.h, by index: agents only; agents with whoever
- * changes corosync.conf (change/change.h); and agents that tell of themselves (clocks.h). */
+/* Indexes of the groups in backend/corosync/membership.h: agents only; agents plus the process
+ * that changes corosync.conf (change/change.h); and agents exchanging clocks and versions
+ * (clocks.h). */
 enum { CLUSTER_GROUP_AGENTS, CLUSTER_GROUP_CONFIG, CLUSTER_GROUP_VITALS };
 #define CLUSTER_GROUPS_NAMES "gantry/1", "gantry/1/config", "gantry/1/clocks"
 
 typedef struct ClusterPart ClusterPart;
 
-/* What membership means for guests and high availability, which it does not know. */
+/* Hooks into the guest and HA modules, on which this module does not depend. */
 typedef struct {
-    /* The nodes that are not seen, by name, are others now. */
+    /* The set of unreachable nodes, by name, has changed. */
     void (*lost)(Agent *agent, GHashTable *nodes);
-    /* This node is alone again. */
+    /* This node is standalone again. */
     void (*left)(Agent *agent);
     gboolean (*may_leave)(const Agent *agent, GError **error);
 } ClusterHooks;
@@ -35,23 +35,22 @@ void cluster_part_free(ClusterPart *part);
 
 /* corosync.conf as it was read last; NULL: this node is in no cluster. Borrowed. */
 const CorosyncText *cluster_part_conf(const ClusterPart *part);
-/* Why corosync.conf, though there is one, can't be used; or NULL. */
+/* Returns why an existing corosync.conf is unusable, or NULL. */
 const char *cluster_part_trouble(const ClusterPart *part);
-/* The nodes of the cluster that this one does not see: names, see lost.h. Borrowed. */
+/* Returns the names of the unreachable cluster nodes: see lost.h. Borrowed. */
 GHashTable *cluster_part_lost(const ClusterPart *part);
-/* What another node says of this one's membership: standing.h. Borrowed; or NULL. */
+/* Returns a peer's report on this node's membership (standing.h), borrowed, or NULL. */
 const ClusterWord *cluster_part_word(const ClusterPart *part);
-/* Whether that node is none of the cluster's any more: it left or was removed, and is not only
- * off. */
+/* Returns TRUE if the node has left or was removed, rather than just being offline. */
 gboolean cluster_part_has_left(const ClusterPart *part, const char *node);
-/* The nodes whose corosync.conf is another than the one here, though of the same version. */
+/* Returns the nodes whose corosync.conf differs from the local one but has the same version. */
 GStrv cluster_part_strays(const ClusterPart *part);
-/* Its part in the store that the cluster's agents share. */
+/* Returns this node's connection to the replicated store. */
 struct ClusterStore *cluster_part_store(const ClusterPart *part);
-/* The store was loaded, or its state is another. */
+/* Call when the store was loaded or its state changed. */
 void cluster_part_store_changed(ClusterPart *part);
 Membership *cluster_part_membership(const ClusterPart *part);
-/* The file, or corosync's run, has been changed by the agent: look again. */
+/* Polls again, after the agent has changed the file, or started or stopped corosync. */
 void cluster_part_refresh(ClusterPart *part);
 
 /* WIRE_ERROR_STATE when something on this node still needs the cluster. */

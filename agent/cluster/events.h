@@ -1,25 +1,24 @@
-/* cluster/events - what happens to the cluster, as events: nodes lost and back, joined and
- * gone, quorum lost and back, links down and up.
+/* cluster/events - logs cluster events: nodes lost, back, joined or removed; quorum lost or
+ * regained; links down or up.
  *
- * Two looks at corosync are compared, so each change is told once and at once. Every agent
- * tells what it sees, in words that do not depend on who tells: whoever shows the events of
- * several nodes takes those with the same object and text for one.
- */
+ * Consecutive corosync views are compared, so each change is logged once and immediately. Every
+ * agent logs what it sees with the same wording, so a client that shows several nodes' events
+ * can merge those with the same object and text. */
 #pragma once
 
 #include "agent/core/events.h"
 #include "backend/corosync/conf.h"
 #include "backend/corosync/membership.h"
 
-/* What the quorum and the membership as such are about. */
+/* The object of events about quorum and membership as a whole. */
 #define CLUSTER_EVENTS_OBJECT "cluster"
 
 typedef struct {
-    gboolean under_way;       /* what it brings with it is no error */
-    const char *who;          /* asked for it, if it was asked for here; or NULL */
-    const CorosyncText *conf; /* the file: who is not in it any more leaves, and is not lost */
+    gboolean under_way;       /* a change is in progress; its effects are not errors */
+    const char *who;          /* who requested it, if on this node; or NULL */
+    const CorosyncText *conf; /* nodes missing from this file have left, not failed */
 } ClusterChange;
 
-/* before or now may be NULL: then nothing is told, as nothing is known of a change. */
+/* Logs the differences between two views. Logs nothing if either is NULL. */
 void cluster_events_tell(EventLog *log, const MembershipView *before, const MembershipView *now,
                          const ClusterChange *change);

@@ -1,10 +1,9 @@
-/* cluster/lost - the nodes of the cluster that this one does not see, and since when.
+/* cluster/lost - the cluster nodes that are unreachable from this one, and since when.
  *
- * A node is lost from the look at corosync that first showed it so; for one that was off
- * before this agent ever looked, that is when it did. The agent's own file remembers it: an
- * agent that is restarted goes on with what it knew. While corosync is silent here nothing is
- * known, and the last word stands.
- */
+ * A node counts as lost from the first corosync poll that shows it missing, even if it went
+ * offline before the agent's first poll. The times are kept in the local database, so they
+ * survive an agent restart. While the local corosync does not respond, the last known state is
+ * kept. */
 #pragma once
 
 #include "agent/cluster/problems.h"
@@ -12,15 +11,15 @@
 
 typedef struct ClusterLost ClusterLost;
 
-/* recalled: what the file remembers has made it another. Without a file (local NULL) nothing
- * is remembered. */
+/* recalled is called if the saved state, once loaded, changes the set. If local is NULL,
+ * nothing is saved. */
 ClusterLost *cluster_lost_new(Local *local, void (*recalled)(gpointer user), gpointer user);
 void cluster_lost_free(ClusterLost *lost);
 
-/* Makes it what the facts say, once corosync.conf was read: TRUE when other nodes are in it
- * now. */
+/* Updates the set from facts, once corosync.conf has been read. Returns TRUE if it changed. */
 gboolean cluster_lost_review(ClusterLost *lost, const ClusterFacts *facts);
-/* When the node was lost, in seconds since 1970; 0: it is not. Accepts NULL. */
+/* Returns when the node was lost, in seconds since 1970, or 0 if it is not lost. Accepts
+ * NULL. */
 gint64 cluster_lost_since(const ClusterLost *lost, const char *node);
-/* Their names, as keys. Borrowed. */
+/* Returns a table with the lost nodes' names as keys. Borrowed. */
 GHashTable *cluster_lost_nodes(const ClusterLost *lost);

@@ -1,31 +1,31 @@
-/* cluster/reconcile - what must change for the store's members to be what corosync.conf says.
+/* cluster/reconcile - computes the changes that make the store's members match corosync.conf.
  *
- * Pure. One change at a time, as the log takes them (backend/store/consensus/members.h): the
- * next is asked for when it is made.
+ * Pure. Returns one change at a time, as the log requires (backend/store/consensus/members.h);
+ * call again once it is applied.
  *
- *   - A member that corosync.conf does not have is removed, and so is one whose node came
- *     back with another birth: its file was lost, so its vote must not count.
- *   - A node of corosync.conf that is there and no member is taken in, without a vote.
- *   - A member without a vote that works gets its votes, one by one, up to those that
- *     corosync.conf gives it; one that has too many loses them in the same way.
- *   - Where those who are there outlive the others (backend/store/PROTOCOL.md, "Fewer votes"),
- *     who is not there loses votes, until those who are there are a majority by themselves. So
- *     it is on disk who went on, and they go on after a restart. Nothing else changes before.
+ *    - A member that is not in corosync.conf is removed. So is one whose node returned with a
+ *      different `birth`: its file was lost, so its vote must not count.
+ *    - An online node in corosync.conf that is not a member is added, without a vote.
+ *    - An up-to-date member without a vote gains votes one by one, up to its count in
+ *      corosync.conf; a member with too many loses them in the same way.
+ *    - If the online nodes are survivors (backend/store/PROTOCOL.md, "Fewer votes"), offline
+ *      members first lose votes until the online ones are a majority; no other change comes
+ *      before that. This records on disk who continued, so they also continue after a restart.
  */
 #pragma once
 
 #include "backend/corosync/conf.h"
 #include "backend/store/consensus/members.h"
 
-/* A node that said hello: it is there, of this cluster, and not about to leave. */
+/* A node that has sent a hello: it is online, in this cluster, and not about to leave. */
 typedef struct {
     guint32 node;
     guint64 birth;
     gboolean working; /* it is up to date */
 } ClusterCandidate;
 
-/* nodes: of CorosyncNode. outlive: the candidates do. FALSE when all is as it should be, as far
- * as it can be now. */
+/* nodes: of CorosyncNode. outlive: the candidates are the survivors. Returns FALSE if no change
+ * is needed or possible now. */
 gboolean cluster_reconcile_next(const ReplicaMembers *members, const GPtrArray *nodes,
                                 const ClusterCandidate *candidates, guint count,
                                 gboolean outlive, ReplicaChange *change);

@@ -1,23 +1,23 @@
-/* cluster/recover - goes on without what a cluster's store has lost, by a person's word.
+/* cluster/recover - lets an administrator force the store to continue without its lost members.
  *
- * A node that starts alone does not know whether others went on without it, so it changes
- * nothing, also where corosync is quorate: by a quorum device, or as the agent of another node
- * does not run, or began with a new file. Nobody but a person can know that what is missing
- * does not come back, or may be given up. Then those who are here take its votes, in the log,
- * and go on by themselves from then on. What was changed only there is given up: that node
- * takes the documents of the others when it is back (backend/store/PROTOCOL.md, "Fewer votes").
- */
+ * A node that starts alone cannot know whether others continued without it, so it accepts no
+ * changes. That holds even if corosync is quorate: through a quorum device, or because another
+ * node's agent is not running or started with a new file. Only an administrator can know that
+ * the missing members will not return, or can be abandoned. The online nodes then take over
+ * their votes in the log and continue on their own. Changes that only a missing node has are
+ * lost: when it returns, it adopts the others' documents (backend/store/PROTOCOL.md, "Fewer
+ * votes"). */
 #pragma once
 
 #include "agent/cluster/store/store.h"
 #include "agent/rpc/request.h"
 
-/* The nodes whose votes the store lacks: not here, or here with another file than the log
- * knows. Names, as far as known. */
+/* Returns the names, where known, of the nodes whose votes the store lacks: offline, or online
+ * with a different file than the log records. */
 GStrv cluster_recover_missing(const ClusterStore *part);
 /* Answers cluster.recover once the store works. */
 void cluster_serve_recover(Request *request);
-/* The store works with a majority of its own. */
+/* Call when the store works with its own majority again. */
 void cluster_recover_end(ClusterStore *part);
-/* Nobody waits for it any more. */
+/* Fails a pending cluster.recover request with WIRE_ERROR_CANCELLED, when the agent stops. */
 void cluster_recover_cancel(ClusterStore *part);

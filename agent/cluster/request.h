@@ -1,5 +1,5 @@
-/* cluster/request - what the handlers of cluster.* share: what a request needs, and the
- * task that it becomes. */
+/* cluster/request - shared by the cluster.* handlers: precondition checks and task
+ * submission. */
 #pragma once
 
 #include "agent/agent.h"
@@ -13,20 +13,20 @@
 const CorosyncText *cluster_conf_of(const Request *request);
 const MembershipView *cluster_view_of(const Request *request);
 
-/* WIRE_ERROR_STATE or WIRE_ERROR_UNAVAILABLE, in words, when it is not so. */
+/* Precondition checks; they fail with WIRE_ERROR_STATE or WIRE_ERROR_UNAVAILABLE. */
 gboolean cluster_needs_none(const Request *request, GError **error);
 gboolean cluster_needs_view(const Request *request, GError **error);
 gboolean cluster_needs_quorum(const Request *request, GError **error);
 
-/* Starts the task of the request's method, one of the cluster's at a time, and answers with it;
- * or with error, which is taken. */
+/* Submits the task for the request's method and replies with it; only one cluster task runs at
+ * a time. If error is set, replies with that instead, taking ownership. */
 void cluster_submit(Request *request, const json_t *params, const char *name, GError *error);
-/* The same for a caller that answers itself. */
+/* Like cluster_submit(), for a caller that sends the reply itself. */
 void cluster_submit_then(Request *request, const json_t *params, const char *name,
                          TaskSubmitted done, gpointer user);
 
-/* A device's certificates are not on a node that joins, nor may they be written over. In
- * quorum_device_methods.c. */
+/* Fails if there is a quorum device: a joining node lacks its certificates, and they must not
+ * be overwritten. In quorum_device_methods.c. */
 gboolean cluster_needs_no_quorum_device(const Request *request, GError **error);
 
 /* In join/join_methods.c. */

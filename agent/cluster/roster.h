@@ -1,12 +1,11 @@
-/* cluster/roster - the nodes of the cluster as a console needs them to reach them all.
+/* cluster/roster - the list of cluster nodes that a console uses to connect to all of them.
  *
- * An array of {name, member, addresses}, one for each node that corosync.conf or corosync
- * knows: member tells whether this node sees it now, null when corosync is silent here. It is
- * the field `peers` of this node's object, so that whoever watches learns of a node that
- * joined, left or was lost as soon as corosync tells, and it is in the answer to hello, so
- * that a command needs no question more. One that is not seen has lost_since, in seconds
- * since 1970, too.
- */
+ * An array of {name, member, addresses}, one for each node known to corosync.conf or corosync.
+ * member says whether this node currently sees it, and is null if the local corosync does not
+ * respond. An unreachable node also has lost_since, in seconds since 1970. The array is the
+ * field `peers` of this node's object, so watchers learn of joins, departures and failures as
+ * soon as corosync reports them. It is also in the reply to hello, which saves commands a round
+ * trip. */
 #pragma once
 
 #include "agent/cluster/problems.h"

@@ -1,23 +1,22 @@
-/* cluster/standing - what the other nodes say of this one's membership while it sees none of
- * them.
+/* cluster/standing - asks the peers about this node's membership while it is isolated.
  *
- * A node that was off while the cluster changed can't learn of that from corosync: the others
- * do not let it in. So as long as it is alone, or its corosync does not run, its agent asks
- * theirs over the door between agents (agent/peer/peers.h), one after the other, until one
- * answers. Then the status can say what is so, and what leads on (problems.h).
- */
+ * A node that was offline during a cluster change cannot learn of it from corosync, because the
+ * others reject it. So while it is alone, or its corosync is not running, its agent polls the
+ * other agents (agent/peer/peers.h) in turn until one replies. The status can then report the
+ * cause and the remedy (problems.h). */
 #pragma once
 
 #include "agent/cluster/problems.h"
 
 typedef struct ClusterStanding ClusterStanding;
 
-/* changed: the others say something else than before. */
+/* changed is called when the peers' report changes. */
 ClusterStanding *cluster_standing_new(Agent *agent, void (*changed)(gpointer user),
                                       gpointer user);
 void cluster_standing_free(ClusterStanding *standing);
 
-/* Begins to ask, or ends, as the facts are. */
+/* Starts or stops polling, depending on whether this node is isolated. */
 void cluster_standing_review(ClusterStanding *standing, const ClusterFacts *facts);
-/* NULL: nobody has answered, or this node sees others. Borrowed. */
+/* Returns the last report, borrowed; NULL if no peer has replied or this node is not
+ * isolated. */
 const ClusterWord *cluster_standing_word(const ClusterStanding *standing);

@@ -1,5 +1,5 @@
-/* cluster/status - the cluster as this node sees it, as cluster.status answers. Pure but for
- * the clock. */
+/* cluster/status - this node's view of the cluster, the result of cluster.status. Pure, except
+ * for reading the clock. */
 #pragma once
 
 #include "agent/cluster/problems.h"

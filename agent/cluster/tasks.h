@@ -1,11 +1,10 @@
-/* cluster/tasks - the tasks of cluster.*: making, joining, changing, leaving.
+/* cluster/tasks - the cluster.* tasks: create, join, change, leave.
  *
- * cluster.create and cluster.accept change only this node: files below /etc/corosync, and
- * corosync is started. When it does not become quorate they are put back as they were, also
- * by the recovery of an interrupted one. The others lead a change through the cluster
- * (change/change.h). Parameters hold no secret: cluster.accept finds the key where the
- * agent has laid it (CLUSTER_KEY_NEW).
- */
+ * cluster.create and cluster.accept affect only this node: they write files below /etc/corosync
+ * and start corosync. If it does not become quorate, the files are restored, also by the
+ * recovery of an interrupted task. The other tasks coordinate a cluster-wide change
+ * (change/change.h). Parameters hold no secrets: cluster.accept reads the key from where the
+ * agent saved it (CLUSTER_KEY_NEW). */
 #pragma once
 
 #include "agent/task/kind.h"

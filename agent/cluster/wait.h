@@ -1,5 +1,5 @@
-/* cluster/wait - waiting for something in the cluster, in the process of a task: a
- * Membership in a main context of its own, run until a condition holds. */
+/* cluster/wait - waits for a cluster condition in a task's process, by running a Membership in
+ * its own main context until the condition holds. */
 #pragma once
 
 #include "backend/base/job.h"
@@ -9,19 +9,20 @@ typedef struct {
     GMainContext *context;
     Membership *membership;
     const Job *job;
-    gboolean deaf; /* a wish to stop is not heard */
+    gboolean deaf; /* ignore cancellation */
     gpointer user;
 } ClusterWait;
 
-/* groups and events as in backend/corosync/membership.h; user is the conditions' too. */
+/* groups and events are as in backend/corosync/membership.h; user is also passed to the
+ * conditions. */
 void cluster_wait_begin(ClusterWait *wait, const char *const *groups,
                         const MembershipEvents *events, gpointer user, const Job *job);
 void cluster_wait_end(ClusterWait *wait);
 
-/* Until done() is TRUE, asked after each event. TIMEOUT with `what` and the seconds;
- * CANCELLED. */
+/* Waits until done(), checked after each event, returns TRUE. Fails with TIMEOUT, naming `what`
+ * and the seconds, or with CANCELLED. */
 gboolean cluster_wait(ClusterWait *wait, gboolean (*done)(gpointer user), guint seconds,
                       const char *what, GError **error);
 
-/* An event that needs no more than that conditions are looked at again. */
+/* A no-op event callback, for events that only need the condition rechecked. */
 void cluster_wait_nothing(gpointer user);

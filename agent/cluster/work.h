@@ -1,5 +1,5 @@
-/* cluster/work - one task of cluster.*, and those that lead a change of corosync.conf
- * through the cluster (change/change.h). */
+/* cluster/work - the state of a cluster.* task, and the tasks that coordinate a change of
+ * corosync.conf (change/change.h). */
 #pragma once
 
 #include "agent/cluster/wait.h"
@@ -12,36 +12,39 @@ typedef struct {
     const Job *job;
     int directory; /* of corosync's files */
     ClusterWait wait;
-    const char *node;   /* this one */
-    guint least;        /* members that there must be */
-    guint64 ring;       /* the one before; the ring must be later */
+    const char *node;   /* this node */
+    guint least;        /* minimum number of members */
+    guint64 ring;       /* the previous ring; the new one must be later */
     gboolean commanded; /* corosync has answered */
     GError *failure;
 } ClusterWork;
 
-/* The file in force, and a copy of the next version. Both are set, or neither. */
+/* Loads the current file, and a copy for the next version. Sets both or neither. */
 gboolean cluster_work_load(const ClusterWork *work, CorosyncText **base, CorosyncText **target,
                            GError **error);
 
-/* Adds a node with a free number to the file. addresses: on the links that the cluster has, in
- * their order; NULL where none is given. */
+/* Adds a node with a free number to the file. addresses: one per cluster link, in link order;
+ * NULL where none is given. */
 gboolean cluster_work_place(CorosyncText *conf, const char *name,
                             const char *const addresses[static 2], GError **error);
 gboolean cluster_work_add(ClusterWork *work, GError **error);
 gboolean cluster_work_remove(ClusterWork *work, GError **error);
-/* Each node's agent starts its corosync-qdevice when corosync has read the file
- * (agent/cluster/quorum_device.h); the device must vote on all members for it to stay. */
+/* Each node's agent starts corosync-qdevice once corosync has loaded the file
+ * (agent/cluster/quorum_device.h). The change is kept only if the device votes on all
+ * members. */
 gboolean cluster_work_quorum_device_add(ClusterWork *work, GError **error);
 gboolean cluster_work_quorum_device_remove(ClusterWork *work, GError **error);
-/* Two changes: corosync takes another address only for a link that is new. All members check
- * their addresses before the first. When the second does not hold or is cancelled, a third
- * brings back the link as it was. */
+/* Changes an address in two changes, since corosync accepts a different address only on a new
+ * link. All members check their addresses before the first. If the second fails or is
+ * cancelled, a third restores the link. */
 gboolean cluster_work_address(ClusterWork *work, GError **error);
-/* That third change, after the task was killed. Returns the outcome, to be g_freed. */
+/* Makes that third change after the task was killed. Returns the outcome; free it with
+ * g_free. */
 char *cluster_work_address_recover(ClusterWork *work, const json_t *journal);
 gboolean cluster_work_link_add(ClusterWork *work, GError **error);
 gboolean cluster_work_link_remove(ClusterWork *work, GError **error);
-/* All nodes have the new key beside the one in force (backend/corosync/key_change.h). */
+/* Requires that all nodes have the new key next to the current one
+ * (backend/corosync/key_change.h). */
 gboolean cluster_work_rekey(ClusterWork *work, GError **error);
-/* In the file; corosync goes by the earlier name until it is started anew. */
+/* Changes the name in the file; corosync uses the old name until it is restarted. */
 gboolean cluster_work_rename(ClusterWork *work, GError **error);

@@ -1,10 +1,9 @@
-/* core/alarms - what needs a person's attention now.
+/* core/alarms - conditions that currently need an administrator's attention.
  *
- * A condition that holds is an object of kind alarm in the inventory, under an
- * identifier that is the same as long as it lasts; when it is over the object is
- * gone. Each raise and clear is also an event: its text, and "over: " with the same text.
- * Conditions that flap at a limit are held by a margin (hysteresis) before they clear.
- */
+ * An active condition is an inventory object of kind alarm with a stable identifier; the object
+ * is removed when the condition ends. Raising an alarm also logs an event with its text, and
+ * clearing it logs "over: " with the same text. Threshold alarms use hysteresis, so that they
+ * do not flap. */
 #pragma once
 
 #include "agent/agent.h"
@@ -15,15 +14,16 @@ typedef struct AlarmTable AlarmTable;
 AlarmTable *alarms_new(Agent *agent);
 void alarms_free(AlarmTable *alarms);
 
-/* Raises it, or changes its text if it holds already. key is the alarm's
- * identifier on this node, object what it is about. */
+/* Raises an alarm, or updates its text if it is already active. key identifies the alarm on
+ * this node; object is the affected object. */
 void alarms_raise(AlarmTable *alarms, EventSeverity severity, const char *key,
                   const char *object, const char *format, ...) G_GNUC_PRINTF(5, 6);
-/* The same; told: what begins and ends with it has events of its own. */
+/* Like alarms_raise(). told: log no events, because others log the condition's start and
+ * end. */
 void alarms_raise_told(AlarmTable *alarms, EventSeverity severity, const char *key,
                        const char *object, gboolean told, const char *format, ...)
     G_GNUC_PRINTF(6, 7);
 void alarms_clear(AlarmTable *alarms, const char *key);
 
-/* How full a file system or pool is; total 0: not known. */
+/* Raises or clears the usage alarm of a file system or pool. total is 0 if unknown. */
 void alarms_check_space(AlarmTable *alarms, const char *name, guint64 used, guint64 total);

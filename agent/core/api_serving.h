@@ -1,9 +1,8 @@
-/* core/api_serving - how the agent knows whether gantry-api serves, and where.
+/* core/api_serving - how the agent detects whether gantry-api is running, and at which URL.
  *
- * Once it listens, the server writes its URL and its certificate's fingerprint into the file
- * API_SERVING of its directory, one a line, and holds a lock on that file until it ends. So the
- * answer is right after a crash, with any port, and while another program has port 8006.
- */
+ * Once it listens, the server writes its URL and its certificate's fingerprint, one per line,
+ * to the file API_SERVING in its directory, and keeps that file locked until it exits. This
+ * stays correct after a crash, with any port, and while another program uses port 8006. */
 #pragma once
 
 #define API_DIRECTORY "/var/lib/gantry-api"

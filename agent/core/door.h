@@ -1,9 +1,8 @@
-/* core/door - a socket on which others come in, in the main loop.
+/* core/door - accepts connections on a listening socket, in the main loop.
  *
- * Every connection is handed over, with descriptors that are closed on exec and do not block.
- * When this process or the machine has no descriptor left for a newcomer, the newcomers wait
- * before the door and it is looked at once in DOOR_PAUSE; that is logged when it begins.
- */
+ * Each connection is passed to a callback as a non-blocking, close-on-exec descriptor. When the
+ * process or the system runs out of descriptors, connections stay in the backlog and accepting
+ * is retried every DOOR_PAUSE; the start of this condition is logged. */
 #pragma once
 
 #include <glib.h>
@@ -12,10 +11,10 @@
 
 typedef struct Door Door;
 
-/* Takes the descriptor of the connection. May not free the door. */
+/* Takes ownership of the connection's descriptor. Must not free the Door. */
 typedef void (*DoorOpened)(int connection, gpointer user);
 
-/* Takes the listening, non-blocking descriptor; name is what the log calls it. */
+/* Takes ownership of the listening, non-blocking descriptor. name is used in log messages. */
 Door *door_new(int descriptor, const char *name, DoorOpened opened, gpointer user);
 /* Accepts NULL. */
 void door_free(Door *door);

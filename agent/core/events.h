@@ -1,9 +1,8 @@
-/* core/events - what happened on this node: guests that came, went or changed state,
- * drivers that fell silent, tasks that failed, who did what.
+/* core/events - this node's event log: guests added, removed or changing state, unresponsive
+ * drivers, failed tasks, user actions.
  *
- * The newest EVENTS_SHOWN are objects in the inventory, so that consoles see them
- * come in; more of them are in the local database, for event.list.
- */
+ * The newest EVENTS_SHOWN events are inventory objects, so that consoles receive them live; the
+ * local database keeps more, for event.list. */
 #pragma once
 
 #include "agent/agent.h"
@@ -16,8 +15,8 @@ typedef enum { EVENT_INFO, EVENT_WARNING, EVENT_ERROR } EventSeverity;
 EventLog *event_log_new(Agent *agent);
 void event_log_free(EventLog *log);
 
-/* Shows what earlier runs of the agent have recorded. To be called once the local
- * database is open and before anything is added. */
+/* Loads the events of earlier agent runs. Call it after the local database is open and before
+ * adding any event. */
 void event_log_load(EventLog *log);
 
 /* object and who may be NULL. */

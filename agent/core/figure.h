@@ -1,9 +1,9 @@
-/* core/figure - a measured number as JSON: null when it is not known, and rounded, so
- * that noise below the step is no change to be sent. */
+/* core/figure - a metric as JSON: null if unknown, and rounded to a step, so that noise does
+ * not cause updates. */
 #pragma once
 
 #include <jansson.h>
 
 json_t *figure_json(double value, double step);
-/* 0 is null: for facts where 0 means not known. */
+/* Returns null for 0: for values where 0 means unknown. */
 json_t *figure_known(long long value);

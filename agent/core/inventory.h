@@ -1,21 +1,19 @@
-/* core/inventory - every object the agent knows, and who watches them.
+/* core/inventory - all objects known to the agent, and the watches on them.
  *
- * The modules of the agent put what they learn into it, field by field; it finds
- * what really changed, gathers the changes of one turn of the main loop and
- * sends them to each watch as watch.delta notifications, each of a bounded size:
+ * The agent's modules update objects field by field. The inventory detects real changes,
+ * batches those of one main loop iteration, and sends them to each watch as watch.delta
+ * notifications of bounded size:
  *
- *   {"watch":W,"seq":N,"objects":[{"kind":K,"id":I,fields...}],
- *    "gone":[{"kind":K,"id":I}],"ready":true}
+ *    {"watch":W,"seq":N,"objects":[{"kind":K,"id":I,fields...}],
+ *     "gone":[{"kind":K,"id":I}],"ready":true}
  *
- * What is gone is to be taken out before the objects are put in: an object that
- * went and came back in one turn stands in both.
+ * Clients must apply "gone" before "objects": an object that was removed and added again in one
+ * iteration appears in both.
  *
- * A new watch first gets every object whole, the last notification of these with
- * "ready". seq grows by one; when a watcher is too slow to take what is waiting
- * for it, deltas are dropped and the gap in seq tells it to ask again. Figures change every
- * second, so their owners ask inventory_watched() before they build them: an agent that nobody
- * watches does nothing here.
- */
+ * A new watch first receives every object in full; the last of these notifications has "ready".
+ * seq increments by one. If a watcher falls behind, deltas are dropped, and the gap in seq
+ * tells it to resynchronize. Metrics change every second, so their producers check
+ * inventory_watched() first: an agent without watchers does no work here. */
 #pragma once
 
 #include "backend/wire/object.h"
@@ -27,38 +25,38 @@ typedef struct Inventory Inventory;
 typedef struct InventoryWatch InventoryWatch;
 
 typedef struct {
-    /* A line for the watcher, without newline. */
+    /* Sends one line, without newline, to the watcher. */
     void (*send)(const char *line, size_t length, gpointer user);
-    /* Bytes that wait for the watcher already. */
+    /* Returns the number of bytes already queued for the watcher. */
     size_t (*backlog)(gpointer user);
 } InventoryWatcher;
 
 Inventory *inventory_new(void);
 void inventory_free(Inventory *inventory);
 
-/* Merges fields (stolen, an object) into the object, making it if it is new. A
- * field that is null is removed. */
+/* Merges fields (a JSON object, stolen) into the object, creating it if needed. A null field is
+ * removed. */
 void inventory_update(Inventory *inventory, ObjectKind kind, const char *id, json_t *fields);
 void inventory_remove(Inventory *inventory, ObjectKind kind, const char *id);
 
-/* The object (borrowed) or NULL. */
+/* Returns the object (borrowed), or NULL. */
 const json_t *inventory_find(const Inventory *inventory, ObjectKind kind, const char *id);
-/* All of a kind, sorted by id, as the text of a JSON array: making values of a
- * thousand objects first would cost more than all the rest. fields: an array of
- * names out of object_kind_fields(), or NULL for all. as_rows, with fields: an object is an
- * array of their values, with null for those that it lacks. */
+/* Returns all objects of a kind, sorted by id, as the text of a JSON array; building JSON
+ * values for a thousand objects would dominate the cost. fields: an array of names from
+ * object_kind_fields(), or NULL for all. With as_rows and fields, each object is an array of
+ * values, with null for missing fields. */
 GString *inventory_list(Inventory *inventory, ObjectKind kind, const json_t *fields,
                         gboolean as_rows);
 
-/* TRUE when somebody watches this kind. */
+/* Returns TRUE if this kind has a watcher. */
 gboolean inventory_watched(const Inventory *inventory, ObjectKind kind);
-/* Called when a kind begins to be watched, so that figures can be put in. */
+/* Sets the callback that supplies metrics when a kind starts being watched. */
 void inventory_on_watched(Inventory *inventory, void (*begun)(ObjectKind kind, gpointer user),
                           gpointer user);
-/* Has the figures of that kind put in now, also when nobody watches. */
+/* Updates the metrics of that kind now, even without a watcher. */
 void inventory_refresh(const Inventory *inventory, ObjectKind kind);
 
-/* kinds: bits 1 << ObjectKind. number is the watcher's own, sent as "watch". */
+/* kinds: a mask of 1 << ObjectKind. number is the watcher's ID for it, sent as "watch". */
 InventoryWatch *inventory_watch(Inventory *inventory, unsigned kinds, int number,
                                 const InventoryWatcher *watcher, gpointer user);
 void inventory_unwatch(Inventory *inventory, InventoryWatch *watch);

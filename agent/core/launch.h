@@ -1,16 +1,15 @@
-/* core/launch - starting gantryd's own program anew, for work that needs all rights of root:
- * tasks, consoles in guests, and questions to storages.
+/* core/launch - starts new gantryd processes for work that needs full root privileges: tasks,
+ * guest consoles and storage queries.
  *
- * The agent speaks with everybody, so its unit takes most rights from it; what it starts would
- * inherit that, and containers would from there. So a second unit, gantry-launcher, which
- * speaks with the agent alone, starts these processes. LAUNCH_VARIABLE in the agent's
- * environment is its socket. Without it, where no systemd confines the agent, they are the
- * agent's own children.
+ * The agent talks to all users, so its systemd unit drops most privileges. Its children, and
+ * the containers that they start, would inherit these restrictions. So a second unit,
+ * gantry-launcher, which talks only to the agent, starts these processes. LAUNCH_VARIABLE in
+ * the agent's environment names its socket. If the variable is unset, as when systemd does not
+ * confine the agent, the processes are the agent's own children.
  *
- * The launcher runs nothing but its own program, as `gantryd task`, `stream`, `storage` and
- * `replica`, for root. It has one thread and no state, so it forks and does not load
- * the program again: loading some eighty libraries takes longer than most tasks.
- */
+ * The launcher runs only its own program, as `gantryd task`, `stream`, `storage` and `replica`,
+ * and only for root. It is single-threaded and stateless, so it forks without exec: loading
+ * some eighty libraries takes longer than most tasks. */
 #pragma once
 
 #include <glib.h>
@@ -19,17 +18,17 @@
 #define LAUNCH_FILES    5
 
 typedef struct {
-    const char *const *arguments; /* "gantryd", "task", ...; ended by NULL */
+    const char *const *arguments; /* "gantryd", "task", ...; NULL-terminated */
     const char *variable;         /* "NAME=VALUE" in its environment, or NULL */
-    int files[LAUNCH_FILES];      /* its descriptors from 0 on */
+    int files[LAUNCH_FILES];      /* become its descriptors 0, 1, ... */
     guint file_count;
 } Launch;
 
-/* *pidfd is the caller's: it is readable when the process has ended. Whoever finds it to be a
- * child of its own reaps it. Blocks briefly. */
+/* Starts the process. The caller owns *pidfd, which becomes readable when the process exits,
+ * and must reap the process if it is the caller's child. Blocks briefly. */
 gboolean launch_start(const Launch *launch, int *pidfd, GError **error);
 
-/* What main() does with the arguments of a launch. */
+/* The entry point that receives the arguments of a launch, as from main(). */
 typedef int (*LaunchMain)(int argc, char **argv);
 
 /* `gantryd launcher SOCKET`. Returns its exit status. */

@@ -1,11 +1,8 @@
-/* core/log - where the agent's messages go: g_warning(), g_message(), g_info() and
- * g_debug() of the agent's files end here. Only agent/ logs; libraries return
- * errors.
+/* core/log - the agent's log handler for g_warning(), g_message(), g_info() and g_debug(). Only
+ * agent/ logs; libraries return errors.
  *
- * Under systemd, standard error is the journal and each line carries its level
- * in the way that sd-daemon(3) describes; elsewhere it carries the time and the
- * level's name.
- */
+ * Under systemd, standard error is the journal and each line has a level prefix as in
+ * sd-daemon(3); otherwise each line has the time and the level's name. */
 #pragma once
 
 #include "conf/agent.h"

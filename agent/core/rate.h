@@ -1,17 +1,15 @@
-/* core/rate - how often somebody may do something: a bucket of tokens each.
+/* core/rate - rate limiting with one token bucket per client.
  *
- * A bucket holds at most `burst` tokens and is full at first; each act takes one, and `rate`
- * come back in a second. So who acts seldom may do much at once, and nobody more than `rate`
- * in the long run. The time is given, in monotonic microseconds; one that goes back counts as
- * standing still. Buckets that are full again are forgotten.
- */
+ * A bucket holds at most `burst` tokens and starts full. Each operation takes one token, and
+ * `rate` tokens are refilled per second. The caller passes the time, in monotonic microseconds;
+ * time that goes backwards counts as unchanged. Full buckets are discarded. */
 #pragma once
 
 #include <glib.h>
 
 typedef struct {
-    guint rate;  /* acts a second, at least 1 */
-    guint burst; /* acts at once, at least 1 */
+    guint rate;  /* operations per second, at least 1 */
+    guint burst; /* operations in a burst, at least 1 */
 } RateLimit;
 
 typedef struct RateTable RateTable;
@@ -19,9 +17,9 @@ typedef struct RateTable RateTable;
 RateTable *rate_table_new(void);
 void rate_table_free(RateTable *table);
 
-/* One act of whoever that is; FALSE when it is too many, then *wait is the time in
- * microseconds until the next may be. The limit may be another than the last time. */
+/* Takes one token from the bucket of who. Returns FALSE if there is none, and sets *wait to the
+ * microseconds until the next one. The limit may differ between calls. */
 gboolean rate_take(RateTable *table, guint who, const RateLimit *limit, gint64 now,
                    gint64 *wait);
-/* Buckets that are kept. */
+/* Returns the number of buckets in the table. */
 guint rate_table_count(const RateTable *table);

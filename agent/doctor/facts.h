@@ -1,9 +1,8 @@
-/* doctor/facts - gathers what the doctor judges (backend/doctor/doctor.h).
+/* doctor/facts - collects the input for the doctor's checks (backend/doctor/doctor.h).
  *
- * Each source is a row: a list of the inventory, the answer of a method, or a probe in a
- * worker. All are asked at once, and each fails by itself, so that a server that hangs costs
- * one check and DOCTOR_DEADLINE.
- */
+ * Each source is a table row: an inventory list, a method's result, or a probe in a worker. All
+ * are queried concurrently and fail independently, so a hung server costs only one check and
+ * DOCTOR_DEADLINE. */
 #pragma once
 
 #include "agent/agent.h"
@@ -12,6 +11,6 @@
 
 #define DOCTOR_DEADLINE 30 /* seconds */
 
-/* facts are borrowed. Called once, in the main loop, never from within. */
+/* facts are borrowed. Called once, in the main loop, never from within doctor_gather(). */
 typedef void (*DoctorGathered)(const json_t *facts, gpointer user);
 void doctor_gather(Agent *agent, DoctorGathered done, gpointer user);

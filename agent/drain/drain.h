@@ -1,25 +1,23 @@
-/* drain/drain - the tasks node.drain and node.undrain: all guests of this node go to others,
- * and those that went come back; and guest.recover: those of a node that was lost come here and
- * to the others. cluster.balance, rule.mend and rule.move run the migrations of cluster.moves
+/* drain/drain - tasks that move many guests. node.drain migrates all guests off this node, and
+ * node.undrain brings them back. guest.recover distributes a failed node's guests to this node
+ * and the others. cluster.balance, rule.mend and rule.move run the migrations of cluster.moves
  * in the same way, one at a time and between any nodes.
  *
- * A drain moves nothing by itself. It has the agents do guest.plan and guest.migrate, the
- * agent of the node that has the guest always, and follows those tasks:
+ * A drain migrates nothing itself. It runs guest.plan and guest.migrate on the agent of each
+ * guest's node, and monitors those tasks:
  *
- *   plan    every guest is planned for the best node of guest.place where nothing
- *           stands in its way. When a guest has none, nothing is moved at all, unless
- *           such guests shall be skipped
- *   move    a few at once; one that fails is said so in the end and stops no other
- *   list    list.h: what has left, on disk before it goes, for node.undrain
+ *    plan    each guest gets the best node from guest.place that has no obstacle. If a guest
+ *            has no such node, nothing is migrated, unless such guests are to be skipped
+ *    move    a few at once; a failure is reported at the end and stops no other migration
+ *    list    list.h: each guest is recorded on disk before it leaves, for node.undrain
  *
- * It speaks with agents, its own among them, as they do with each other
- * (agent/migration/route.h): migration.send starts a task there for the person who drains. A
- * drain that is killed leaves moves that end by themselves, which its recovery waits for; one
- * that is cancelled cancels them. Either way each guest is on one node, and the list says which
- * have left.
+ * It calls all agents, including the local one, through the peer protocol
+ * (agent/migration/route.h): migration.send starts a task there on behalf of the drain's user.
+ * If a drain is killed, its migrations finish on their own and its recovery waits for them; if
+ * it is cancelled, it cancels them. Either way each guest ends up on one node, and the list
+ * shows which have left.
  *
- * The note that recovery reads: {"moves":[{"guest","node","task"}]}.
- */
+ * The journal for recovery: {"moves":[{"guest","node","task"}]}. */
 #pragma once
 
 #include "agent/task/kind.h"

@@ -1,15 +1,14 @@
-/* firewall/child - `gantryd firewall`: the process that touches the kernel for the agent, which
- * has no right to (core/launch.h), and for libvirt's and LXC's hooks.
+/* firewall/child - `gantryd firewall`: the process that accesses the kernel's firewall for the
+ * agent, which lacks the privileges (core/launch.h), and for the libvirt and LXC hooks.
  *
- *   apply, verify, probe, counters,         for the agent: parameters on standard input, and a
- *   drops, logins                           response of the protocol on standard output
- *   load                                    loads the recorded rules, as at boot
- *   unload                                  takes them out of the kernel, as at removal
- *   hold vm|ct, release vm, abandon vm      hook.c
+ *    apply, verify, probe, counters,         for the agent: parameters on standard input, and a
+ *    drops, logins                           protocol response on standard output
+ *    load                                    loads the recorded rules, as at boot
+ *    unload                                  removes them from the kernel, as on uninstall
+ *    hold vm|ct, release vm, abandon vm      hook.c
  *
- * When apply begins a trial it leaves a process behind that undoes it, so that this needs no
- * agent.
- */
+ * When apply starts a trial, it leaves a background process to roll it back, so the rollback
+ * does not depend on the agent. */
 #pragma once
 
 #include "agent/agent.h"
@@ -27,6 +26,6 @@ void firewall_child_ask(Agent *agent, const char *what, json_t *params, WorkerDo
 int firewall_main(int argc, char **argv);
 int firewall_hook_main(const char *what, const char *kind);
 
-/* Returns TRUE in a new process that has left this one's session and descriptors, and must end
- * with _exit(). */
+/* Forks a process that is detached from this one's session and descriptors. Returns TRUE in
+ * that process, which must end with _exit(). */
 gboolean firewall_detach(void);

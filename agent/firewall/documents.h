@@ -1,14 +1,14 @@
-/* firewall/documents - where the store has rules, each as the text of a .fw file
+/* firewall/documents - the firewall rules in the store, each as the text of a .fw file
  * (backend/firewall/file.h).
  *
- *   firewall/cluster, firewall/node/NAME   {"text": S}
- *   guest/NUMBER/gantry                    its member "firewall", so that the rules go wherever
- *                                          the guest's tags and notes go, and end with them
- *   firewall/trial                         a FirewallTrial: texts of the first kind that hold
- * in place of the stored ones, until they are confirmed
+ *    firewall/cluster, firewall/node/NAME   {"text": S}
+ *    guest/NUMBER/gantry                    its member "firewall", so that the rules move and
+ *                                           are deleted with the guest's tags and notes
+ *    firewall/trial                         a FirewallTrial: cluster and node texts that
+ *                                           override the stored ones pending confirmation
  *
- * What was not confirmed is never in the first kind of document, so undoing it needs no quorum.
- */
+ * Unconfirmed rules are never in the cluster and node documents, so a rollback needs no
+ * quorum. */
 #pragma once
 
 #include "agent/agent.h"
@@ -28,13 +28,13 @@
     X(STRING, id) X(STRING, who) X(INTEGER, until) X(JSON, texts) X(STRINGS, nodes)
 WIRE_STRUCT(FirewallTrial, firewall_trial, FIREWALL_TRIAL)
 
-/* What a call is about. It owns its texts. */
+/* The target of a call. Owns its strings. */
 typedef struct {
     FirewallScope scope; /* of its file; the cluster's for a group */
     char *id;            /* as in FirewallOrigin */
     char *path;          /* of its document */
     char *name;          /* of the node, the guest or the group; else NULL */
-    char *node;          /* that it is, or is on; else NULL */
+    char *node;          /* the target node, or the guest's node; else NULL */
     gboolean is_group;
     GuestKind kind;
     int number;
@@ -54,11 +54,13 @@ FirewallFile *firewall_file(const Store *store, const json_t *trial, const char 
                             FirewallScope scope);
 FirewallFile *firewall_host_file(const Store *store, const json_t *trial, const char *node);
 char *firewall_digest(const char *text);
-/* As the store has its definition; NULL while it has none. */
+/* Returns the guest's spec from its definition in the store, or NULL if there is none yet. */
 GuestSpec *firewall_guest_spec(const Store *store, const FirewallTarget *guest);
-/* What virtual networks have allotted: a new object by guest number, of FirewallPlanned's. */
+/* Returns the addresses allocated by virtual networks as a new object keyed by guest number, as
+ * in FirewallPlanned. */
 json_t *firewall_allotted(const Store *store);
 
-/* Adds to the transaction that the document has this text, and was as it is here now. */
+/* Adds a write of text to the transaction, conditional on the document being unchanged from the
+ * local copy. */
 void firewall_put(const Store *store, StoreTransaction *transaction, const char *path,
                   const char *text);

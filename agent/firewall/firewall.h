@@ -1,13 +1,12 @@
-/* firewall/firewall - keeps this node filtered as the store's documents (documents.h) say.
+/* firewall/firewall - applies the store's firewall documents (documents.h) on this node.
  *
- * Whenever they change, or a filtered guest or a link does, the agent makes a plan of what
- * concerns this node and has a child put it in force (backend/firewall/apply.h), one at a time.
- * Every few seconds a child sees whether somebody has flushed the rules. What is not in force
- * is an alarm. While no firewall is on in the cluster, nothing runs and nothing is written.
+ * When the documents, a filtered guest or a link change, the agent builds a plan for this node
+ * and has a child process apply it (backend/firewall/apply.h), one at a time. Every few seconds
+ * a child checks whether the rules were flushed. Rules that are not applied raise an alarm.
+ * While no firewall is enabled in the cluster, nothing runs and nothing is written.
  *
- * Each node counts a trial's time by itself, from when it sees it, and then goes back to the
- * stored rules; whichever can removes the trial from the store.
- */
+ * Each node times a trial on its own, from when it first sees it, and then reverts to the
+ * stored rules; any node that can removes the trial from the store. */
 #pragma once
 
 #include "agent/agent.h"
@@ -16,24 +15,27 @@
 
 typedef struct Firewall Firewall;
 
-/* The store is loaded, and the guest table is there. */
+/* The store must be loaded and the guest table must exist. */
 Firewall *firewall_new(Agent *agent);
 void firewall_free(Firewall *firewall);
 
-/* Calls done, perhaps from within, when what the store says now is in force here, or is not. */
+/* Calls done, possibly before returning, once the store's current rules have been applied here
+ * or have failed. */
 typedef void (*FirewallApplied)(const GError *error, gpointer user);
 void firewall_when_applied(Firewall *firewall, FirewallApplied done, gpointer user);
 
 /* Whether the kernel may have rules of ours. */
 gboolean firewall_is_active(const Firewall *firewall);
-/* The FirewallTrial whose time is not over, borrowed; or NULL. */
+/* Returns the unexpired FirewallTrial, borrowed, or NULL. */
 const json_t *firewall_open_trial(const Firewall *firewall);
-/* Since when that is in force here, in monotonic microseconds; 0: it is not. */
+/* Returns when the trial was applied here, in monotonic microseconds, or 0 if it is not
+ * applied. */
 gint64 firewall_trial_in_force(const Firewall *firewall);
 /* The answer to firewall.status. */
 json_t *firewall_status(const Firewall *firewall);
 
-/* The texts of all guests of the cluster that have one, by number (GINT_TO_POINTER). */
+/* Calls each() with the number and rule text of every guest in the cluster that has one, in
+ * order of number. */
 void firewall_each_guest(const Firewall *firewall,
                          void (*each)(int number, const char *text, gpointer user),
                          gpointer user);

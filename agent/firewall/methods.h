@@ -1,23 +1,23 @@
-/* firewall/methods - what serves firewall.*, by file; methods.c has the table. */
+/* firewall/methods - the handlers of firewall.*, by file; methods.c has the table. */
 #pragma once
 
 #include "agent/firewall/documents.h"
 #include "agent/rpc/request.h"
 
-/* ---- change.c: one change of one file, from its checks to its being in force ---- */
+/* ---- change.c: validates and applies one change to one file ---- */
 
 typedef struct {
     const json_t *params;
     const FirewallTarget *target;
     FirewallFile *file; /* as it is; an edit changes or replaces it */
-    json_t *warnings;   /* sentences for the person */
-    gboolean lenient;   /* an edit sets it: what would refuse the change is only a warning */
+    json_t *warnings;   /* messages for the user */
+    gboolean lenient;   /* set by an edit to turn refusals into warnings */
 } FirewallEdit;
 
 typedef struct {
     gboolean (*edit)(FirewallEdit *edit, GError **error);
     gboolean of_groups;   /* its target may be a group */
-    gboolean switches_on; /* it may, so the kernel is asked first whether it can filter */
+    gboolean switches_on; /* may enable the firewall, so kernel support is probed first */
 } FirewallChange;
 
 /* change must be static. */
@@ -45,7 +45,7 @@ FirewallSection *firewall_rules_of(FirewallFile *file, const FirewallTarget *tar
 
 void firewall_list_serve(Request *request);
 void firewall_drops_serve(Request *request);
-/* Appends why the target's rules do less than they seem to. */
+/* Appends remarks on why the target's rules have less effect than they appear to. */
 void firewall_add_remarks(const Agent *agent, const FirewallTarget *target,
                           const FirewallFile *cluster, const FirewallFile *file,
                           json_t *remarks);

@@ -1,19 +1,18 @@
-/* guest/boot - starts the guests that are marked for it, once after each boot of the node.
+/* guest/boot - starts the autostart guests, once after each boot of the node.
  *
- * Guests with a start order (inventory/marks.h) start one after the other, the lowest order
- * first, and after each its delay passes. Guests without one carry libvirt's or LXC's own
- * autostart flag. Those two try once, before the agent has mounted anything; what they left
- * stopped is started here, last. Guests under high availability are left to its manager.
+ * Guests with a start order (inventory/marks.h) start one by one, lowest order first, each
+ * followed by its delay. Guests without one use libvirt's or LXC's own autostart flag. Those
+ * two try once, before the agent has mounted anything; guests that they left stopped are
+ * started here, last. HA guests are left to the HA manager.
  *
- * A guest waits until its storages are available. On a shared storage it also waits for the
- * cluster's quorum, since another node may have taken it over meanwhile. A waiting guest holds
- * up the later ones for GUEST_BOOT_PATIENCE in all; then they pass it, and it raises an alarm
- * and starts whenever it can.
+ * A guest waits until its storages are available. On shared storage it also waits for quorum,
+ * since another node may have taken it over. A waiting guest delays the later ones by at most
+ * GUEST_BOOT_PATIENCE in total; then they go ahead, and it raises an alarm and starts as soon
+ * as it can.
  *
- * A file in the state directory names the boot that the agent saw last, so a restart of the
- * agent starts nothing. The exception is a restart amid the sequence: a file beside the socket
- * lists the guests that are still due.
- */
+ * A file in the state directory records the last boot that the agent saw, so restarting the
+ * agent starts nothing. The exception is a restart during the sequence: a file next to the
+ * socket lists the guests that are still due. */
 #pragma once
 
 #include "agent/agent.h"
@@ -22,10 +21,11 @@
 
 typedef struct GuestBoot GuestBoot;
 
-/* Begins when all drivers have told of their guests. */
+/* The sequence begins once all drivers have reported their guests. */
 GuestBoot *guest_boot_new(Agent *agent);
 void guest_boot_free(GuestBoot *boot); /* NULL is allowed */
 
-/* For any process: whether the agent has yet to find out which guests of this boot are due. A
- * guest that then waits for its storage, maybe for days, does not prolong that. */
+/* Returns TRUE until the agent has determined which guests are due in this boot; usable from
+ * any process. A guest that then waits for its storage, maybe for days, does not extend
+ * this. */
 gboolean guest_boot_is_under_way(void);

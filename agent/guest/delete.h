@@ -1,12 +1,11 @@
-/* guest/delete - the task guest.delete: the guest goes by its driver, then its volumes by
- * theirs.
+/* guest/delete - the task guest.delete: the guest driver deletes the guest, then the storage
+ * drivers delete its volumes.
  *
- * The drivers of guests remove files and directories. What else a storage has of a volume, its
- * snapshots, and images that are no files, only the storage can remove; so the volumes of the
- * plan (disks/removal.h) are released when the guest is gone. One that cannot be stays, with a
- * warning. The volumes are in the task's note before the definition goes, so that a recovery
- * releases them, too.
- */
+ * Guest drivers remove files and directories. Only a storage can remove the rest: a volume's
+ * snapshots, and images that are not files. So the plan's volumes (disks/removal.h) are
+ * released once the guest is gone; one that cannot be released stays, with a warning. The
+ * volumes are written to the task's journal before the definition is removed, so that a
+ * recovery also releases them. */
 #pragma once
 
 #include "agent/agent.h"
@@ -16,5 +15,5 @@ gboolean guest_delete_run(const TaskRequest *request, const Job *job, json_t **r
                           GError **error);
 gboolean guest_delete_recover(const TaskRequest *request, const json_t *note, const Job *job,
                               char **outcome, GError **error);
-/* In the agent: the cluster forgets a guest that is deleted, and its number is free. */
+/* In the agent: removes a deleted guest from the store and frees its number. */
 void guest_delete_ended(Agent *agent, const TaskInfo *info);

@@ -1,12 +1,11 @@
-/* guest/last_runs - brings the replicas of this node's guests up to date before it goes down.
+/* guest/last_runs - updates the replicas of this node's guests before the node shuts down.
  *
- * That is done twice. While a VM runs, its dirty bitmap makes a run short. Once it has stopped,
- * a run brings the rest, but may have to read whole disks, and run out of time.
- */
+ * This is done twice. While a VM runs, its dirty bitmap keeps a run short. After it has
+ * stopped, another run sends the rest, but may have to read whole disks and time out. */
 #pragma once
 
 #define GUEST_LAST_RUNS_SECONDS 60 /* for all of them */
 
-/* As a client of the agent; blocks. What fails is told on the standard error, after `program`.
- */
+/* Runs as a client of the agent, and blocks. Prints errors to standard error, prefixed with
+ * `program`. */
 void guest_make_last_runs(const char *socket, const char *program);

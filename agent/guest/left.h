@@ -1,15 +1,13 @@
-/* guest/left - guests of nodes that are not there: taken over, or forgotten.
+/* guest/left - takes over or forgets the guests of unavailable nodes.
  *
- * The store has the number, the words and the definition of each guest (inventory/documents.h),
- * also of one whose node is off, was lost, or has left the cluster for good. So another node
- * can take it, where its disks are on storage that both have, and it keeps its number. Whether
- * the other node runs it still can't be known from here: a person says that it does not, by
- * naming the node. If it does after all, both nodes say so when they see each other
- * (inventory/copies.h).
+ * The store has each guest's number, metadata and definition (inventory/documents.h), even if
+ * its node is offline, has failed, or has left the cluster. So another node can take over a
+ * guest whose disks are on shared storage, and the guest keeps its number. This node cannot
+ * know whether the other still runs it: the user confirms that it does not by naming that node.
+ * If it does, both nodes report that when they reconnect (inventory/copies.h).
  *
- * The guest of a node that is up can be taken only from a replica, and only if that node has
- * lost its disks and gives it up (agent/replication/loss.h).
- */
+ * A guest of an online node can be taken over only from a replica, and only if that node has
+ * lost its disks and releases it (agent/replication/loss.h). */
 #pragma once
 
 #include "agent/guest/inventory/guests.h"
@@ -17,11 +15,11 @@
 #include "agent/task/start.h"
 #include "backend/wire/struct.h"
 
-/* What can be done with the guest of another node, for who asks for it here:
- * WIRE_ERROR_NOT_FOUND. FALSE when there is none. */
+/* Sets a WIRE_ERROR_NOT_FOUND that explains the options for a guest of another node that was
+ * requested here. Returns FALSE if there is no such guest. */
 gboolean guest_left_explain(const GuestTable *table, const char *text, GError **error);
 
-/* guest.take, a task: makes the guest one of this node's, as it was defined last. */
+/* The task guest.take: takes the guest over to this node, with its last stored definition. */
 gboolean guest_take_check(TaskStart *start, GError **error);
 gboolean guest_take_run(const TaskRequest *request, const Job *job, json_t **result,
                         GError **error);
@@ -30,16 +28,17 @@ gboolean guest_take_recover(const TaskRequest *request, const json_t *note, cons
 void guest_take_changed(Agent *agent, const TaskInfo *info);
 void guest_take_ended(Agent *agent, const TaskInfo *info);
 
-/* Text of an array of them, "/a, /b"; caller frees. */
+/* Joins an array of disks into "/a, /b". The caller frees the result. */
 char *guest_left_join(GPtrArray *disks);
 
-/* guest.recover, a task of agent/drain/drain.h: has guest.take done for all guests of a lost
- * node, each where its disks are reached. */
+/* guest.recover, a task of agent/drain/drain.h: runs guest.take for all guests of a failed
+ * node, each on a node that can access its disks. */
 gboolean guest_recover_check(TaskStart *start, GError **error);
 
-/* guest.delete of a guest whose node has left for good: only what the store has is deleted. */
-/* What the checks add to a task's parameters. left: the node whose guest is deleted, which has
- * left the cluster. definition: of the guest that is taken. owner: its node, if that is up. */
+/* guest.delete for a guest whose node has left permanently deletes only its store documents. */
+/* Fields that the checks add to a task's parameters. left: the deleted guest's node, which has
+ * left the cluster. definition: of the guest being taken over. owner: its node, if that is
+ * online. */
 #define GUEST_LEFT_PARAMS(X) X(STRING, left) X(STRING, definition) X(STRING, owner)
 WIRE_STRUCT(GuestLeftParams, guest_left_params, GUEST_LEFT_PARAMS)
 gboolean guest_left_check_delete(TaskStart *start, GError **error);

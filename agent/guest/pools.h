@@ -1,17 +1,16 @@
-/* guest/pools - named groups of guests, as of one customer or one project. Backup jobs and
- * filters name them.
+/* guest/pools - named groups of guests, such as a customer's or a project's. Backup jobs and
+ * filters refer to them.
  *
- *   pool/NAME   {"comment": S}
+ *    pool/NAME   {"comment": S}
  *
- * A guest is in one pool at the most, which its own document says (inventory/documents.h).
- * Unlike a tag, a pool is made on purpose, so a typing mistake can't take a guest out of its
- * backup job.
- */
+ * A guest is in at most one pool, recorded in its own document (inventory/documents.h). Unlike
+ * a tag, a pool must be created explicitly, so a typo cannot drop a guest from its backup
+ * job. */
 #pragma once
 
 #include "backend/store/store.h"
 
-/* Whether a guest may be put there; "" is no pool. WIRE_ERROR_NOT_FOUND. */
+/* Fails with WIRE_ERROR_NOT_FOUND if the pool does not exist; "" means no pool. */
 gboolean pools_check(const Store *store, const char *name, GError **error);
-/* Adds to a transaction that the pool is created, unless it is there. */
+/* Adds the pool's creation to a transaction, unless it exists. */
 void pools_ensure(const Store *store, StoreTransaction *transaction, const char *name);

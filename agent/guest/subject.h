@@ -7,8 +7,8 @@
 /* For TaskHooks: finds the guest of a method that has the parameter `guest`. */
 gboolean guest_find_subject(TaskStart *start, GError **error);
 
-/* For a kind's check(). NULL: the method has no such parameter, or the kind is `elsewhere` and
- * the guest is none of this node's. */
+/* Returns the task's guest, for a kind's check(). Returns NULL if the method has no such
+ * parameter, or the kind has `elsewhere` and the guest is not local. */
 static inline const Guest *guest_of_task(const TaskStart *start)
 {
     return start->subject;

@@ -4,15 +4,15 @@
 #include "agent/task/kind.h"
 #include "backend/guest/hookscript.h"
 
-/* What all of them do, with these drivers (ended by NULL): the kind of the object (vm/100)
- * chooses one, the method's verb is the act. */
+/* Runs any of these tasks. The object's kind (vm/100) selects one of drivers (NULL-terminated),
+ * and the method's verb selects the operation. */
 gboolean guest_task_run(const GuestDriver *const *drivers, const TaskRequest *request,
                         const Job *job, json_t **result, GError **error);
 gboolean guest_task_recover(const GuestDriver *const *drivers, const TaskRequest *request,
                             const json_t *note, const Job *job, char **outcome, GError **error);
 
-/* Makes this node have the guest, off, by the definition among the task's parameters; once more
- * does no harm. The guest's driver; NULL on failure. */
+/* Defines the guest on this node, stopped, from the definition in the task's parameters.
+ * Idempotent. Returns the guest's driver, or NULL on failure. */
 const GuestDriver *guest_task_define(const TaskRequest *request, const GuestSettings *settings,
                                      GError **error);
 
@@ -20,12 +20,12 @@ const GuestDriver *guest_task_define(const TaskRequest *request, const GuestSett
 GuestHooked guest_task_hooked(const TaskRequest *request, const GuestDriver *driver,
                               const GuestSettings *settings);
 
-/* The act START, unless this node may not run the guest now (ha/keeper_client.h). */
+/* Performs START, unless this node may not run the guest now (ha/keeper_client.h). */
 gboolean guest_start(const GuestDriver *driver, const GuestSettings *settings,
                      const TaskRequest *request, const json_t *params, const Job *job,
                      json_t **result, GError **error);
 
-/* Where the guests are, for the settings of a task's request (new reference), and back. The
+/* Convert the guest locations to a task request's settings (a new reference), and back. The
  * strings are borrowed from the request; free the array after the last use. */
 json_t *guest_task_settings(const GuestSettings *settings);
 GPtrArray *guest_task_settings_read(const json_t *request, GuestSettings *settings);

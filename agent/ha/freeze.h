@@ -1,11 +1,10 @@
-/* ha/freeze - high availability stands still, for work on the network.
+/* ha/freeze - suspends high availability, for network maintenance.
  *
- *   ha/freeze  {"since":SECONDS,"until":SECONDS,"by":WHO,"reason":TEXT}, in seconds since 1970
+ *    ha/freeze  {"since":SECONDS,"until":SECONDS,"by":WHO,"reason":TEXT}, in seconds since 1970
  *
- * Until then every node keeps its lease without the others, and no guest is taken from a node
- * or migrated by a rule. The document only asks for that: why no guest runs twice as a freeze
- * begins or ends is in backend/ha/SAFETY.md, and rests on no clock's time of day.
- */
+ * During a freeze, every node keeps its lease on its own, and no guest is failed over or
+ * migrated by a rule. The document is only a request. backend/ha/SAFETY.md explains why no
+ * guest runs twice when a freeze begins or ends; that does not depend on wall-clock time. */
 #pragma once
 
 #include "backend/store/store.h"
@@ -16,7 +15,7 @@
 #define HA_FREEZE(X) X(INTEGER, since) X(INTEGER, until) X(STRING, by) X(STRING, reason)
 WIRE_STRUCT(HaFreeze, ha_freeze, HA_FREEZE)
 
-/* When the freeze ends, in seconds since 1970; 0: there is none, or it has ended. */
+/* Returns when the freeze ends, in seconds since 1970, or 0 if none is active. */
 gint64 ha_freeze_until(const Store *store);
-/* The same in seconds from now. */
+/* Returns the seconds until the freeze ends, or 0. */
 gint64 ha_freeze_left(const Store *store);

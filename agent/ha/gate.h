@@ -1,19 +1,18 @@
-/* ha/gate - whoever starts a guest past the agent is asked to wait for the keeper's word.
+/* ha/gate - makes guest starts that bypass the agent wait for the keeper's permission.
  *
- * libvirt and LXC run conf/before-start first, for virsh and lxc-start as for the autostart of
- * a machine that is back. For a node with guests under high availability that runs `gantryd
- * may-start vm|ct`: with libvirt's XML on its standard input, or LXC_CONFIG_FILE. What it
- * refuses does not start.
+ * libvirt and LXC run conf/before-start before every start: virsh, lxc-start, or autostart
+ * after a boot. On a node with HA guests, that hook runs `gantryd may-start vm|ct`, with
+ * libvirt's XML on standard input or with LXC_CONFIG_FILE. If it refuses, the guest does not
+ * start.
  *
- * Without a majority nobody knows whether a guest runs elsewhere. A person may: `gantryd
- * let-start GUEST` opens the gate for it, for HA_GATE_OPEN.
- */
+ * Without quorum, the node cannot tell whether a guest runs elsewhere. An administrator who
+ * knows can run `gantryd let-start GUEST`, which allows the guest to start for HA_GATE_OPEN. */
 #pragma once
 
 #include <glib.h>
 
-/* As keeper_lets_start(). This node's keeper may just be hearing that it may run the guest,
- * which comes from another one: it is asked again for two seconds. */
+/* Like keeper_lets_start(), but retries for two seconds, since the keeper may be about to learn
+ * that a guest arriving from another node may run here. */
 gboolean ha_gate_await(const char *native, GError **error);
 
 int ha_gate_main(int argc, char **argv);

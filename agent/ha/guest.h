@@ -1,21 +1,19 @@
-/* ha/guest - what the store holds of a guest under high availability.
+/* ha/guest - an HA guest's document in the store.
  *
- *   ha/guest/NUMBER  {"kind","native","name","node","session","to","arrival","wanted",
- *                     "priority","restarts","moves","moved","memory","unfit",
- *                     "lacks","autostart","tried","relocations","failure","failed","risk"}
+ *    ha/guest/NUMBER  {"kind","native","name","node","session","to","arrival","wanted",
+ *                      "priority","restarts","moves","moved","memory","unfit",
+ *                      "lacks","autostart","tried","relocations","failure","failed","risk"}
  *
- * That it is there puts the guest under high availability. node may run it, under the lease
- * `session` of its keeper (0: not claimed yet). While it moves `to` is the node that it goes
- * to, which may run it as well, under its lease `arrival`; else "" and 0. wanted: it is to run;
- * people's starts and stops change it. moved counts how often it was given to another node
- * since it ran last. unfit are the nodes that lack something for it. Who writes it has the
- * revision that was read as a condition: backend/ha/SAFETY.md rests on that.
+ * A guest is under HA if this document exists. `node` may run it, under its keeper's lease
+ * `session` (0: not claimed yet). During a migration, the target `to` may also run it, under
+ * its lease `arrival`; otherwise these are "" and 0. wanted: the guest should be running;
+ * users' starts and stops change it. moved counts reassignments since it last ran. unfit lists
+ * the nodes that lack something it needs. Every write is conditional on the revision that was
+ * read; backend/ha/SAFETY.md depends on that.
  *
- * The keys of the third line are written by its node. Version 0.1.0 drops them when it writes,
- * so no guest's safety may rest on them. Keys that this version does not know are kept.
- * So are "comment" and "stated" of ha.set, which are only in `stored`: nothing is decided by
- * them.
- */
+ * The keys on the third line are written by the guest's node. Version 0.1.0 drops them when it
+ * writes, so safety must not depend on them. Unknown keys are preserved, as are "comment" and
+ * "stated" from ha.set, which are only in `stored` and affect no decision. */
 #pragma once
 
 #include "agent/store/paths.h"
@@ -34,25 +32,26 @@ typedef struct {
     guint restarts, moves, moved;
     guint64 memory;
     json_t *lacks;     /* unfit node -> what it lacks, a HaLook (placement/reach.h) */
-    json_t *tried;     /* names of the nodes on which it failed to start since it ran last, */
-    guint relocations; /* and how many of them count against `moves` */
-    char *failure;     /* why it does not run or keep running; or "" */
-    gboolean failed;   /* and it is not tried again for now */
+    json_t *tried;     /* names of the nodes where it failed to start since it last ran */
+    guint relocations; /* how many of those count against `moves` */
+    char *failure;     /* why it fails to start or to keep running; or "" */
+    gboolean failed;   /* no more retries for now */
     char *risk;        /* what a failover would lose; or "" */
     gboolean autostart;
-    json_t *stored; /* as it was read */
+    json_t *stored; /* the document as read */
     guint64 revision;
 } HaGuestDocument;
 
-/* ha/guest/101 -> 101; 0: it is another path. */
+/* Parses ha/guest/101 into 101. Returns 0 for any other path. */
 int ha_guest_number(const char *path);
-/* NULL when it is not understood. */
+/* Returns NULL if the document is invalid. */
 HaGuestDocument *ha_guest_read(const StoreDocument *document);
 void ha_guest_free(gpointer guest);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(HaGuestDocument, ha_guest_free)
 json_t *ha_guest_json(const HaGuestDocument *guest);
-/* One that is not in the store yet, with nothing set. */
+/* Returns a new document, not yet stored, with all other fields unset. */
 HaGuestDocument *ha_guest_new(GuestKind kind, int number, const char *native, const char *name,
                               const char *node);
-/* A transaction that writes it, if it is still at its revision (0: not there). */
+/* Returns a transaction that writes the document if its revision is unchanged (0: it must not
+ * exist). */
 StoreTransaction *ha_guest_write(const HaGuestDocument *guest);

@@ -1,10 +1,9 @@
-/* ha/lease_time - how long leases are, as the keeper is told.
+/* ha/lease_time - the lease duration that the agent passes to the keeper.
  *
- * The cluster's setting ha_lease says so, or else ha.lease of gantryd.yaml. The keepers get
- * there by themselves while guests run (backend/ha/lease.h). They need one thing that outlives
- * a loss of power: the longest lease that this node may have renewed. HA_LEASE_FILE holds it in
- * seconds, and the keeper is allowed a longer one only once that is on the disk.
- */
+ * It comes from the cluster setting ha_lease, or else ha.lease in gantryd.yaml. The keepers
+ * converge on a new value while guests run (backend/ha/lease.h). One value must survive a power
+ * loss: the longest lease that this node may have renewed. HA_LEASE_FILE holds it in seconds,
+ * and the keeper may use a longer lease only after that is on disk. */
 #pragma once
 
 #include "agent/agent.h"
@@ -17,8 +16,8 @@ typedef struct HaLeaseTime HaLeaseTime;
 
 HaLeaseTime *ha_lease_time_new(Agent *agent);
 void ha_lease_time_free(HaLeaseTime *time);
-/* The key "lease" of a question to the keeper: a new object. */
+/* Returns a new object for the key "lease" of a keeper request. */
 json_t *ha_lease_time_json(const HaLeaseTime *time);
-/* With each answer of the keeper, or NULL: keeps the file right, and raises an alarm while this
- * node's lease is not as long as is wanted. */
+/* Call with each reply from the keeper, or NULL. Updates the file, and raises an alarm while
+ * this node's lease duration differs from the configured one. */
 void ha_lease_time_review(HaLeaseTime *time, const json_t *answer, gboolean has_guests);

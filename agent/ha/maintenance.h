@@ -1,19 +1,19 @@
-/* ha/maintenance - nodes that get no guests, as somebody works on them.
+/* ha/maintenance - nodes in maintenance mode, which receive no guests.
  *
- *   ha/node/NAME  {"since":SECONDS,"by":WHO}
+ *    ha/node/NAME  {"since":SECONDS,"by":WHO}
  *
- * gantry node drain begins it and undrain ends it. It stands in the store, so that it outlives
- * the node's agent and all know of it while the node is off: neither the manager of high
- * availability nor the drain of another node places guests there.
- */
+ * gantry node drain begins maintenance and undrain ends it. It is recorded in the store, so it
+ * survives agent restarts and is visible while the node is off. Neither the HA manager nor
+ * another node's drain places guests on such a node. */
 #pragma once
 
 #include "agent/rpc/request.h"
 #include "backend/store/store.h"
 
-/* When it began, in seconds since 1970; 0: the node is in none. */
+/* Returns when maintenance began, in seconds since 1970, or 0 if the node is not in
+ * maintenance. */
 gint64 ha_maintenance_since(const Store *store, const char *node);
-/* All, as {node, since, by}: a new array. */
+/* Returns a new array of {node, since, by} for all nodes in maintenance. */
 json_t *ha_maintenance_list(const Store *store);
 /* Answers ha.maintain. */
 void ha_maintenance_serve(Request *request);

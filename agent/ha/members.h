@@ -1,9 +1,9 @@
-/* ha/members - the cluster's nodes as the keeper is told them (keeper.h): read in a worker from
- * corosync.conf and its key, since the disk and the resolver may hang. */
+/* ha/members - the member list for the keeper (keeper.h). A worker builds it from corosync.conf
+ * and its key, since the disk and the resolver may hang. */
 #pragma once
 
 #include "agent/agent.h"
 #include "backend/corosync/conf.h"
 
-/* done gets a json_t, its own, or NULL. */
+/* done receives a json_t, which it owns, or NULL. */
 void ha_members_read(Agent *agent, const CorosyncText *conf, WorkerDone done, gpointer user);

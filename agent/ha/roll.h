@@ -1,14 +1,12 @@
-/* ha/roll - which guests are under high availability, in a file of this node.
+/* ha/roll - a local file that lists the HA guests.
  *
- * When a machine starts, libvirt and LXC may start guests before agent and keeper know whose
- * those are by now. So whoever is about to start one looks here first (keeper_lets_start(), and
- * conf/before-start for all others). A guest stands here before the cluster hears that it is
- * under high availability.
+ * At boot, libvirt and LXC may start guests before the agent and the keeper know their current
+ * owners. So every start checks this list first (keeper_lets_start(), and conf/before-start for
+ * other programs). A guest is listed here before the cluster learns that it is under HA.
  *
- * One native identifier a line; without the file there is none. A line "held NUMBER NATIVE"
- * says that what this node has under that identifier is the guest of that number: see
- * identity.c.
- */
+ * The file has one native identifier per line; a missing file is an empty list. A line "held
+ * NUMBER NATIVE" says that the local guest with that identifier is guest NUMBER: see
+ * identity.c. */
 #pragma once
 
 #include "agent/agent.h"
@@ -18,9 +16,9 @@ typedef struct HaRoll HaRoll;
 
 HaRoll *ha_roll_new(Agent *agent);
 void ha_roll_free(HaRoll *roll);
-/* All of them; what is new is written by a worker. */
+/* Replaces the list; a worker writes the changes. */
 void ha_roll_set(HaRoll *roll, const GPtrArray *natives);
-/* Those that are on the disk; the caller frees them. */
+/* Returns the entries that are on disk. The caller frees them. */
 GStrv ha_roll_list(const HaRoll *roll);
-/* It stands there, on the disk. */
+/* Returns TRUE if the identifier is in the list on disk. */
 gboolean ha_roll_holds(const HaRoll *roll, const char *native);

@@ -1,4 +1,4 @@
-/* ha/supervisor - the manager as guests see it. */
+/* ha/supervisor - the HA manager's interface for the guest modules. */
 #pragma once
 
 #include "agent/guest/supervisor.h"

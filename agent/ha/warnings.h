@@ -1,8 +1,8 @@
-/* ha/warnings - the alarms of this node about high availability. */
+/* ha/warnings - this node's HA alarms. */
 #pragma once
 
 #include "agent/agent.h"
 
-/* trouble: why this node can't run such guests, or NULL. has_guests: the cluster has
- * some under high availability; without any there is nothing to warn of. */
+/* trouble: why this node cannot run HA guests, or NULL. has_guests: the cluster has HA guests;
+ * without any, no alarm is raised. */
 void ha_warnings_tell(const Agent *agent, const char *trouble, gboolean has_guests);

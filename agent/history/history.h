@@ -1,11 +1,9 @@
-/* history/history - the agent's history of figures: kept in memory, saved to a file.
+/* history/history - the agent's metrics history, kept in memory and saved to a file.
  *
- * The file (history in the state directory) is read when the agent starts and
- * written every HISTORY_SAVE_EVERY seconds and when the agent stops, both in a
- * worker: a crash costs that much of the finest series. Its size is bounded as
- * backend/node/history.h says. A damaged file is kept beside the new one as
- * history.damaged, and an event says so.
- */
+ * A worker reads the file (history in the state directory) at startup, and writes it every
+ * HISTORY_SAVE_EVERY seconds and at shutdown; a crash loses that much of the finest series. See
+ * backend/node/history.h for its size limit. A damaged file is kept as history.damaged, and an
+ * event is logged. */
 #pragma once
 
 #include "agent/agent.h"
@@ -20,21 +18,21 @@
 typedef struct HistoryKeeper HistoryKeeper;
 
 HistoryKeeper *history_keeper_new(Agent *agent);
-/* Saves what there is; waits for the disk. */
+/* Saves the history, waiting for the disk, and frees it. */
 void history_keeper_free(HistoryKeeper *keeper);
 
 void history_keeper_add_node(HistoryKeeper *keeper, const NodeFigures *figures);
-/* place is kept beside the guest, and zero at first. */
+/* The caller stores place with the guest, initially zeroed. */
 void history_keeper_add_guest(HistoryKeeper *keeper, const char *id, HistoryPlace *place,
                               const GuestFigures *figures);
 void history_keeper_forget_guest(HistoryKeeper *keeper, const char *id);
 
-/* {"cpu_hour","cpu_peak"}: how busy a guest, or the node when id is NULL, was in the last hour
- * on average and at the most; a peak is of a minute, so that it is no mere spike. */
-#define HISTORY_HOUR_EVERY 60 /* seconds: how often it is told anew */
+/* {"cpu_hour","cpu_peak"}: average and peak CPU load in the last hour, of a guest or, if id is
+ * NULL, of the node. The peak is a one-minute average, which filters out spikes. */
+#define HISTORY_HOUR_EVERY 60 /* seconds between updates */
 json_t *history_keeper_hour(HistoryKeeper *keeper, const char *id);
 
-/* {"span","start","step","series":{name:[number or null]}} of a guest, or of the
- * node when id is NULL. span: hour, day, month; step: seconds of a point at the least. */
+/* Returns {"span","start","step","series":{name:[number or null]}} for a guest, or for the node
+ * if id is NULL. span: hour, day or month. step: minimum seconds per point. */
 json_t *history_keeper_query(HistoryKeeper *keeper, const char *id, const char *span,
                              gint64 since, int step, GError **error);

@@ -1,8 +1,7 @@
-/* import/from - what the parameters `source` and `relay` lead to, in the process of a task.
+/* import/from - resolves the parameters `source` and `relay`, in a task's process.
  *
- * Without a relay the source is a file of this node: STORAGE:VOLUME, or a path, which only root
- * may name. Blocks.
- */
+ * Without a relay, the source is a file on this node: STORAGE:VOLUME, or a path (root only).
+ * Blocks. */
 #pragma once
 
 #include "agent/task/kind.h"

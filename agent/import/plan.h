@@ -1,28 +1,30 @@
-/* import/plan - what a guest of a source becomes on this node.
+/* import/plan - maps a source's guest to this node.
  *
- * import.plan and import.guest make the same plan from the same parameters, so what was shown
- * is what is done. It changes the source's spec, and nothing else. Blocks.
- */
+ * import.plan and import.guest build the same plan from the same parameters, so the preview
+ * matches the import. Planning modifies only the source's spec. Blocks. */
 #pragma once
 
 #include "agent/task/kind.h"
 #include "backend/guest/backup/restore.h"
 #include "backend/wire/params/import.h"
 
-/* A new object, whose form gantry-protocol(7) has. Unless it has `obstacles`, the restore's
- * source has its definition afterwards, and guest_restore() does the rest. */
+/* Returns the plan as a new object; see gantry-protocol(7) for its format. Unless it has
+ * `obstacles`, the restore's source now holds the definition, and guest_restore() does the
+ * rest. */
 json_t *import_plan_make(const GuestRestore *restore, const TaskRequest *request,
                          const ImportGuestParams *params);
 
 /* The plan's row for the disk of that name, borrowed. */
 const json_t *import_plan_disk(const json_t *plan, const char *name);
-/* Whether a mapping OLD=NEW of the plan's "disks" or "nics" is about any of them. If not,
- * names gets some of those that OLD could be, borrowed. */
+/* Returns TRUE if a mapping OLD=NEW matches any of the plan's "disks" or "nics". Otherwise adds
+ * some valid values for OLD to names, borrowed. */
 gboolean import_plan_uses(const json_t *plan, const char *list, const char *mapping,
                           GPtrArray *names);
 
-/* Of what a person has agreed to: the guest's name, disks and networks. The caller frees it. */
+/* Returns a fingerprint of what the user confirmed: the guest's name, disks and networks. The
+ * caller frees it. */
 char *import_fingerprint(const GuestSource *source);
-/* What of the spec belongs into the guest's document, as a new object. First it gets what
- * `set` says of that, and its tags become what a document can hold. */
+/* Returns the parts of the spec that belong in the guest's document, as a new object. First
+ * applies the relevant `set` values to the spec, and converts its tags to a form that a
+ * document accepts. */
 json_t *import_document(GuestSource *source, const ImportGuestParams *params);

@@ -1,17 +1,16 @@
-/* import/rules - what a guest's firewall rules need of the cluster.fw where it comes from: the
- * security groups, IP sets and aliases that they name, and those that these name in turn.
+/* import/rules - imports the security groups, IP sets and aliases that a guest's firewall rules
+ * refer to, directly or indirectly, from the source's cluster.fw.
  *
- * They are added to this cluster's firewall, unless it has the name already. The rest of that
- * file is about nodes or about all guests, and is never taken over on the side. Both calls do
- * nothing for a source without cluster_firewall, and block.
- */
+ * Each is added to this cluster's firewall unless its name already exists. The rest of that
+ * file affects nodes or all guests, and is never imported as a side effect. Both calls block,
+ * and do nothing for a source without cluster_firewall. */
 #pragma once
 
 #include "agent/task/kind.h"
 #include "backend/guest/backup/source.h"
 
-/* Tells the source what would be added, and what means something else here. */
+/* Notes in the source which objects would be added, and which are defined differently here. */
 void import_rules_plan(const TaskRequest *request, GuestSource *source);
-/* Adds them, and then gives the task's guest its rules. */
+/* Adds those objects, then sets the rules of the task's guest. */
 gboolean import_rules_bring(const TaskRequest *request, const GuestSource *source,
                             const Job *job, GError **error);

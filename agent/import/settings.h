@@ -1,13 +1,13 @@
-/* import/settings - what --set changes in the guest of a source. Pure. */
+/* import/settings - applies --set to a source's guest. Pure. */
 #pragma once
 
 #include "backend/guest/backup/source.h"
 
 typedef enum {
     IMPORT_MARKS,    /* what goes into the guest's document: tags, onboot, ... */
-    IMPORT_HARDWARE, /* all others; words that are no setting are refused with these */
+    IMPORT_HARDWARE, /* all others; unknown settings are refused in this pass */
 } ImportSettings;
 
-/* words: SETTING=VALUE, or the name of a switch; ';' separates the values of a list. What is
- * wrong becomes a refusal of the source. */
+/* words: SETTING=VALUE, or the name of a switch; ';' separates list values. Errors are recorded
+ * as refusals in the source. */
 void import_settings_apply(GuestSource *source, WireStrings words, ImportSettings which);

@@ -1,16 +1,17 @@
-/* import/tasks - guests from other hypervisors: import.list, import.plan and import.guest.
+/* import/tasks - imports guests from other hypervisors: import.list, import.plan and
+ * import.guest.
  *
- * An import is a restore (backend/guest/backup/restore.h) from a source of
- * backend/formats/format.h, after a plan (plan.h) has found the guest's place. The guest is
- * made as any other (agent/guest/create/create.h): it has its number first, its volumes are in
- * the task's journal, and its definition comes last. So an import that fails or is killed
- * leaves nothing.
- */
+ * An import is a restore (backend/guest/backup/restore.h) from a backend/formats/format.h
+ * source, following a plan (plan.h). The guest is created like any other
+ * (agent/guest/create/create.h): its number is reserved first, its volumes are recorded in the
+ * task's journal, and it is defined last. So a failed or killed import leaves nothing
+ * behind. */
 #pragma once
 
 #include "backend/guest/backup/restore.h"
 #include "backend/wire/params/import.h"
 
-/* The restore that imports so. It borrows all. A plan needs no more, and no job. */
+/* Returns the GuestRestore for an import; it borrows all arguments. For a plan, it needs no
+ * further fields and no job. */
 GuestRestore import_restore(const GuestSettings *settings, GuestSource *source,
                             const ImportGuestParams *params, const Job *job);

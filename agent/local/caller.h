@@ -29,15 +29,16 @@ Caller *caller_ref(const Caller *caller);
 void caller_unref(Caller *caller);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(Caller, caller_unref)
 
-/* Whether the caller may do what is reserved for root, such as naming a file of the node. A
- * token of root with a role below admin may not, and neither may NULL. */
+/* Returns TRUE if the caller may use root-only features, such as naming a file on the node.
+ * Returns FALSE for NULL, and for a token of root with a role below admin. */
 gboolean caller_is_root(const Caller *caller);
 /* The user ID for records that releases before 0.3.0 read. They take 0 as root's rights. */
 uid_t caller_legacy_uid(const Caller *caller);
 /* USER@pam!NAME, to be freed; NULL without a token. */
 char *caller_token_name(const Caller *caller);
 
-/* A new object with all but the user's name, which records keep as their owner. */
+/* Returns a new object with all fields except the user name, which records store as their
+ * owner. */
 json_t *caller_to_json(const Caller *caller);
 /* object is NULL in a record from before 0.3.0, which yields an admin with legacy_uid. */
 Caller *caller_from_json(const json_t *object, const char *user, uid_t legacy_uid);

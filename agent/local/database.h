@@ -1,27 +1,23 @@
-/* local/database - what a node remembers by itself: tasks, audit, events, nodes it does not
- * see.
+/* local/database - the node-local database: tasks, audit log, events, unreachable nodes.
  *
- * An SQLite file of the node's own (local.db), not replicated, on top of
- * cluster/database, whose rules hold: nothing blocks, callbacks come in the main
- * context, a write that was answered is on disk, WIRE_ERROR_STORAGE says what to
- * do. Rows are kept for a stated time and up to a stated number, whichever ends
- * first; local_trim() enforces it.
- */
+ * An unreplicated SQLite file (local.db) on top of cluster/database, with the same rules:
+ * nothing blocks, callbacks run in the main context, an acknowledged write is on disk, and
+ * WIRE_ERROR_STORAGE includes a remedy. local_trim() limits the rows by age and by count. */
 #pragma once
 
 #include "agent/local/task_info.h"
 #include "backend/store/database.h"
 
-#define LOCAL_TASK_DAYS  30 /* when the configuration does not say otherwise */
+#define LOCAL_TASK_DAYS  30 /* default; configurable */
 #define LOCAL_TASK_ROWS  10000
 #define LOCAL_AUDIT_DAYS 365
-/* For each user and role, so that nobody pushes out the entries of another. */
+/* Per user and role, so that one user cannot evict another's entries. */
 #define LOCAL_AUDIT_ROWS   100000
 #define LOCAL_REFUSAL_ROWS 10000
 #define LOCAL_EVENT_DAYS   90
 #define LOCAL_EVENT_ROWS   10000
 #define LOCAL_LIST_MAX     10000      /* rows in one answer */
-#define LOCAL_TEXT_MAX     (64 << 10) /* bytes of one text; longer ones are cut */
+#define LOCAL_TEXT_MAX     (64 << 10) /* bytes per text; longer ones are truncated */
 
 typedef struct Local Local;
 
@@ -30,16 +26,16 @@ extern const char *const local_migrations[];
 
 Local *local_open(const char *path, DatabaseHealthChanged changed, gpointer user);
 gboolean local_close(Local *local); /* as database_close() */
-/* Why it can't be written, or NULL. */
+/* Returns why the database is not writable, or NULL. */
 const GError *local_reason(const Local *local);
 
-/* Writes the record of a task, new or not. done may be NULL. */
+/* Inserts or updates a task's record. done may be NULL. */
 void local_task_save(Local *local, const TaskInfo *info, DatabaseDone done, gpointer user);
 
 /* tasks: of TaskInfo, borrowed; NULL with an error. */
 typedef void (*LocalTasks)(GPtrArray *tasks, const GError *error, gpointer user);
-/* All tasks that have not ended or wait to be recovered, and the newest others
- * up to limit; oldest first. */
+/* Loads all tasks that have not ended or await recovery, and the newest others up to limit;
+ * oldest first. */
 void local_task_load(Local *local, guint limit, LocalTasks done, gpointer user);
 /* Tasks older than an identifier (NULL: from the newest), newest first. */
 void local_task_list(Local *local, const char *before, guint limit, LocalTasks done,
@@ -73,13 +69,13 @@ void local_audit_list(Local *local, const char *before, guint limit, LocalRows d
 void local_event_list(Local *local, const char *before, guint limit, LocalRows done,
                       gpointer user);
 
-/* The nodes of the cluster that are not seen, {name: seconds since 1970} (stolen), instead of
- * those there were. Listed as rows with node and since. */
+/* Replaces the list of unreachable cluster nodes with {name: seconds since 1970} (stolen). They
+ * are listed as rows with node and since. */
 void local_lost_save(Local *local, json_t *nodes);
 void local_lost_list(Local *local, LocalRows done, gpointer user);
 
-/* Removes what is older or more than the limits above. Tasks that have not ended
- * or wait to be recovered are kept. */
+/* Deletes rows beyond the age and count limits above. Keeps tasks that have not ended or await
+ * recovery. */
 void local_trim(Local *local, guint task_days, DatabaseDone done, gpointer user);
 /* The identifiers of all tasks on record. */
 typedef void (*LocalIds)(GHashTable *ids, const GError *error, gpointer user);

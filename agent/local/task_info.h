@@ -1,9 +1,8 @@
-/* local/task_info - what is known of a task: the record, and how far it is.
+/* local/task_info - a task's record and its progress.
  *
- * The record is kept in the node's database before the task begins; progress,
- * doing and log_size are read from the task's directory while it runs. See
- * object.h for the fields as they stand on the wire.
- */
+ * The record is written to the node's database before the task begins; progress, doing and
+ * log_size are read from the task's directory while it runs. See object.h for the wire format
+ * of the fields. */
 #pragma once
 
 #include "agent/local/caller.h"
@@ -17,25 +16,25 @@ typedef struct {
     char *object;   /* vm/100, or "" */
     char *name;     /* the object's name */
     char *native;   /* the object's native identifier, or "" */
-    char *owner;    /* the name of who asked */
-    Caller *caller; /* the owner's rights at that time; NULL only in a new one */
+    char *owner;    /* the user who submitted it */
+    Caller *caller; /* the owner's rights at submission; NULL only in a new TaskInfo */
     json_t *params; /* an object */
 
-    char *boot; /* the boot in which it was asked for */
+    char *boot; /* the boot during which it was submitted */
     TaskState state;
     double created, started, ended; /* seconds since 1970; 0: not yet */
     char *error;                    /* why it failed, or NULL */
     WireErrorCode code;             /* with error */
     char *field;                    /* with error, or NULL */
     json_t *result;                 /* when done; {"outcome"} after a recovery; or NULL */
-    gboolean unrecovered;           /* a note waits to be finished or undone */
+    gboolean unrecovered;           /* its journal still awaits recovery */
 
     double progress; /* percent; below 0: not known */
     char *doing;     /* or NULL */
     guint64 log_size;
 } TaskInfo;
 
-/* A new one without fields: strings are "", progress is not known. */
+/* Returns an empty TaskInfo: strings are "", progress is unknown. */
 TaskInfo *task_info_new(void);
 TaskInfo *task_info_copy(const TaskInfo *info);
 void task_info_free(TaskInfo *info);
@@ -43,14 +42,15 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(TaskInfo, task_info_free)
 
 gboolean task_info_ended(const TaskInfo *info);
 
-/* For people; the caller frees them. See backend/wire/phrase.h. */
+/* Display texts; the caller frees them. See backend/wire/phrase.h. */
 char *task_info_title(const TaskInfo *info);
-/* NULL unless it is done. */
+/* Returns NULL unless the task is done. */
 char *task_info_outcome(const TaskInfo *info);
-/* All its warnings in one line, or NULL. */
+/* Returns all warnings in one line, or NULL. */
 char *task_info_warning(const TaskInfo *info);
-/* Why what this task holds can't be used now. */
+/* Returns the message that explains that this task has the subject locked. */
 char *task_info_busy(const TaskInfo *info, const char *subject);
 
-/* The object of the wire, without its node; full adds params, without secrets, and result. */
+/* Returns the task's wire object, without its node; full adds params (without secrets) and
+ * result. */
 json_t *task_info_json(const TaskInfo *info, gboolean full);

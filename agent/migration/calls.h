@@ -1,10 +1,9 @@
-/* migration/calls - which calls of a client libvirt has not answered yet, from what passes
- * between them (libvirt's remote protocol, https://libvirt.org/kbase/internals/rpc.html).
+/* migration/calls - tracks a client's unanswered libvirt calls by parsing the traffic
+ * (libvirt's remote protocol, https://libvirt.org/kbase/internals/rpc.html).
  *
- * libvirt finishes a call also when whoever made it has hung up, and nobody is told when. A
- * guest may still be coming in then, so who lets a client in stays until all is answered.
- * What is no such protocol counts as answered.
- */
+ * libvirt completes a call even if the client has disconnected, and gives no notice when it is
+ * done. A guest may still be arriving then, so the process that admitted the client stays until
+ * all calls are answered. Traffic in any other protocol counts as answered. */
 #pragma once
 
 #include <glib.h>
@@ -14,8 +13,8 @@
 
 typedef struct {
     guint8 head[MOVE_CALLS_HEAD];
-    gsize got;    /* of the head */
-    guint64 left; /* of what follows it */
+    gsize got;    /* header bytes received */
+    guint64 left; /* payload bytes remaining */
 } MoveCallsWay;
 
 /* All zero at first. */
@@ -25,10 +24,10 @@ typedef struct {
     gboolean strange;
 } MoveCalls;
 
-/* These bytes were passed to libvirt (asked), or came from there. */
+/* Parses bytes that were sent to libvirt (asked) or received from it. */
 void move_calls_pass(MoveCalls *calls, gboolean asked, const void *data, gsize size);
 /* How many calls wait for an answer. */
 guint move_calls_waiting(const MoveCalls *calls);
-/* Answers a ping for a client that has gone. libvirt hangs up on a silent client after half a
- * minute, and goes on with its call. */
+/* Answers a keepalive ping for a client that has disconnected. Otherwise libvirt would close
+ * the connection after half a minute, but continue the call. */
 void move_calls_keep_alive(const MoveCalls *calls, int libvirt);

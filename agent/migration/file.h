@@ -1,29 +1,27 @@
-/* migration/file - one file over a byte stream: its data without its holes, and proof that all
- * of it arrived.
+/* migration/file - sends one sparse file over a byte stream, with a checksum.
  *
- * The stream is a row of records, numbers big-endian:
+ * The stream is a sequence of records, with big-endian numbers:
  *
- *   kind 1   offset 8   length 4   then `length` bytes of data        'D'
- *   kind 1   size 8     length 4 = 32   then SHA-256 of all before   'E', the last one
+ *    kind 1   offset 8   length 4   then `length` bytes of data        'D'
+ *    kind 1   size 8     length 4 = 32   then SHA-256 of all before   'E', the last one
  *
- * Offsets grow; what no record covers reads as zeros. The hash covers the records as they
- * stand on the wire. The receiver writes into a file that it has made itself, and answers
- * nothing here: the command's answer says how it went (incoming/incoming.h).
+ * Offsets increase; ranges without a record read as zeros. The hash covers the records as sent.
+ * The receiver writes to a file that it created itself, and sends nothing on this stream: the
+ * command's reply has the result (incoming/incoming.h).
  *
- * Internal snapshots, bitmaps and the format of an image come over as they are, since it is
- * the file that is copied.
- */
+ * Since the file itself is copied, an image's format, internal snapshots and bitmaps are
+ * preserved. */
 #pragma once
 
 #include "backend/base/job.h"
 
 #define MOVE_RECORD_HEAD 13
-#define MOVE_RECORD_MAX  (1u << 20)    /* data of one */
+#define MOVE_RECORD_MAX  (1u << 20)    /* data bytes per record */
 #define MOVE_FILE_MAX    (64ull << 40) /* bytes of a file */
 
 typedef struct {
     char kind;      /* 'D' or 'E' */
-    guint64 offset; /* of data; of the end: the file's size */
+    guint64 offset; /* 'D': the data's offset; 'E': the file's size */
     guint32 length;
 } MoveRecord;
 
@@ -39,8 +37,8 @@ typedef struct {
     const Job *job;
 } MoveFile;
 
-/* Sends the file at path. *bytes (may be NULL): data that went. The file is locked against
- * nobody: it belongs to a guest that does not run. */
+/* Sends the file at path. *bytes (may be NULL) gets the data bytes sent. The file is not
+ * locked, since its guest is not running. */
 gboolean move_file_send(const MoveFile *file, int stream, guint64 *bytes, GError **error);
 /* Writes to an open, empty file, and syncs it. */
 gboolean move_file_receive(const MoveFile *file, int stream, int to, GError **error);

@@ -1,9 +1,8 @@
-/* migration/legacy - migration beside nodes of 0.1.0, and of the preview before it.
+/* migration/legacy - migration to and from nodes that run 0.1.0 or the earlier preview.
  *
- * They know a VM's disks only as files, which keep their format and go by the command "file"
- * (file.h), and they carry no snapshots. Offer and verdict say by `streams` that a node is
- * newer.
- */
+ * Those support VM disks only as files, which keep their format and are sent with the command
+ * "file" (file.h), and they transfer no snapshots. A newer node sets `streams` in its offer and
+ * verdict. */
 #pragma once
 
 #include "agent/migration/route.h"
@@ -13,22 +12,21 @@
 
 /* ---- an older target ---- */
 
-/* FALSE, with an obstacle: the preview would take the guest without some of its parts. */
+/* Returns FALSE and adds an obstacle if the preview would drop some of the guest's parts. */
 gboolean legacy_preview_takes(const MigrationOffer *offer, const char *node,
                               MigrationVerdict *verdict);
-/* Adds to a verdict without `streams` what that node cannot receive. */
+/* Adds obstacles to a verdict without `streams` for what that node cannot receive. */
 void legacy_check_target(const GuestDriver *driver, const MigrationOffer *offer,
                          const char *node, MigrationVerdict *verdict);
-/* For a tree that went to a node which does not say that it has applied its extras: an error
- * when file flags are lost, a warning for what else is. */
+/* Checks a directory tree sent to a node that does not confirm applying its extras. Lost file
+ * flags are an error; other losses are a warning. */
 gboolean legacy_check_extras(const MoveRoute *route, const MigrationDisk *disk,
                              const json_t *extras, GError **error);
 
 /* ---- an older source ---- */
 
-/* The preview tells QEMU to listen in the migration's own directory: opens that to QEMU's
- * group.
- */
+/* Gives QEMU's group access to the migration's own directory, where the preview tells QEMU to
+ * listen. */
 gboolean legacy_admit_preview(const MoveRoute *route, const MigrationOffer *offer, gid_t gid,
                               GError **error);
 

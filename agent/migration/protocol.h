@@ -27,11 +27,11 @@ WIRE_STRUCT(MigrationReceipt, migration_receipt, MIGRATION_RECEIPT)
     X(BOOLEAN, busy) X(BOOLEAN, withdrawn)
 WIRE_STRUCT(MigrationOutcome, migration_outcome, MIGRATION_OUTCOME)
 
-/* What the agent adds to the parameters of guest.migrate and guest.plan. A managed guest is
- * under high availability: both nodes need a lease for it, and when one of them is lost the
- * manager (agent/ha) says whose it is. pace: bytes a second of the last migration, or 0.
- * document: the guest's tags and notes. replica: as in agent/replication/document.h, if the target
- * has one. */
+/* Fields that the agent adds to the parameters of guest.migrate and guest.plan. managed: the
+ * guest is under HA, so both nodes need a lease for it, and if one fails, the manager
+ * (agent/ha) decides its owner. pace: bytes per second of the last migration, or 0. document:
+ * the guest's tags and notes. replica: as in agent/replication/document.h, if the target has
+ * one. */
 #define MIGRATION_CONTEXT(X) X(BOOLEAN, managed) X(NUMBER, pace) X(JSON, document) X(JSON, replica)
 WIRE_STRUCT(MigrationContext, migration_context, MIGRATION_CONTEXT)
 
@@ -48,7 +48,7 @@ WIRE_STRUCT(MigrationPlan, migration_plan, MIGRATION_PLAN)
     X(JSON, kept)
 WIRE_STRUCT(MigrationResult, migration_result, MIGRATION_RESULT)
 
-/* In `kept` of both: what is copied, and stays at the source too. */
+/* An entry of `kept` in both results: something that is copied but also stays on the source. */
 #define MIGRATION_KEPT(X) X(STRING, path) X(STRING, why)
 WIRE_STRUCT(MigrationKept, migration_kept, MIGRATION_KEPT)
 /* clang-format on */

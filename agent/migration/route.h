@@ -1,6 +1,6 @@
-/* migration/route - how the process of a move speaks with the other node, and what it was told
- * by the agent. Blocks. Errors are those of backend/peer/stream.h, and what the other
- * node answers, with its name before it. */
+/* migration/route - a migration process's connection to the other node, and its settings from
+ * the agent. Blocks. Errors are those of backend/peer/stream.h, or the remote error prefixed
+ * with the node's name. */
 #pragma once
 
 #include "agent/migration/protocol.h"
@@ -30,32 +30,32 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(MoveRoute, move_route_clear)
 
 /* For a session with the other agent; borrows from the route. */
 PeerTarget move_route_target(const MoveRoute *route);
-/* Calls a method of the other agent, for the person whose task this is. Steals params. */
+/* Calls a method on the other agent, on behalf of the task's owner. Steals params. */
 json_t *move_route_call(const MoveRoute *route, const char *method, json_t *params,
                         GError **error);
 
-/* Where the other node has a guest: migration.outcome. id: of a migration from there, or NULL;
- * 0.1.0 takes none. */
+/* Queries a guest's status on the other node: migration.outcome. id: a migration from that
+ * node, or NULL; 0.1.0 accepts none. */
 gboolean move_route_outcome(const MoveRoute *route, GuestKind kind, const char *native,
                             const char *id, MigrationOutcome *outcome, GError **error);
 
-/* Lets the other node have a lease; waits for it. */
+/* Allows the other node to hold a lease for the guest, and waits until it does. */
 gboolean move_route_let_move(const MoveRoute *route, const char *guest, GError **error);
-/* Whether the other node was lost, so that the guest is this one's, wherever the move stood. */
+/* Returns TRUE if the other node has failed, so that this node owns the guest regardless of the
+ * migration's progress. */
 gboolean move_route_is_given(const MoveRoute *route, const char *native);
 
-/* A connection to an incoming migration; fresh: it was just asked for, and may not be there
- * yet. */
+/* Connects to an incoming migration. fresh: it was just requested, and may not exist yet. */
 PeerStream *move_route_control(const MoveRoute *route, const char *id, gboolean fresh,
                                GError **error);
-/* A socket here that leads to libvirtd there (name NULL) or to a socket of the migration. */
+/* Creates a local socket that relays to the remote libvirtd (name NULL), or to one of the
+ * migration's sockets. */
 PeerRelay *move_route_relay(const MoveRoute *route, const char *id, const char *name,
                             const char *path, uid_t uid, gid_t gid, GError **error);
 
-/* One command of incoming/incoming.h; steals command, or with NULL only waits for the next
- * answer. Answers
- * {"done":{...}} or {"error":{code,message}}; the new reference is what is done.
- * WIRE_ERROR_CANCELLED when the job is. *refused (may be NULL): the target answered, and
- * that it could not; else nobody knows what it did. */
+/* Sends one command of incoming/incoming.h and steals it; with NULL, only waits for the next
+ * reply. The reply is {"done":{...}} or {"error":{code,message}}; returns a new reference to
+ * "done". Fails with WIRE_ERROR_CANCELLED if the job is cancelled. On failure, *refused (may be
+ * NULL) is TRUE if the target replied with an error; otherwise the outcome is unknown. */
 json_t *move_command(PeerStream *control, const MoveRoute *route, json_t *command,
                      guint seconds, gboolean *refused, GError **error);

@@ -1,9 +1,9 @@
-/* migration/withdrawn - the migrations that have ended with their guest staying on this node.
+/* migration/withdrawn - records the migrations that ended with the guest staying on this node.
  *
- * A target that was cut off may hold a whole copy, and asks later whose the guest is. That the
- * source has no such guest proves nothing by then: it may have been deleted, or have migrated
- * to a third node. So the source keeps an empty file STATE/withdrawn/ID for a year. Both block.
- */
+ * A disconnected target may have a complete copy, and ask later who owns the guest. By then,
+ * the guest's absence on the source proves nothing: it may have been deleted, or migrated to a
+ * third node. So the source keeps an empty file STATE/withdrawn/ID for a year. Both functions
+ * block. */
 #pragma once
 
 #include <glib.h>

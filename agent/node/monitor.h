@@ -1,9 +1,8 @@
-/* node/monitor - this node's figures, once a second.
+/* node/monitor - samples this node's metrics once a second.
  *
- * They come from /proc, which does not hang, and go into the history and, if
- * somebody watches, into the inventory. What changes seldom or may hang is in
- * backend/node/facts.h and storage/storages.h.
- */
+ * They are read from /proc, which does not hang, and go into the history and, if watched, into
+ * the inventory. For data that rarely changes or whose query may hang, see backend/node/facts.h
+ * and storage/storages.h. */
 #pragma once
 
 #include "agent/agent.h"
@@ -17,9 +16,9 @@ typedef struct NodeMonitor NodeMonitor;
 NodeMonitor *node_monitor_new(Agent *agent);
 void node_monitor_free(NodeMonitor *monitor);
 
-/* Puts the newest figures into the inventory. */
+/* Puts the latest metrics into the inventory. */
 void node_monitor_publish(NodeMonitor *monitor);
-/* What node.show answers beside the node's fields: cores, disks. A new object. */
+/* Returns a new object with the extra fields of node.show: cores, disks. */
 json_t *node_monitor_detail(const NodeMonitor *monitor);
-/* The links' rates, read now, borrowed, or NULL. */
+/* Reads the current rates of the network links. Returns them borrowed, or NULL. */
 const NetRates *node_monitor_rates(NodeMonitor *monitor);

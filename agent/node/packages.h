@@ -1,5 +1,5 @@
-/* node/packages - what waits for an upgrade on this node, worked out again only when dpkg's
- * database or apt's lists have changed. */
+/* node/packages - this node's pending package upgrades, recomputed only when dpkg's database or
+ * apt's lists have changed. */
 #pragma once
 
 #include <glib.h>
@@ -7,7 +7,8 @@
 
 #define NODE_PACKAGES_DEADLINE 245000 /* ms */
 
-/* The complete survey of backend/updates/upgrade.h, a new object. For any worker. */
+/* Returns the complete survey of backend/updates/upgrade.h as a new object. Call in any
+ * worker. */
 json_t *node_packages_survey(gboolean idle, GError **error);
-/* The fields of the node's object that come from it: a new object. */
+/* Returns a new object with the node's fields derived from the survey. */
 json_t *node_packages_fields(const json_t *survey);

@@ -4,5 +4,5 @@
  * standard input, so PAM's rules and its choice of hash apply. No message repeats it. */
 #pragma once
 
-/* "set", "locked" (no password logs in) or "empty"; NULL when it can't be told. Blocks. */
+/* Returns "set", "locked" (no password login) or "empty"; NULL if unknown. Blocks. */
 const char *root_password_state(void);

@@ -1,13 +1,11 @@
-/* node/survey - what this node is, as far as it takes time to find out.
+/* node/survey - facts about this node that are slow to collect.
  *
- * A table of questions (survey.c), each with its pace, is put to workers; the
- * answers are JSON objects. Those about the node as a whole go into its object in
- * the inventory; the longer ones (disks, file systems) are kept for node.show. A
- * question that is not answered in time keeps its last answer.
+ * Workers run a table of probes (survey.c), each at its own interval; the results are JSON
+ * objects. Node-wide results go into the node's inventory object; longer ones (disks, file
+ * systems) are cached for node.show. A probe that times out keeps its last result.
  *
- * File systems are measured one worker each, so that a dead one, which is listed
- * with the time it has been silent, does not hide the others.
- */
+ * Each file system is measured by its own worker, so that a hung one does not hide the others;
+ * it is listed with how long it has been unresponsive. */
 #pragma once
 
 #include "agent/agent.h"

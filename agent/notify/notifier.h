@@ -1,24 +1,21 @@
-/* notify/notifier - tells people who look at no console what needs attention: by mail, and to
- * web addresses.
+/* notify/notifier - sends notifications by mail and to webhooks.
  *
- * Documents of the cluster:
+ * Cluster documents:
  *
- *   notify/NAME   {"to": "root"} or {"to": "https://...", "format": "ntfy"}, "severity":
- * "error"
+ *    notify/NAME   {"to": "root"} or {"to": "https://...", "format": "ntfy"},
+ *                  with "severity": "error"
  *
- * It watches the inventory as a console does. An alarm is told when it is raised, and again
- * when it is over; one that is over before anybody was told is not told at all. A task that
- * failed is told once, but for those of a schedule, which reports each run itself. About any
- * other thing nothing is told twice within NOTIFY_PAUSE; what happens in one moment is one
- * message. Alarms about the whole cluster are told by the node that leads its store, and by
- * those that have no majority.
+ * The notifier watches the inventory like a console. An alarm is reported when it is raised and
+ * when it clears; one that clears before it was sent is not reported. A failed task is reported
+ * once, unless it belongs to a schedule, which reports each run itself. Any other subject is
+ * reported at most once per NOTIFY_PAUSE, and simultaneous events share one message.
+ * Cluster-wide alarms are sent by the store's leader and by nodes without quorum.
  *
- * Each message is a task notify.send, one for each target: so it has all rights of root, which
- * sendmail needs, and is on record. A message takes as many waiting lines as fit its receiver
- * (message.h). What could not be sent is kept and tried again, later each time. Lines that are
- * refused for good are tried one by one, and dropped when refused again; the next message says
- * how many. What was told, and what waits, is kept over a restart of the agent.
- */
+ * Each message to each target is a notify.send task, so it is recorded and has the full root
+ * privileges that sendmail needs. A message holds as many queued lines as its receiver accepts
+ * (message.h). Failed messages are retried with increasing delays. Permanently rejected lines
+ * are retried one by one, and dropped if rejected again; the next message gives their count.
+ * The sent state and the queue survive an agent restart. */
 #pragma once
 
 #include "agent/agent.h"
@@ -27,7 +24,7 @@
 
 #define NOTIFY_FOLDER "notify"
 #define NOTIFY_PAUSE  60 /* seconds */
-/* The field of the error of a task notify.send whose message would be refused again. */
+/* The error field of a notify.send task whose message was permanently rejected. */
 #define NOTIFY_REFUSED "text"
 
 typedef struct Notifier Notifier;
@@ -35,8 +32,8 @@ typedef struct Notifier Notifier;
 /* The store must be loaded. */
 Notifier *notifier_new(Agent *agent);
 void notifier_free(Notifier *notifier);
-/* A task notify.send has ended. Accepts NULL. */
+/* Call when a notify.send task has ended. Accepts NULL. */
 void notifier_note_sent(Notifier *notifier, const TaskInfo *info);
-/* Tells it in any case, as outbox_report() does. Accepts NULL. */
+/* Sends a report without rate limiting, like outbox_report(). Accepts NULL. */
 void notifier_report(Notifier *notifier, OutboxLevel level, const char *alarm,
                      const char *text);

@@ -1,9 +1,9 @@
-/* notify/outbox - what is to be told of which thing, and when. Pure: the clock comes in.
+/* notify/outbox - decides which notifications to send, and when. Pure: the caller passes the
+ * time.
  *
- * A thing is an alarm, which begins and ends, or a failure, which is over at once. Nothing is
- * said twice of a thing within `pause` seconds; then what holds by then is said, if that is
- * another state than the one that was said last.
- */
+ * An item is an alarm, which begins and ends, or a one-time failure. Each item is reported at
+ * most once in `pause` seconds; after that, its current state is reported if it differs from
+ * the last reported one. */
 #pragma once
 
 #include <glib.h>
@@ -11,7 +11,7 @@
 
 typedef struct Outbox Outbox;
 
-/* OUTBOX_INFO was asked for, so it goes to every recipient. */
+/* OUTBOX_INFO messages were explicitly requested, so they go to every recipient. */
 typedef enum { OUTBOX_INFO, OUTBOX_WARNING, OUTBOX_ERROR } OutboxLevel;
 
 typedef struct {
@@ -20,24 +20,23 @@ typedef struct {
     char *key, *text;
 } OutboxLine;
 
-/* told: what outbox_told() gave before the agent was started anew, or NULL. Those of its things
- * that do not hold again by `settled` (seconds) are over. */
+/* told: the result of outbox_told() before the agent restarted, or NULL. Its items count as
+ * cleared unless they are raised again by `settled` (seconds). */
 Outbox *outbox_new(guint pause, const json_t *told, gint64 settled);
 void outbox_free(Outbox *outbox);
 
-/* The alarm holds; an old one may have another text. */
+/* Raises an alarm, or updates the text of an active one. */
 void outbox_raise(Outbox *outbox, const char *key, gboolean grave, const char *text);
 void outbox_clear(Outbox *outbox, const char *key);
-/* Something failed, which has no end. */
+/* Records a one-time failure. */
 void outbox_fail(Outbox *outbox, const char *key, const char *text);
-/* An event of which each one counts: it is said whatever the pause. key: the alarm that is
- * raised for it, which then counts as said; or NULL. */
+/* Queues an event that is always reported, regardless of the pause. key: the alarm raised for
+ * it, which then counts as reported; or NULL. */
 void outbox_report(Outbox *outbox, OutboxLevel level, const char *key, const char *text,
                    gint64 now);
 
-/* What is to be said now, of OutboxLine, which counts as said from then on: reports in their
- * order, then the rest, the gravest first.
- */
+/* Returns the OutboxLines that are due and marks them as reported: first the reports, in order,
+ * then the rest, most severe first. */
 GPtrArray *outbox_take(Outbox *outbox, gint64 now);
-/* The things that people know to hold: a new object. */
+/* Returns a new object with the items that were last reported as active. */
 json_t *outbox_told(const Outbox *outbox);

@@ -1,21 +1,19 @@
-/* peer/peers - the door between the agents of a cluster.
+/* peer/peers - connections between the agents of a cluster.
  *
- * A node in a cluster listens on TCP port cluster.port of its own ring addresses
- * (corosync.conf) for the other members, and on nothing else. A connection from an address that
- * is no member's, and never was, is closed at once; the others become a child process each,
- * `gantryd peer`, which speaks TLS (backend/peer/stream.h), hears what the connection is for
- * (agent/peer/purpose.h) and joins it to that. So a connection that hangs or is attacked is
- * only that child.
+ * A cluster node listens for the other members on TCP port cluster.port, only on its own ring
+ * addresses (corosync.conf). A connection is closed at once unless it comes from a current or
+ * former member's address. Otherwise it gets its own child process, `gantryd peer`, which
+ * handles TLS (backend/peer/stream.h), reads the connection's purpose (agent/peer/purpose.h)
+ * and connects it to that service. So a hung or malicious connection affects only that child.
  *
- * The other way, a session of a person here may go on to the agent of another node; that is a
- * child, too, `gantryd peer` with other settings (forward.h).
+ * In the other direction, a local user's session can be forwarded to another node's agent, also
+ * by a `gantryd peer` child, with different settings (forward.h).
  *
- * Limits: PEERS_MAX children in each direction that have proved who they are. Until then a
- * connection is a stranger's, which any user of any member could be: PEERS_STRANGERS_MAX are
- * served at once for each address, and PEERS_AGENTS_MAX that come from a port of root's there,
- * as agents do. One that fails keeps its place PEERS_STRANGER_PAUSE longer. The others are
- * closed. Addresses that are names are looked up by a worker.
- */
+ * Limits: PEERS_MAX authenticated children in each direction. An unauthenticated connection
+ * could come from any user on any member, so each address may have PEERS_STRANGERS_MAX of them
+ * at once, and PEERS_AGENTS_MAX from privileged ports, which agents use. A failed one occupies
+ * its slot for another PEERS_STRANGER_PAUSE. Excess connections are closed. Host names are
+ * resolved in a worker. */
 #pragma once
 
 #include "agent/agent.h"
@@ -31,33 +29,34 @@
 typedef struct Peers Peers;
 
 Peers *peers_new(Agent *agent);
-/* Connections that are carried go on: their children end with them. Accepts NULL. */
+/* Established connections continue; their child processes exit when they close. Accepts
+ * NULL. */
 void peers_free(Peers *peers);
-/* corosync.conf is this now; NULL: this node is in no cluster, and nobody is let in. removed
- * holds the CorosyncNode of each node that was a member once; such a node may ask how it
- * stands, and nothing else. The function takes the array. */
+/* Applies the current corosync.conf. NULL means that this node is in no cluster and accepts no
+ * peers. removed holds a CorosyncNode for each former member; these may only query their
+ * membership status. Takes ownership of the array. */
 void peers_follow(Peers *peers, const CorosyncText *conf, GPtrArray *removed);
 
 typedef struct {
     const char *node;
-    const char *person; /* who asks, and with at most which role */
+    const char *person; /* the user; role is the upper limit on the user's role */
     WireRole role;
-    const char *pool_role; /* the same on pools, where it is higher; or NULL */
-    const char *token;     /* the mark of the person's token; or NULL */
-    const char *stream;    /* of that node, which the session turns into; may be NULL */
-    gint64 hello;          /* the number of the request that is to be answered first */
+    const char *pool_role; /* the limit on pools, if higher; or NULL */
+    const char *token;     /* the mark of the user's token; or NULL */
+    const char *stream;    /* a stream on that node to attach the session to; may be NULL */
+    gint64 hello;          /* ID of the pending hello request */
 } PeersForward;
 
-/* WIRE_ERROR_LIMIT when too many are open. */
+/* Fails with WIRE_ERROR_LIMIT if too many forwarded sessions are open. */
 gboolean peers_may_forward(const Peers *peers, GError **error);
-/* Takes the descriptor of a client that waits for the answer to hello. */
+/* Takes ownership of the descriptor of a client that is waiting for the reply to hello. */
 void peers_forward(Peers *peers, const PeersForward *forward, int descriptor);
 
-/* Serves a member's connection that is no session, in the child. */
+/* Serves a member's connection other than an RPC session, in the child process. */
 typedef struct {
-    /* The descriptor that it is to be joined to, or -1. */
+    /* Returns the descriptor to connect the peer to, or -1. */
     int (*open)(const PeerPurpose *purpose, GError **error);
-    /* Carries bytes both ways until one side ends. */
+    /* Relays bytes both ways until one side closes. */
     gboolean (*join)(const PeerPurpose *purpose, PeerStream *stream, int descriptor,
                      GError **error);
 } PeerService;

@@ -1,6 +1,5 @@
-/* peer/session - calls to the agent of another node, from a task or a worker. Blocks. Errors
- * are those of backend/peer/stream.h, and what the other node answers, with its name before it.
- */
+/* peer/session - blocking calls to another node's agent, from a task or a worker. Errors are
+ * those of backend/peer/stream.h, or the remote error prefixed with the node's name. */
 #pragma once
 
 #include "backend/peer/book.h"
@@ -10,28 +9,28 @@ typedef struct {
     const PeerBook *book;
     const char *own, *node; /* this node, and the other one */
     guint port;
-    const char *person; /* for whom it is asked */
+    const char *person; /* the user on whose behalf the call is made */
 } PeerTarget;
 
-/* One call, in a session of its own. Steals params. */
+/* Makes one call in a new session. Steals params. */
 json_t *peer_call(PeerTarget to, const char *method, json_t *params, GError **error);
 
-/* A session with the other agent, for many calls: it is opened by the first one, and again by
- * the next after it broke. */
+/* A reusable session with another agent. The first call opens it; if it breaks, the next call
+ * reconnects. */
 typedef struct {
     PeerTarget to;
     PeerStream *stream; /* NULL: none */
     gint64 calls;
-    json_t *greeting; /* what the agent answered to hello; NULL without a stream */
+    json_t *greeting; /* the agent's reply to hello; NULL without a stream */
 } PeerSession;
 
-/* Whether the other agent is of the preview, before 0.1.0, whose migrations differ. It opens
- * the session. */
+/* Checks whether the peer runs the preview release, before 0.1.0, whose migrations differ.
+ * Opens the session. */
 gboolean peer_session_is_preview(PeerSession *session, gboolean *preview, GError **error);
 
 void peer_session_clear(PeerSession *session);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(PeerSession, peer_session_clear)
-/* Steals params. *refused (may be NULL): the agent answered, and that it will not; else
- * nobody knows what it did. */
+/* Steals params. On failure, *refused (may be NULL) is TRUE if the agent replied with an error;
+ * otherwise the outcome of the call is unknown. */
 json_t *peer_session_call(PeerSession *session, const char *method, json_t *params,
                           gboolean *refused, GError **error);

@@ -1,19 +1,19 @@
-/* proxmox/silence - nodes of the cluster whose agents did not even greet.
+/* proxmox/silence - tracks cluster nodes whose agents did not even answer hello.
  *
- * A hung agent would cost everybody who asks it the whole time limit. So whoever found it
- * silent notes that, and only one caller in SILENCE_RETRY_SECONDS tries again. A busy agent is
- * silent for a moment too: lists go on without it at once, but a call that needs this very
- * node is refused only when callers have waited SILENCE_HUNG_SECONDS for it in all. Known to
- * the whole process; for any thread.
- */
+ * A hung agent would cost every caller the full timeout. So a caller that finds it unresponsive
+ * records that, and only one caller per SILENCE_RETRY_SECONDS retries. A busy agent can also be
+ * briefly unresponsive: lists skip it at once, but a call that needs this node is refused only
+ * after callers have waited SILENCE_HUNG_SECONDS for it in total. The state is process-wide and
+ * thread-safe. */
 #pragma once
 
 #include <glib.h>
 
 #define SILENCE_RETRY_SECONDS 5
-#define SILENCE_HUNG_SECONDS  9 /* less than the agent here waits for another one */
+#define SILENCE_HUNG_SECONDS  9 /* less than the local agent's timeout for a peer */
 
-/* TRUE: the caller asks the node. needed: the call fails without this node. */
+/* Returns TRUE if the caller should query the node. needed: the call fails without this
+ * node. */
 gboolean api_silence_may_ask(const char *node, gboolean needed);
 /* since: when the caller began to wait, monotonic. */
 void api_silence_begin(const char *node, gint64 since);

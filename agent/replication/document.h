@@ -1,23 +1,22 @@
-/* replication/document - what the store holds of a replicated guest.
+/* replication/document - a replicated guest's document in the store.
  *
- *   replica/NUMBER  {"id","guest","native","source","max_loss","copies":{NODE:{...}},
- *                    "faults":{NODE:TEXT}}
+ *    replica/NUMBER  {"id","guest","native","source","max_loss","copies":{NODE:{...}},
+ *                     "faults":{NODE:TEXT}}
  *
- * source is the node whose disks are the guest's. id tells this replication from an earlier one
- * under the same number. A copy's state is
+ * source is the node with the guest's live disks. id distinguishes this replication from an
+ * earlier one with the same number. The states of a copy:
  *
- *   new     it is not known to be whole
- *   ready   it is whole, and runs keep it young
- *   late    it is whole, as of `moment`; runs fail, or take too long
- *   kept    its node had the guest until that was started from a replica of `moment`. What it
- *           wrote later stays there, and no run goes to it, until a person drops that. With
- *           `last_copy`, it is a replica that has the only copy of a lost disk (loss.h)
+ *    new     not known to be complete
+ *    ready   complete, and kept up to date by replication runs
+ *    late    complete as of `moment`; runs fail or take too long
+ *    kept    its node ran the guest until the guest was started from a replica of `moment`.
+ *            Later writes are preserved there, and it gets no runs until a user discards them.
+ *            With `last_copy`, it is a replica with the only copy of a lost disk (loss.h)
  *
- * A node has an entry in `faults` while its volumes of the guest are missing (probe.h).
+ * A node is listed in `faults` while its volumes of the guest are missing (probe.h).
  *
- * The document changes with a run only while a copy is late. Only a copy's own node knows its
- * age.
- */
+ * A run updates the document only while a copy is late. Only a copy's own node knows its
+ * age. */
 #pragma once
 
 #include "agent/agent.h"
@@ -44,44 +43,48 @@ WIRE_STRUCT(ReplicaCopy, replica_copy, REPLICA_COPY)
 
 /* A new object, empty if the guest is not replicated. */
 json_t *replica_document_read(const Store *store, int number);
-/* replica/101 -> 101; 0: it is another path. */
+/* Parses replica/101 into 101. Returns 0 for any other path. */
 int replica_document_number(const char *path);
-/* Its state is NULL when the node has no copy. */
+/* Returns the node's copy; its state is NULL if the node has none. */
 ReplicaCopy replica_document_copy(const json_t *document, const char *node);
 gboolean replica_copy_is(ReplicaCopy copy, const char *state);
-/* It is `kept` as the only copy of a lost disk, so a person may start the guest from it. */
+/* Returns TRUE if the copy is `kept` as the only copy of a lost disk, so a user may start the
+ * guest from it. */
 gboolean replica_copy_is_last(ReplicaCopy copy);
 /* For such a copy, why it is kept and what to do; else NULL. The caller frees it. */
 char *replica_describe_last_copy(const json_t *document, const char *node);
-/* Says that the source has lost a disk, and how to use the replica. The caller frees it. */
+/* Returns a message that the source has lost a disk, and how to use the replica. The caller
+ * frees it. */
 char *replica_describe_loss(const char *guest, const char *disk, const char *source,
                             const char *reason);
-/* Why the node's volumes cannot be used, borrowed; NULL if nothing is known against them. */
+/* Returns why the node's volumes are unusable, borrowed, or NULL if no fault is known. */
 const char *replica_document_fault(const json_t *document, const char *node);
-/* It has a copy that is not `kept`. */
+/* Returns TRUE if any copy is not `kept`. */
 gboolean replica_document_has_runs(const json_t *document);
-/* Sets the members of the copy that are given; it is added if it is not there. */
+/* Sets the given members of the node's copy, adding the copy if needed. */
 void replica_document_update(json_t *document, const char *node, ReplicaCopy change);
-/* The guest is that node's from now on. If it had a copy, the old source takes that over in
- * this state. */
+/* Makes node the source. If node had a copy, that entry passes to the old source, with the
+ * given state. */
 void replica_document_turn(json_t *document, const char *node, const char *state,
                            gint64 moment);
 
-/* Changes the document in place; one without copies is deleted. It may be called again. */
+/* Edits the document in place; one left without copies is deleted. May be called more than
+ * once. */
 typedef gboolean (*ReplicaEdit)(json_t *document, gpointer user, GError **error);
 /* As document_change(); done may be NULL. */
 void replica_document_change(Store *store, int number, ReplicaEdit edit, StoreDone done,
                              gpointer user);
 
-/* The seconds of the guest's work that a copy of that age lacks: its source has done none since
- * it was lost. */
+/* Returns how many seconds of the guest's writes a copy of that age lacks; the time since the
+ * source failed does not count. */
 gint64 replica_loss(const Agent *agent, const json_t *document, gint64 age);
 
-/* The age in seconds that the node's copy has just before its next run; 0: it has none. */
+/* Returns the age in seconds of the node's copy just before its next run, or 0 if it has no
+ * copy. */
 gint64 replica_expected_age(const json_t *document, const char *node);
 
-/* For a placement: what a node lacks of a guest's disks, as PlacementGaps has it. seen is what
- * that node has found, which counts unless the guest is replicated; shared is what it has found
- * that no replica brings. Either may be NULL. The text is one of them, or static. */
+/* For placement: returns what a node lacks of a guest's disks, as in PlacementGaps. seen is the
+ * node's own finding, used unless the guest is replicated; shared is its finding on disks that
+ * no replica provides. Either may be NULL. The result is one of them, or static. */
 const char *replica_gap(const Agent *agent, const json_t *document, const char *node,
                         const char *seen, const char *shared);

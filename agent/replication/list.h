@@ -1,5 +1,5 @@
-/* replication/list - replica.list and replica.status. A copy's age is asked of its own node,
- * and its last run of the source; what a node that does not answer would say is left out. */
+/* replication/list - replica.list and replica.status. A copy's age comes from its own node, and
+ * its last run from the source; data from unresponsive nodes is omitted. */
 #pragma once
 
 #include "agent/rpc/request.h"

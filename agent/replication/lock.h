@@ -1,17 +1,17 @@
-/* replication/lock - runs are no tasks, so a lock of the kernel keeps the two apart.
+/* replication/lock - a kernel lock that keeps replication runs and tasks apart, since runs are
+ * not tasks.
  *
- * Each task on a guest shares the guest's lock for as long as its process lives. A run has it
- * alone, and gives way: it is told to stop by SIGTERM, and killed if it does not.
- */
+ * Each task on a guest holds the guest's lock shared while its process lives. A run holds it
+ * exclusively, but is preempted: it gets SIGTERM, and is killed if it does not stop. */
 #pragma once
 
 #include "backend/base/job.h"
 
-/* For a run; WIRE_ERROR_BUSY. ousts: an older run gives way. */
+/* Takes the lock for a run, or fails with WIRE_ERROR_BUSY. ousts: preempt an older run. */
 gboolean replica_lock_run(int number, gboolean ousts, GError **error);
-/* For a task. A run gets so many milliseconds to end by itself. WIRE_ERROR_BUSY when it hangs
- * in the kernel. */
+/* Takes the lock for a task, giving a run patience milliseconds to finish. Fails with
+ * WIRE_ERROR_BUSY if the run hangs in the kernel. */
 gboolean replica_lock_task(int number, guint patience, const Job *job, GError **error);
-/* Within a task: no other process of this node sends the guest, or repairs it, until this one
- * gives that up or ends. FALSE: one does. */
+/* Within a task, takes or releases the exclusive right on this node to send or repair the
+ * guest; it is also released at exit. Returns FALSE if another process has it. */
 gboolean replica_lock_work(int number, gboolean take_it);

@@ -18,7 +18,7 @@
  * could not be recorded: the guest's disks must not be changed then. */
 gboolean replica_review_disks(ReplicaSite *site, GuestKind kind, const char *native,
                               gboolean replaces, char **problem, GError **error);
-/* The same before a run, for which a problem is a WIRE_ERROR_STATE. */
+/* Like replica_review_disks(), before a run; any problem is a WIRE_ERROR_STATE. */
 gboolean replica_require_disks(ReplicaSite *site, GuestKind kind, const char *native,
                                GError **error);
 

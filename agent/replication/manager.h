@@ -1,10 +1,9 @@
-/* replication/manager - keeps the replicas of this node's guests young, and this node's copies
- * of other guests as the store says (document.h).
+/* replication/manager - keeps the replicas of local guests up to date, and this node's copies
+ * of other guests in line with the store (document.h).
  *
- * It starts a run when one is due and no task is at work on the guest, one at a time for each
- * guest, and raises an alarm for a copy that is too old. It acts only while the store is up to
- * date: a node that was away must first hear what became of its guests.
- */
+ * It starts a run when one is due and the guest has no running task, one run per guest at a
+ * time, and raises an alarm for a copy that is too old. It acts only while the store is up to
+ * date: a node that was offline must first learn what happened to its guests. */
 #pragma once
 
 #include "agent/local/task_info.h"
@@ -16,14 +15,14 @@ typedef struct ReplicaManager ReplicaManager;
 ReplicaManager *replica_manager_new(Agent *agent);
 void replica_manager_free(ReplicaManager *manager); /* accepts NULL */
 
-/* A task has made runs: its result has a RunReport for each in "runs". */
+/* Records the runs made by a task, whose result has a RunReport for each in "runs". */
 void replica_manager_note_task(ReplicaManager *manager, const TaskInfo *info);
-/* While a run is at work on that guest, its brief pauses are not told. */
+/* Hides the guest's brief pauses while a run is in progress. */
 void replica_set_steady(const Agent *agent, const char *id, gboolean steady);
 /* Answers replica.receive. */
 void replica_manager_receive(ReplicaManager *manager, Request *request);
 /* Answers replica.release. */
 void replica_manager_release(ReplicaManager *manager, Request *request);
-/* What only the source knows: NUMBER -> NODE -> the last run, as RunReport; a new object.
- */
+/* Returns the last runs, known only to the source, as a new object: NUMBER -> NODE ->
+ * RunReport. */
 json_t *replica_manager_runs(const ReplicaManager *manager);

@@ -12,8 +12,8 @@
 
 typedef struct ReplicaProbe ReplicaProbe;
 
-/* A volume that a guest of this node had at its last run is gone. It may have been deleted on
- * purpose; the next run finds out (loss.h). */
+/* Called when a volume that a local guest had at its last run is gone. It may have been deleted
+ * on purpose; the next run finds out (loss.h). */
 typedef void (*ReplicaProbeSuspect)(int number, gpointer user);
 
 ReplicaProbe *replica_probe_new(Agent *agent, ReplicaProbeSuspect suspect, gpointer user);

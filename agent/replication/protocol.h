@@ -1,33 +1,32 @@
-/* replication/protocol - what the two sides of a run say, as sections of
+/* replication/protocol - the messages of a replication run, as sections of
  * backend/storage/stream.h.
  *
- *   source   an Offer
- *   target   an Answer: what it has
- *   source   each file that it wants
- *   source   for each disk a Step, and what that announces; "compare" is answered by digests
- *   source   a Commit
- *   target   an Answer with nothing in it: the run counts
+ *    source   an Offer
+ *    target   an Answer: what the target already has
+ *    source   each file that the target requested
+ *    source   for each disk, a Step and its data; the target answers "compare" with digests
+ *    source   a Commit
+ *    target   an empty Answer: the run is committed
  *
- * A target that fails sends an Answer with the error at once.
- */
+ * On failure, the target immediately sends an Answer with the error. */
 #pragma once
 
 #include "agent/replication/site.h"
 #include "backend/storage/stream.h"
 #include "backend/storage/tool.h"
 
-/* last: the guest has stopped for good, and this run brings the replica up to that. */
+/* last: the guest has stopped on the source for good, and this run sends its final state. */
 /* clang-format off */
 #define RUN_OFFER(X) X(JSON, moment) X(BOOLEAN, last)
-/* disks: a RunHave for each of the offer. files: the paths that it lacks. */
+/* disks: a RunHave for each offered disk. files: the paths that the target lacks. */
 #define RUN_ANSWER(X)                                                                      \
     X(STRING, error) X(STRING, code) X(STRINGS, marks) X(JSON, disks) X(STRINGS, files)
-/* empty: the volume reads as zeros. known: it is as of the last run, which had this extent and
- * stamp. snapshots: those that both have. */
+/* empty: the volume reads as zeros. known: it is unchanged since the last run, which had this
+ * extent and stamp. snapshots: those that both sides have. */
 #define RUN_HAVE(X)                                                                        \
     X(BOOLEAN, empty) X(BOOLEAN, known) X(INTEGER, extent) X(STRING, stamp) X(STRINGS, snapshots)
-/* how: "same"; "blocks" or "compare", and a section of delta.h; "stream", and a section for
- * each of the snapshots, the first as it differs from base. */
+/* how: "same"; "blocks" or "compare", followed by a delta.h section; or "stream", followed by a
+ * section per snapshot, the first being incremental from base. */
 #define RUN_STEP(X) X(STRING, how) X(STRING, base) X(STRINGS, snapshots)
 #define RUN_COMMIT(X) X(JSON, moment) X(STRINGS, marks)
 /* clang-format on */
@@ -37,7 +36,7 @@ WIRE_STRUCT(RunHave, run_have, RUN_HAVE)
 WIRE_STRUCT(RunStep, run_step, RUN_STEP)
 WIRE_STRUCT(RunCommit, run_commit, RUN_COMMIT)
 
-/* A run names its snapshots and bitmaps alike: this, NODE, a colon and a random word. */
+/* The name of a run's snapshots and bitmaps: this prefix, NODE, a colon and a random string. */
 #define REPLICA_BITMAP STORAGE_REPLICA_SNAPSHOT
 
 /* Steals the message. */

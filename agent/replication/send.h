@@ -5,22 +5,22 @@
 #include "agent/replication/survey.h"
 
 typedef struct {
-    const char *node; /* that has the copy */
+    const char *node; /* the target node */
     guint bandwidth;  /* MiB a second; 0: no limit */
-    /* For a live migration. tracks: a bitmap is begun also where streams need none. last: the
-     * VM has stopped for good, and only what the bitmap has is sent. */
+    /* For a live migration. tracks: start a bitmap even where streams need none. last: the VM
+     * has stopped for good; send only the blocks in the bitmap. */
     gboolean tracks, last;
-    guint64 bytes; /* grows by what was sent */
+    guint64 bytes; /* incremented by the bytes sent */
 } ReplicaRun;
 
-/* Over a connection to replica_receive(), which stays open. */
+/* Sends a run over an existing connection to replica_receive(), and leaves it open. */
 gboolean replica_send_over(ReplicaSite *site, GuestKind kind, const char *native,
                            ReplicaRun *run, int connection, GError **error);
-/* The same over one of its own. WIRE_ERROR_BUSY is worth another try in a moment. */
+/* Sends a run over a new connection. After WIRE_ERROR_BUSY, retry shortly. */
 gboolean replica_send_run(ReplicaSite *site, GuestKind kind, const char *native,
                           ReplicaRun *run, GError **error);
 
-/* Puts the guest right after a run that was killed, if there was one. */
+/* Repairs the guest after a killed run, if there was one. */
 gboolean replica_repair(const ReplicaSite *site, GError **error);
 /* Removes what runs have left on the guest and its volumes, as far as those are still here. */
 gboolean replica_unmark(const ReplicaSite *site, GError **error);

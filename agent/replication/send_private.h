@@ -1,4 +1,4 @@
-/* replication/send_private - a run at its source, shared by its files. */
+/* replication/send_private - the source's state of a run, shared by the sending code. */
 #pragma once
 
 #include "agent/replication/protocol.h"
@@ -8,27 +8,27 @@ typedef struct {
     ReplicaSite *site;
     ReplicaRun *run;
     ReplicaSurvey survey;
-    const Job *job; /* the site's, but its notes lead to replica_repair() */
-    char *family;   /* how the names of this copy's snapshots and bitmaps begin */
-    char *mark;     /* the name of this run's */
-    char *rest;     /* the word of NUMBER.rest (replicated.h) when the run began */
+    const Job *job; /* the site's job, but journaling for replica_repair() */
+    char *family;   /* name prefix of this copy's snapshots and bitmaps */
+    char *mark;     /* name of this run's snapshot and bitmap */
+    char *rest;     /* content of NUMBER.rest (replicated.h) when the run began */
     StorageChannel sent, heard;
     StorageStream out, in;
-    json_t *answer; /* the target's first */
+    json_t *answer; /* the target's first Answer */
 } Sender;
 
 ReplicatedDisk sender_disk(const Sender *sender, guint index);
 RunHave sender_have(const Sender *sender, guint index);
 const StorageHandle *sender_volume(const Sender *sender, guint index);
-/* Adds to the moment what was found out of a disk. */
+/* Adds a disk's findings to the moment. */
 void sender_note_disk(const Sender *sender, guint index, ReplicatedDisk found);
 
-/* ---- send_streams.c: disks that go by their kind's stream ---- */
+/* ---- send_streams.c: disks sent in their storage kind's native stream format ---- */
 
-/* Takes the run's snapshot of all of them. */
+/* Takes the run's snapshot of all these disks. */
 gboolean sender_take_snapshots(Sender *sender, GError **error);
 gboolean sender_stream_disk(Sender *sender, guint index, GError **error);
-/* The run counts: releases the snapshots that no copy needs any more. */
+/* After the commit, releases the snapshots that no copy needs any more. */
 gboolean sender_weed_snapshots(const Sender *sender, GError **error);
-/* Those of all runs, of one volume. */
+/* Releases all replication snapshots of one volume. */
 gboolean replica_release_snapshots(const StorageHandle *volume, GError **error);

@@ -1,38 +1,37 @@
-/* replication/site - one guest's replication as a process of this node sees it: a run, a task,
- * or `gantryd replica`. All functions block.
+/* replication/site - one guest's replication state for a local process: a run, a task, or
+ * `gantryd replica`. All functions block.
  *
- * A replica's volumes have the names and paths of the guest's own, so its definition fits as it
- * is. The node's record of them is REPLICA_DIRECTORY/NUMBER.json, which changes in one step:
- * that step is what makes a run count. README.md has the reasons why a replica is always whole.
- */
+ * A replica's volumes have the same names and paths as the guest's, so its definition works
+ * unchanged. The node records them in REPLICA_DIRECTORY/NUMBER.json; replacing that file
+ * atomically commits a run. README.md explains why a replica is always complete. */
 #pragma once
 
 #include "agent/replication/document.h"
 #include "backend/guest/migration/replicated.h"
 #include "backend/guest/migration/replicator.h"
 
-/* A guest at one moment. snapshot: its name on the volumes that go by their kind's stream.
+/* A guest at one point in time. snapshot: its snapshot name on volumes sent as native streams.
  * snapshots, records: as in GuestDescription. disks: of ReplicatedDisk. files: of ReplicaFile.
- * shared: the paths of its disks on shared storage.
- */
+ * shared: the paths of its disks on shared storage. */
 /* clang-format off */
 #define REPLICA_MOMENT(X)                                                                      \
     X(STRING, kind) X(STRING, name) X(STRING, native) X(STRING, definition)                    \
     X(BOOLEAN, autostart) X(STRING, snapshot) X(JSON, snapshots) X(JSON, records)              \
     X(JSON, disks) X(JSON, files) X(STRINGS, shared)
-/* size: as its storage lists it. stream: it goes by its kind's stream, and has these snapshots.
- * Else extent is the size that was read, and stamp is the same while nothing writes to it. */
+/* size: as its storage lists it. stream: the disk is sent as a native stream, and has these
+ * snapshots. Otherwise extent is the size that was read, and stamp changes only when the disk
+ * is written. */
 #define REPLICATED_DISK(X)                                                                        \
     X(STRING, name) X(STRING, storage) X(STRING, volume) X(STRING, kind) X(STRING, where)      \
     X(STRING, format) X(INTEGER, size) X(BOOLEAN, stream) X(STRINGS, snapshots)                \
     X(INTEGER, extent) X(STRING, stamp)
 #define REPLICA_FILE(X) X(STRING, path) X(STRING, stamp) X(INTEGER, size)
-/* id: the document's. source: the volumes are the guest's own; arriving: and it is not defined
- * yet. whole: they are as of `moment`, which was at `time` by this node's clock, once the
- * journal (a path) has been applied. marks: the source's bitmaps that have all changes since.
- * volumes (of ReplicatedDisk) and files (paths): all that may have been made here.
- * stamps: path -> replica_file_stamp() of a volume, as the last run has left it.
- * lost: path -> when the source first missed that volume, in seconds since 1970 (loss.h). */
+/* id: the document's id. source: the volumes are the guest's own. arriving: they are, but the
+ * guest is not defined yet. whole: once the journal (a path) is applied, they match `moment`,
+ * taken at `time` by this node's clock. marks: the source's bitmaps with all changes since
+ * then. volumes (of ReplicatedDisk) and files (paths): everything that may have been created
+ * here. stamps: path -> replica_file_stamp() of a volume after the last run. lost: path -> when
+ * the source first found that volume missing, in seconds since 1970 (loss.h). */
 #define REPLICA_RECORD(X)                                                                      \
     X(STRING, id) X(BOOLEAN, source) X(BOOLEAN, arriving) X(BOOLEAN, whole) X(JSON, moment)    \
     X(NUMBER, time) X(STRING, journal) X(STRINGS, marks) X(JSON, volumes) X(STRINGS, files) \
@@ -48,7 +47,7 @@ typedef struct {
     const char *own; /* this node */
     guint port;
     guint link;         /* the cluster link that carries the disks */
-    const char *person; /* for whom other agents are asked */
+    const char *person; /* the user on whose behalf peers are called */
     GuestSettings settings;
     GPtrArray *lxc_paths;
     const json_t *document; /* may be NULL */
@@ -56,7 +55,7 @@ typedef struct {
     const Job *job;
 } ReplicaSite;
 
-/* settings: those of a task. It borrows all that it is given. */
+/* settings: a task's settings. The site borrows all arguments. */
 ReplicaSite replica_site_open(int number, const json_t *settings, const json_t *document,
                               const Job *job);
 void replica_site_clear(ReplicaSite *site);
@@ -64,34 +63,36 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(ReplicaSite, replica_site_clear)
 
 /* A new object, empty if there is none. */
 json_t *replica_record_read(int number);
-/* Durably, with its claim (replicated.h). It may borrow from the site's, which it replaces:
- * nothing that was read from that one is valid afterwards. */
+/* Writes the record and its claim (replicated.h) durably. record may borrow from the site's
+ * record, which it replaces: values read from the old one are invalid afterwards. */
 gboolean replica_site_write(ReplicaSite *site, const ReplicaRecord *record, GError **error);
 void replica_site_erase(ReplicaSite *site);
-/* The guest may start here: see replicated.h. Does not block. */
+/* Allows or forbids starting the guest here: see replicated.h. Does not block. */
 void replica_set_open(int number, gboolean open);
 
-/* NUMBER -> what this node has, a ReplicaHolding; a new object. Blocks. */
+/* Returns this node's replicas as a new object, NUMBER -> ReplicaHolding. Blocks. */
 json_t *replica_holdings_read(void);
 
-/* age: seconds since its moment, of a copy that is whole. volumes: STORAGE:VOLUME. */
+/* age: seconds since the moment of a complete copy. volumes: STORAGE:VOLUME. */
 #define REPLICA_HOLDING(X)                                                                     \
     X(STRING, id) X(STRING, native) X(BOOLEAN, source) X(NUMBER, age) X(STRINGS, volumes)
 WIRE_STRUCT(ReplicaHolding, replica_holding, REPLICA_HOLDING)
 
 GuestKind replica_moment_kind(const json_t *moment);
-/* The one of these ReplicatedDisks that is on the same volume; borrowed, or NULL. */
+/* Finds the entry of disks (ReplicatedDisks) with the same volume as disk. Returns it borrowed,
+ * or NULL. */
 const json_t *replica_disks_find(const json_t *disks, ReplicatedDisk disk);
 /* WIRE_ERROR_NOT_FOUND when the volume is not here. */
 gboolean replica_disk_open(const ReplicaSite *site, ReplicatedDisk disk, StorageHandle *volume,
                            GError **error);
-/* Where the copy of a file waits until the guest starts here. The caller frees it. */
+/* Returns the path where a file's copy is staged until the guest starts here. The caller frees
+ * it. */
 char *replica_file_copy(int number, ReplicaFile file);
-#define REPLICA_FILE_SMALL (16 << 20) /* bytes; a larger one waits beside its own place */
+#define REPLICA_FILE_SMALL (16 << 20) /* bytes; larger files are staged beside their target */
 
-/* A method of that node's agent. Steals params. */
+/* Calls a method on that node's agent. Steals params. */
 json_t *replica_site_call(const ReplicaSite *site, const char *node, const char *method,
                           json_t *params, GError **error);
-/* Where the process that receives a run listens. The caller frees it. */
+/* Returns the socket path of the process that receives a run. The caller frees it. */
 char *replica_socket_path(const char *id);
-#define REPLICA_SOCKET "replica" /* the name by which another node asks for it */
+#define REPLICA_SOCKET "replica" /* the socket's name in peer requests */

@@ -1,4 +1,4 @@
-/* replication/survey - what there is of a guest on its own node, before a run. Blocks. */
+/* replication/survey - inspects a guest on its source node, before a run. Blocks. */
 #pragma once
 
 #include "agent/replication/site.h"
@@ -10,20 +10,20 @@ typedef struct {
     GuestKind kind;
     const char *native;
     GuestSpec *spec;
-    json_t *moment;   /* a ReplicaMoment, without what only the run finds out */
+    json_t *moment;   /* a ReplicaMoment, without the fields that the run fills in */
     GArray *volumes;  /* of StorageHandle, one for each of its disks */
-    gboolean streams; /* the disks go by their kind's stream, and snapshots come along */
+    gboolean streams; /* disks are sent as native streams, including snapshots */
     gboolean has_snapshots;
     json_t *shared;   /* the paths of its other disks */
-    json_t *warnings; /* sentences on what a replica does not have */
+    json_t *warnings; /* messages about what a replica will lack */
 } ReplicaSurvey;
 
-/* WIRE_ERROR_STATE when the guest can't be replicated, with what would help. */
+/* Fails with WIRE_ERROR_STATE, and a remedy, if the guest cannot be replicated. */
 gboolean replica_survey(const ReplicaSite *site, GuestKind kind, const char *native,
                         ReplicaSurvey *survey, GError **error);
 void replica_survey_clear(ReplicaSurvey *survey);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(ReplicaSurvey, replica_survey_clear)
 
-/* A text that is another once the file was written to; NULL: it is not there. The caller frees
- * it. size may be NULL. */
+/* Returns a string that changes whenever the file is written, or NULL if the file is missing.
+ * The caller frees it. size may be NULL. */
 char *replica_file_stamp(const char *path, gint64 *size);

@@ -1,4 +1,4 @@
-/* replication/tasks - replica.add and replica.run, and what replication asks of all other
+/* replication/tasks - replica.add and replica.run, and the replication hooks for all other
  * tasks. */
 #pragma once
 
@@ -6,9 +6,10 @@
 #include "agent/task/kind.h"
 #include "backend/wire/params/replica.h"
 
-/* The first step of each task's process, also of a recovery. Runs on the task's guests give way
- * (lock.h). If the task brings a guest of a lost node here, this node's replica becomes that
- * guest, and the job is told how much is lost; WIRE_ERROR_STATE when that must not be. */
+/* The first step of every task process, including recoveries. Preempts replication runs on the
+ * task's guests (lock.h). If the task takes over a failed node's guest, promotes this node's
+ * replica and reports the data loss to the job; fails with WIRE_ERROR_STATE if that is not
+ * allowed. */
 gboolean replica_task_begin(const TaskKind *kind, const TaskRequest *request, const Job *job,
                             GError **error);
 
@@ -17,7 +18,7 @@ gboolean replica_task_begin(const TaskKind *kind, const TaskRequest *request, co
 gboolean replica_task_review(const TaskRequest *request, gboolean replaces, const Job *job,
                              GError **error);
 
-/* For the guest of a task; document may be NULL. */
+/* Opens the site of a task's guest; document may be NULL. */
 ReplicaSite replica_task_site(const TaskRequest *request, const json_t *document,
                               const Job *job);
 /* Has this node's agent change the document, and returns its answer. */

@@ -1,19 +1,18 @@
-/* rpc/audit - who asked for what change, and what came of it.
+/* rpc/audit - the audit log: who requested which change, and with what result.
  *
- * Every method that the table of methods marks as audited leaves an entry in the
- * local database, also when it was refused. For a task the result is the task's
- * identifier; how it ended is in the table of tasks. The text of a definition or
- * of notes is cut: an entry is for finding out who and when. What must outlive the node is
- * in the cluster's store as well (store/audit.h), in one transaction with the change of
- * documents that it tells of, where that is all that a method does: audit_change().
- */
+ * Every call of a method marked as audited in the method table adds an entry to the local
+ * database, even if it is refused. For a task, the result is the task's identifier; its outcome
+ * is in the task table. Definitions and notes are truncated, since an entry only serves to show
+ * who and when. Entries that must survive the loss of the node also go to the cluster store
+ * (store/audit.h). If a method only changes documents, audit_change() writes the entry in the
+ * same transaction. */
 #pragma once
 
 #include "agent/rpc/request.h"
 #include "agent/store/document.h"
 
-/* Either result or error; both borrowed. */
+/* Records a request. Pass either result or error; both are borrowed. */
 void audit_record(const Request *request, const json_t *result, const GError *error);
 
-/* document_change() for a request, which is user of build and done. */
+/* Calls document_change() for a request, which is passed to build and done as user data. */
 void audit_change(Request *request, DocumentBuild build, StoreDone done);

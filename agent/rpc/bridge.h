@@ -1,14 +1,11 @@
-/* rpc/bridge - `gantryd bridge`: joins standard input and output to the agent.
+/* rpc/bridge - `gantryd bridge`: connects standard input and output to the agent.
  *
- * This is what an SSH session of the console runs on a node. It runs as the
- * person who logged in; the agent sees that user on its socket. Without a stream
- * it carries lines of JSON-RPC as they are. With one it says hello itself, and
- * then carries the stream's raw bytes from the first one on; what the agent
- * answered to hello is not passed on.
+ * The console runs this on a node over SSH. It runs as the logged-in user, so the agent sees
+ * that user on its socket. Without a stream, it relays JSON-RPC lines unchanged. With a stream,
+ * it sends hello itself, discards the reply, and relays only the stream's raw bytes.
  *
- * Exit status: 0 either side ended, 1 the agent refused (its words are on
- * standard error), 2 usage, 3 the socket may not be opened, 69 no agent is running here.
- */
+ * Exit status: 0 either side closed, 1 the agent refused (its message is on standard error), 2
+ * usage, 3 no permission to open the socket, 69 no agent is running. */
 #pragma once
 
 #define BRIDGE_NO_AGENT 69 /* EX_UNAVAILABLE of sysexits.h */

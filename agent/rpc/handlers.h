@@ -1,8 +1,7 @@
-/* rpc/handlers - binds a row of the method table to the function that serves it.
+/* rpc/handlers - binds a row of the method table to its handler function.
  *
- * A noun's methods.c ends with a table handlers_NAME[], ended by a row without a method, and
- * has a line in agent/tables.c. A long task needs no handler: see task/start.h.
- */
+ * Each module's methods.c ends with a table handlers_NAME[], terminated by a row without a
+ * method and registered in agent/tables.c. A long task needs no handler: see task/start.h. */
 #pragma once
 
 #include "agent/rpc/request.h"

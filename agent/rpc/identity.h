@@ -1,12 +1,11 @@
-/* rpc/identity - who is at the other end of a socket, and what role they have.
+/* rpc/identity - the user at the other end of a socket, and that user's role.
  *
- * The kernel says which user connected (SO_PEERCRED); the user database says
- * which groups that user is in; the configuration says which role users and
- * groups have. root is always admin. The highest role that applies counts.
+ * The user comes from the kernel (SO_PEERCRED), the groups from the user database, and the
+ * roles of users and groups from the configuration. root is always admin. The highest
+ * applicable role wins.
  *
- * The user database may hang (LDAP, sssd), so it is asked in a worker thread:
- * identity_resolve() blocks.
- */
+ * The user database may hang (LDAP, sssd), so call identity_resolve(), which blocks, in a
+ * worker thread. */
 #pragma once
 
 #include "agent/local/caller.h"
@@ -22,24 +21,26 @@ typedef struct {
     uid_t uid;
     pid_t pid;
     char *user;
-    char *peer; /* the node whose agent this is; NULL: a person */
+    char *peer; /* the node name if the client is a peer agent; NULL for a user */
     GStrv groups;
     bool disabled;   /* the account has expired, or was deleted after the session began */
-    bool unanswered; /* the user database failed, so a missing account may yet exist */
+    bool unanswered; /* the user lookup failed, so a missing account may still exist */
     WireRole role;
-    WireRole most; /* whatever the role, no more than this */
-    char *token;   /* the token that was shown, as tokens_find() marks it; NULL: none */
-    char *ticket;  /* a new one, when a password or ticket was shown; NULL */
+    WireRole most; /* upper limit on the role */
+    char *token;   /* mark of the presented token, from tokens_find(); or NULL */
+    char *ticket;  /* a new ticket after a password or ticket login; else NULL */
 } Identity;
 
-/* The peer of a connected Unix socket; -1 and errno on failure. */
+/* Gets the peer credentials of a connected Unix socket. Returns -1 and sets errno on
+ * failure. */
 int identity_peer(int descriptor, uid_t *uid, pid_t *pid);
 
-/* Name and groups of a user. A user without a name is "uid 1234". Never NULL. */
+/* Looks up a user's name and groups. A user without a name is "uid 1234". Never returns
+ * NULL. */
 Identity *identity_resolve(uid_t uid, pid_t pid);
-/* The same by name. A user that this node does not know has no groups. */
+/* Like identity_resolve(), by name. A user unknown on this node has no groups. */
 Identity *identity_resolve_name(const char *user, WireRole most);
-/* A copy of what the user database has said. */
+/* Copies the fields that came from the user database. */
 Identity *identity_copy_account(const Identity *identity);
 WireRole identity_role(const Identity *identity, const AgentConfig *config);
 void identity_free(Identity *identity);

@@ -1,9 +1,7 @@
-/* rpc/listener - the agent's one door: a Unix socket, mode 0660, of a group.
+/* rpc/listener - the agent's Unix socket, with mode 0660 and a given group.
  *
- * The socket is made beside its place and renamed into it, so it is never there
- * with other rights than it should have. A socket that another agent answers on
- * is not taken over.
- */
+ * The socket is created under a temporary name and renamed, so it never appears with wrong
+ * permissions. A socket on which another agent is listening is not replaced. */
 #pragma once
 
 #include "agent/core/door.h"
@@ -14,5 +12,5 @@ typedef struct Listener Listener;
  * does not exist, WIRE_ERROR_FAILED otherwise. */
 Listener *listener_new(const char *path, const char *group, DoorOpened opened, gpointer user,
                        GError **error);
-/* Removes the socket, if it is still this listener's. */
+/* Removes the socket file, unless it has been replaced. */
 void listener_free(Listener *listener);

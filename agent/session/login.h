@@ -1,17 +1,16 @@
-/* session/login - who somebody is by a password, a ticket or a token, instead of by the socket.
+/* session/login - authentication by password, ticket or token instead of socket credentials.
  *
- * Proxmox's API over HTTPS is served by a process without rights
- * (agent/proxmox/https/server.h). It hands on what a client has shown, in hello, and the
- * session is that person's, with the person's rights:
+ * The Proxmox HTTPS API is served by an unprivileged process (agent/proxmox/https/server.h). It
+ * passes the client's credentials in hello, and the session then has that user's identity and
+ * rights:
  *
- *   person, password   checked by PAM, service "gantry", in a child of its own
- *   ticket             PVE:USER@pam:TIME::SIGNATURE, good for LOGIN_TICKET_SECONDS on every
- *                      node of the cluster: it is signed under a key derived from
- *                      corosync's, or under one of this node while it is alone
- *   token              USER@pam!NAME=SECRET; the store has its hash (tokens.h)
+ *    person, password   checked by PAM, service "gantry", in a separate child process
+ *    ticket             PVE:USER@pam:TIME::SIGNATURE, valid for LOGIN_TICKET_SECONDS on every
+ *                       node of the cluster: it is signed with a key derived from
+ *                       corosync's, or with a local key on a standalone node
+ *    token              USER@pam!NAME=SECRET; the store has its hash (tokens.h)
  *
- * The answer to hello has a new ticket for the first two.
- */
+ * For the first two, the reply to hello contains a new ticket. */
 #pragma once
 
 #include "agent/rpc/identity.h"
@@ -22,20 +21,21 @@
 
 typedef struct Login Login;
 
-/* Whether hello's params have one. */
+/* Returns TRUE if hello's params contain credentials. */
 gboolean login_is_wanted(const HelloParams *params);
-/* state: the agent's directory. In the main loop. NULL: WIRE_ERROR_AUTH. */
+/* Call in the main loop. state is the agent's state directory. Returns NULL with
+ * WIRE_ERROR_AUTH on failure. */
 Login *login_new(const HelloParams *params, const Store *store, const char *state,
                  GError **error);
 void login_free(Login *login);
 
-/* Blocks: for a worker. NULL: WIRE_ERROR_AUTH. */
+/* Blocks; call in a worker. Returns NULL with WIRE_ERROR_AUTH on failure. */
 Identity *login_resolve(const Login *login, GError **error);
 
-/* A token may belong to a name without an account, but must not outlive an account that it had.
- * So each node keeps an empty file state/token-accounts/HASH for each token whose user has had
- * an account there. This brings the files up to date with tokens_users(). Blocks. */
+/* A token may belong to a name without an account, but must stop working if its account is
+ * deleted. So each node keeps an empty file state/token-accounts/HASH for each token whose user
+ * has had an account there. Updates these files from the result of tokens_users(). Blocks. */
 void login_track_accounts(const char *state, json_t *users);
 
-/* `gantryd password`: the child. Reads user and password, each ended by a newline. */
+/* `gantryd password`: the child process. Reads user and password, each ended by a newline. */
 int login_password_main(int argc, char **argv);

@@ -1,17 +1,16 @@
-/* session/session - one connection to the agent's socket, and the requests on it.
+/* session/session - one connection to the agent's socket, and its requests.
  *
- * A session begins with hello; until then nothing else is served, lines are short, and one
- * that has not succeeded with it SESSION_HELLO_DEADLINE after it was opened is closed, however
- * often it tried. After hello it has an identity and a role. Requests (rpc/request.h) are
- * checked against the method table and authorised here, then handed to the method's handler. A
- * session that ends leaves its requests unanswered: their answers are dropped.
+ * A session begins with hello. Until then no other method is served and line length is limited;
+ * without a successful hello, the session is closed SESSION_HELLO_DEADLINE after it was opened,
+ * regardless of retries. After hello it has an identity and a role. Requests (rpc/request.h)
+ * are validated against the method table and authorised here, then passed to their handlers.
+ * When a session ends, the replies to its pending requests are dropped.
  *
- * Limits: SESSION_REQUESTS_MAX requests under way in a session; sessions in all
- * and per user by the configuration. Over a limit the answer is a "limit" error.
- * Nobody can keep others out by holding places: root's sessions are counted apart, and when
- * all places are taken a newcomer gets that of somebody who has more sessions without a
- * successful hello than the newcomer.
- */
+ * Limits: SESSION_REQUESTS_MAX pending requests per session; the configuration limits sessions
+ * in total and per user. Exceeding a limit gives a "limit" error. Holding connections open
+ * cannot lock others out: root's sessions are counted separately, and when all slots are in
+ * use, a new client takes a slot from a user who has more sessions without a successful
+ * hello. */
 #pragma once
 
 #include "agent/core/inventory.h"
@@ -20,7 +19,7 @@
 #include <jansson.h>
 
 #define SESSION_HELLO_DEADLINE 10   /* seconds */
-#define SESSION_HELLO_MAX      4096 /* bytes of a line before it */
+#define SESSION_HELLO_MAX      4096 /* maximum bytes per line before hello */
 #define SESSION_REQUESTS_MAX   256
 
 typedef struct Session Session;
@@ -29,18 +28,18 @@ typedef struct SessionTable SessionTable;
 
 SessionTable *session_table_new(Agent *agent);
 void session_table_free(SessionTable *table);
-/* Takes the connected descriptor. */
+/* Takes ownership of the connected descriptor. */
 void session_table_accept(SessionTable *table, int descriptor);
 
-/* The role of its identity, by gantryd.yaml and the store (rpc/roles.h), as it is now; and as
- * it would be without that document of the store. */
+/* Returns the role that the session would now have, by gantryd.yaml and the store
+ * (rpc/roles.h), without the store document at path. */
 WireRole session_role_without(const Session *session, const char *path);
 
-/* The session that a request came from; NULL: it has ended, or the agent itself asks. */
+/* Returns the request's session, or NULL if it has ended or the request is internal. */
 Session *session_of(const Request *request);
 
-/* For watch.open and watch.close. Reserving and beginning are apart so that the
- * answer with the watch's number goes out before the watch's first piece. */
+/* For watch.open and watch.close. Reserving and starting are separate steps so that the reply
+ * with the watch number is sent before the first notification. */
 int session_reserve_watch(Session *session, GError **error); /* 0: too many */
 void session_watch(Session *session, int number, unsigned kinds);
 gboolean session_unwatch(Session *session, int number);

@@ -15,15 +15,15 @@ typedef struct {
 } SessionWatch;
 
 struct Session {
-    RequestClient client; /* first: see session_of() */
+    RequestClient client; /* must be first: see session_of() */
     SessionTable *table;
     WireChannel *channel;
     Identity *identity;     /* NULL until hello was answered */
-    WireRole most_on_pools; /* as the identity's most, for its roles on pools */
-    Caller *task_caller;    /* of the task that makes its own calls through it; or NULL */
-    uid_t uid;              /* whose limits it counts against */
+    WireRole most_on_pools; /* like Identity.most, for pool roles */
+    Caller *task_caller;    /* set if a task makes its calls through this session; or NULL */
+    uid_t uid;              /* the user whose limits it counts against */
     pid_t pid;
-    gboolean greeted; /* hello came; its answer may still be under way */
+    gboolean greeted; /* hello was received; the reply may still be pending */
     guint hello_deadline;
     GArray *watches; /* of SessionWatch */
     int watch_number;
@@ -32,18 +32,18 @@ struct Session {
 struct SessionTable {
     Agent *agent;
     GPtrArray *sessions;
-    RateTable *changes; /* of the store, by user */
-    RateTable *logins;  /* by password, by user and by address */
+    RateTable *changes; /* store changes, per user */
+    RateTable *logins;  /* password logins, per user and per address */
     struct Review *review;
 };
 
 /* ---- session.c ---- */
 
-/* Closes and frees it. */
+/* Closes and frees the session. */
 void session_end(Session *session);
-/* Takes the error. */
+/* Takes ownership of the error. */
 void session_refuse(Session *session, gint64 id, GError *error);
-/* A request that counts as under way until it is answered. */
+/* Creates a request, which counts as pending until it is answered. */
 Request *session_request(Session *session, const WireMessage *message,
                          const WireMethod *method);
 
@@ -51,13 +51,13 @@ Request *session_request(Session *session, const WireMessage *message,
 
 /* Ends the session unless hello succeeds in time. */
 void session_expect_hello(Session *session);
-/* A request before hello was answered, which must be hello itself. May end the session later,
- * not at once. */
+/* Handles a request that arrives before hello was answered; only hello is valid. May end the
+ * session later, but never during this call. */
 void session_greet(Session *session, const WireMessage *message);
 
 /* ---- review.c ---- */
 
-/* Every few seconds, ends the streams and watches of users who have lost the right to them. */
+/* Every few seconds, closes the streams and watches of users who have lost access. */
 struct Review *review_new(SessionTable *table);
 void review_free(struct Review *review);
 /* Keeps track of this account for as long as it has a session or a stream. */
@@ -65,8 +65,10 @@ void review_add(struct Review *review, const Identity *identity);
 
 /* ---- serve.c ---- */
 
-/* A role by what gantryd.yaml and the store say now; without: see session_role_without(). */
+/* Returns the current role by gantryd.yaml and the store. without: see
+ * session_role_without(). */
 WireRole session_role_now(const Agent *agent, const Identity *identity, const char *without);
-/* For an identity without a role: FALSE and an error if its account or token is the reason. */
+/* For an identity without a role: returns FALSE with an error if its account or token is the
+ * cause. */
 gboolean session_explain_lockout(const Agent *agent, const Identity *identity, GError **error);
 void session_serve(Session *session, const WireMessage *message);

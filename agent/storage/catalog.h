@@ -1,13 +1,12 @@
-/* storage/catalog - which storages there are: documents of the cluster, and this node's own.
+/* storage/catalog - the defined storages: cluster documents, and this node's own.
  *
- *   storage/NAME   {"kind":"dir","parameters":{"path":..},"content":["images",..],
- *                   "nodes":[..],      without nodes: all have it
- *                   "marker":".."}     proves that it is the same on all of them: storages.h
+ *    storage/NAME   {"kind":"dir","parameters":{"path":..},"content":["images",..],
+ *                    "nodes":[..],      if absent, all nodes have the storage
+ *                    "marker":".."}     proves that all nodes see the same storage: storages.h
  *
- * A directory under `storages` in gantryd.yaml is a storage of the kind dir that only this node
- * has; a document of the same name stands before it. Names are unique, and a storage's name is
- * the first half of its volumes' (fast:vm-101-disk-0).
- */
+ * A directory under `storages` in gantryd.yaml is a node-local storage of kind dir; a document
+ * with the same name overrides it. Names are unique, and are the first part of volume names
+ * (fast:vm-101-disk-0). */
 #pragma once
 
 #include "agent/agent.h"
@@ -15,23 +14,22 @@
 #include <jansson.h>
 
 #define STORAGE_CATALOG_PATH "storage"
-/* In a document: when the storage was added, in seconds since 1970, and later than all before
- * it. One without counts as older than all that have it. */
+/* Document key: when the storage was added, in seconds since 1970; strictly increasing. A
+ * storage without it counts as older than all that have it. */
 #define STORAGE_CATALOG_ADDED "added"
 
 gboolean storage_catalog_has_node(const json_t *document, const char *name);
-/* The storages that this node has: name -> document. A new object. */
+/* Returns this node's storages as a new object, name -> document. */
 json_t *storage_catalog_documents(const Agent *agent);
-/* The same for whoever uses them: those that nobody is to touch now have "trouble", the reason.
- * Each has the keys of backups (encryption.h). It is what tasks are told as `storages` in their
- * settings; backend/storage/driver.h reads it.
- */
+/* Like storage_catalog_documents(), for accessing the storages: those that must not be accessed
+ * now have the reason in "trouble", and each has the backup keys (encryption.h). Tasks get this
+ * as `storages` in their settings; backend/storage/driver.h reads it. */
 json_t *storage_catalog(const Agent *agent);
-/* No question about who needs a path touches those that have a trouble (guest_needs_avoid()),
- * in this process. */
+/* Makes this process's in-use checks skip the storages that have "trouble"
+ * (guest_needs_avoid()). */
 void storage_catalog_avoid(const json_t *catalog);
 
-/* In the document of a storage that is removed: the last task that may still use it. */
+/* Key in a removed storage's document: the last task that may still use it. */
 #define STORAGE_CATALOG_HELD "held_for"
-/* Takes the storages out of a catalog that were removed before this task was asked for. */
+/* Drops the storages that were removed before the task was submitted from the catalog. */
 void storage_catalog_restrict(json_t *catalog, const char *task);

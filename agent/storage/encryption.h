@@ -1,14 +1,14 @@
-/* storage/encryption - the cluster's keys for backups, and which storage encrypts with which.
+/* storage/encryption - the cluster's backup encryption keys, and the key of each storage.
  *
- *   encryption/key/HEX        {"name", "fingerprint", "created", "parameters": {"key": SEALED}}
- *   encryption/storage/NAME   {"key": FINGERPRINT}
+ *    encryption/key/HEX        {"name", "fingerprint", "created",
+ *                               "parameters": {"key": SEALED}}
+ *    encryption/storage/NAME   {"key": FINGERPRINT}
  *
- * HEX is the fingerprint without its colons. SEALED is the key's file (backend/backup/key.h)
- * without a passphrase, kept and passed on as a storage's password is (secrets.h). Neither
- * document is a storage's own: removing a storage loses no key, adding it again does not end
- * its encryption, and a backup is read with the same key wherever it was copied to.
- * agent/backup/keys.c writes them.
- */
+ * HEX is the fingerprint without colons. SEALED is the key file (backend/backup/key.h) without
+ * a passphrase, stored and distributed like a storage password (secrets.h). Both documents are
+ * separate from the storage's own, so removing a storage loses no key, adding it again keeps it
+ * encrypted, and a copied backup is read with the same key on any storage. agent/backup/keys.c
+ * writes them. */
 #pragma once
 
 #include "backend/backup/key.h"
@@ -19,7 +19,7 @@
 #define ENCRYPTION_FOLDER   "encryption"
 #define ENCRYPTION_KEYS     ENCRYPTION_FOLDER "/key"
 #define ENCRYPTION_STORAGES ENCRYPTION_FOLDER "/storage"
-/* In a storage of storage_catalog(): what encryption_describe() says of it. */
+/* Key in each storage of storage_catalog(): the result of encryption_describe(). */
 #define ENCRYPTION_MEMBER "encryption"
 
 #define ENCRYPTION_KEY(X)                                                                      \
@@ -32,7 +32,8 @@ WIRE_STRUCT(Encryption, encryption_of, ENCRYPTION)
 
 /* The documents of all keys: a new array. */
 json_t *encryption_keys(const Store *store);
-/* An Encryption as a new object; NULL when there is nothing to say. store may be NULL. */
+/* Returns an Encryption as a new object, or NULL if it would be empty. store may be NULL. */
 json_t *encryption_describe(const Store *store, const char *storage);
-/* The key in a document. WIRE_ERROR_UNAVAILABLE when it was not sealed for that node. */
+/* Unseals the key in a document. Fails with WIRE_ERROR_UNAVAILABLE if it was not sealed for
+ * this node. */
 BackupKey *encryption_key_open(const SecretKey *node, const json_t *document, GError **error);

@@ -1,14 +1,12 @@
-/* storage/fill - how fast a storage fills, for the alarm before it is full.
+/* storage/fill - tracks a storage's fill rate, to raise an alarm before it is full.
  *
- * Where volumes take room only when guests write, a full pool stops all of them at once. So
- * there is a warning at 80% and an error at 90%, with the time that is left at the rate of the
- * last hour or two.
- */
+ * With thin provisioning, a full pool stops all its guests at once. So there is a warning at
+ * 80% and an error at 90%, with the time left at the rate of the last hour or two. */
 #pragma once
 
 #include "agent/core/alarms.h"
 
-/* Two looks, at least an hour apart once there are two. Zeros to begin with. */
+/* Two samples, at least an hour apart once both exist. Initialize to zero. */
 typedef struct {
     struct {
         gint64 time; /* seconds since 1970; 0: none yet */
@@ -16,7 +14,8 @@ typedef struct {
     } older, newer;
 } StorageFill;
 
-/* Seconds until it is full; 0: not known, or it does not fill. Pure. */
+/* Returns the seconds until the storage is full, or 0 if unknown or if usage is not growing.
+ * Pure. */
 gint64 storage_fill_left(StorageFill *fill, double fullness, gint64 now);
 /* fullness: 0 to 1. Raises the alarm, changes its text, or clears it. */
 void storage_fill_check(StorageFill *fill, AlarmTable *alarms, const char *node,

@@ -1,7 +1,7 @@
-/* storage/locks - the agents' half of the cluster's locks; backend/storage/lock.h has the
+/* storage/locks - the agent side of cluster-wide locks; see backend/storage/lock.h for the
  * rules.
  *
- *   lock/NAME   {"node": who holds it, "token": which of its processes}
+ *    lock/NAME   {"node": the holder's node, "token": the holding process}
  */
 #pragma once
 
@@ -9,7 +9,7 @@
 
 typedef struct StorageLocks StorageLocks;
 
-/* Removes the locks that have expired, from now on. The store must live as long. */
+/* Starts removing expired locks. The store must outlive the result. */
 StorageLocks *storage_locks_new(struct Store *store);
 void storage_locks_free(StorageLocks *locks); /* accepts NULL */
 

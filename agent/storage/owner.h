@@ -1,8 +1,8 @@
-/* storage/owner - whose a volume is.
+/* storage/owner - the guest that owns a volume.
  *
- * A volume's name tells its owner (backend/wire/values/volume_name.h). It is an orphan when
- * that guest is no more: it was deleted without its disks, or something went wrong.
- */
+ * The owner is encoded in the volume's name (backend/wire/values/volume_name.h). A volume is an
+ * orphan if that guest no longer exists: it was deleted without its disks, or something
+ * failed. */
 #pragma once
 
 #include "agent/agent.h"

@@ -8,16 +8,16 @@
 
 #include "agent/rpc/request.h"
 
-/* Replaces the secrets among the parameters of storage.add by their sealed form, then hands the
- * request on; or fails it. */
+/* Replaces the secret parameters of storage.add with their sealed form, then passes the request
+ * to next. On error, fails the request. */
 void storage_secrets_seal(Request *request, RequestHandler next);
-/* Completes the parameters of the new document. Nobody can read a secret to give it again, so
- * one that is not given stays as it is in the store, for the same kind. An empty one is
+/* Completes the parameters of the new document. Users cannot read secrets back, so an omitted
+ * secret keeps its stored value if the storage kind is unchanged. An empty secret is
  * removed. */
 void storage_secrets_keep(const Request *request, json_t *parameters);
 
-/* In the background: asks for the secrets that this node lacks, and gives those that it has to
- * the members that ask. What fails is tried again at the next call. */
+/* In the background, requests the secrets that this node lacks, and shares its own with members
+ * that request them. Failures are retried at the next call. */
 void storage_secrets_share(Agent *agent);
 /* Whether this node still lacks a secret of that storage. */
 gboolean storage_secrets_awaited(const Agent *agent, const json_t *document);

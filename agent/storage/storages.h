@@ -1,19 +1,18 @@
-/* storage/storages - the node's storages in the inventory: those of the catalog (catalog.h) and
- * libvirt's pools.
+/* storage/storages - the node's storages in the inventory: those in the catalog (catalog.h),
+ * and libvirt's pools.
  *
- * Each storage is measured every STORAGE_EVERY seconds by a process of its own (ask.h), and
- * libvirt's pools by a worker; a storage that does not answer is shown "silent" with its last
- * figures and their time, raises an alarm, and costs the others nothing.
+ * A separate process (ask.h) measures each storage every STORAGE_EVERY seconds; a worker
+ * measures libvirt's pools. An unresponsive storage is shown as "silent" with its last metrics
+ * and their time, raises an alarm, and does not delay the others.
  *
- * That a storage is shared is proved: it holds a marker (driver.h), which the first node that
- * finds it writes into the storage's document, and a node that finds another one does not use
- * it.
+ * Sharing is verified by a marker on the storage (driver.h). The first node that finds it
+ * writes it into the storage's document; a node that finds a different marker does not use the
+ * storage.
  *
- * A task holds the storages that its parameters name, and any number of tasks may hold one. The
- * task's own node refuses to remove such a storage. When another node removes it, this node
- * keeps the storage for the tasks that hold it already, so that none of them loses a mount.
- * That is in memory only: after a restart of the agent, a task that has not begun fails.
- */
+ * A task holds the storages that its parameters name; any number of tasks may hold the same
+ * one. The task's node refuses to remove a held storage. If another node removes it, this node
+ * keeps it for the tasks that already hold it, so that none loses a mount. This state is only
+ * in memory: after an agent restart, such a task fails if it has not begun. */
 #pragma once
 
 #include "agent/agent.h"
@@ -26,9 +25,10 @@ typedef struct StorageTable StorageTable;
 
 StorageTable *storage_table_new(Agent *agent);
 void storage_table_free(StorageTable *table);
-/* The store is read: from now on its documents are followed. The store must live as long. */
+/* Starts watching the storage documents, once the store is loaded. The store must outlive the
+ * table. */
 void storage_table_follow(StorageTable *table);
-/* The catalog may have changed. */
+/* Call when the catalog may have changed. */
 void storage_table_reload(StorageTable *table);
 
 /* The newest task of this node that holds the storage, or NULL. Borrowed from the engine. */
@@ -36,8 +36,8 @@ const TaskInfo *storage_find_user(const Agent *agent, const char *storage);
 /* Adds the documents of storages that are removed, and that tasks still hold. */
 void storage_table_add_held(const StorageTable *table, json_t *catalog);
 
-/* Why nobody is to touch the storage now, in words: it does not answer, or is not the one that
- * the other nodes have. NULL: nothing is known against it. */
+/* Returns why the storage must not be accessed now (it is unresponsive, or differs from the one
+ * that other nodes see), or NULL if no problem is known. */
 const char *storage_table_trouble(const StorageTable *table, const char *name);
 
 /* Answers with the storage and its volumes, read in a worker. */

@@ -1,11 +1,10 @@
-/* storage/upload - images that come from a workstation, over a stream of the person's session.
+/* storage/upload - image uploads from a workstation, over a stream in the user's session.
  *
- * image.put answers with a stream (agent/stream/stream.h). The node says first, as a line, how
- * many bytes it has already; the rest follows from there. What has come lies under a temporary
- * name until it is whole and its SHA-256 sum is right. A cut leaves it, and the next image.put
- * of the same name goes on. stream.wait tells how it ended. With `replace`, one rename puts it
- * in the place of a CD or template that no guest of the cluster needs.
- */
+ * image.put returns a stream (agent/stream/stream.h). The node first sends a line with the
+ * number of bytes that it already has, and the client sends the rest. The file has a temporary
+ * name until it is complete and its SHA-256 sum matches. An interrupted upload is kept, and the
+ * next image.put with the same name resumes it. stream.wait reports the result. With `replace`,
+ * the file atomically replaces a CD or template that no guest in the cluster uses. */
 #pragma once
 
 #include "agent/rpc/request.h"
@@ -13,5 +12,6 @@
 /* Serves image.put. */
 void upload_serve(Request *request);
 
-/* In the stream's process: what upload_serve() has written down, and the descriptor. */
+/* Receives the upload in the stream's process. upload is the description from upload_serve();
+ * data is the descriptor. */
 gboolean upload_receive(const json_t *upload, int data, GError **error);

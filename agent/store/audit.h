@@ -1,14 +1,12 @@
-/* store/audit - who changed what in the cluster, also when that node is lost.
+/* store/audit - the cluster-wide audit log, which survives the loss of a node.
  *
- * What changes the cluster or ends a guest is kept in the store as well as in the node's own
- * database: the last CLUSTER_AUDIT_MAX entries, each in a document of its own,
- * audit/at/TIME-NODE. Nobody competes for a place, so none is lost however many write at once.
- * The entry of a change of documents travels in the same transaction (rpc/audit.h): both are
- * there or neither. What the store does not take now (no majority) is only in the node's own
- * database.
+ * Calls that change the cluster or end a guest are logged in the store as well as in the node's
+ * database. The store keeps the last CLUSTER_AUDIT_MAX entries, each in its own document,
+ * audit/at/TIME-NODE, so concurrent writers never conflict or lose entries. The entry for a
+ * document change is committed atomically with that change (rpc/audit.h). An entry that the
+ * store rejects (no quorum) is only in the node's database.
  *
- * Entries of earlier versions, audit/NUMBER, are read too, and are the first to go.
- */
+ * Entries from earlier versions, audit/NUMBER, are also read, and are pruned first. */
 #pragma once
 
 #include "agent/agent.h"
@@ -18,10 +16,10 @@
 
 #define CLUSTER_AUDIT_MAX 2048
 
-/* The entry, as audit.list answers it, with its node. */
+/* Adds an entry, in the format of audit.list and including its node. */
 void cluster_audit_add(Agent *agent, const json_t *entry);
-/* The same, as a part of a transaction. */
+/* Like cluster_audit_add(), as part of a transaction. */
 void cluster_audit_put(const Store *store, StoreTransaction *transaction, const json_t *entry);
-/* Those of other nodes, merged into the rows of this one, which are newest first: a new
- * array of at most limit. */
+/* Merges the entries of other nodes into this node's rows, which are newest first. Returns a
+ * new array of at most limit entries. */
 json_t *cluster_audit_merge(const Agent *agent, const json_t *rows, guint limit);

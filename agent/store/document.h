@@ -1,50 +1,50 @@
-/* store/document - small JSON objects in the store that people read, change and write back.
+/* store/document - small JSON objects in the store, with read-modify-write updates.
  *
- * Whoever changes one may say at which revision it was read (the parameter `revision` of a
- * method, 0 for one that was not there): when it has changed since, nothing is written and
- * WIRE_ERROR_CONFLICT says so. Without that the change is made to what is there now: of two
- * at once, on whichever nodes, the later one is made to what the other left, and both hold.
+ * A client may pass the revision that it read (the method parameter `revision`; 0 if the
+ * document did not exist). If the document has changed since, the update fails with
+ * WIRE_ERROR_CONFLICT. Without a revision, the update applies to the current content:
+ * concurrent updates, on any nodes, are serialized, and both take effect.
  *
- * Nodes of several releases share the documents, so these have no version but a rule: a reader
- * passes over members that it does not know, and a writer keeps them. A member never changes
- * its type or meaning; what an older agent must not pass over goes to a path that it does not
+ * Nodes with different releases share the documents. Instead of a format version there is a
+ * rule: readers ignore unknown members, and writers preserve them. A member never changes its
+ * type or meaning; data that an older agent must not ignore goes to a path that it does not
  * read.
  *
- * paths.h lists the documents.
- */
+ * paths.h lists the documents. */
 #pragma once
 
 #include "backend/store/store.h"
 
 #include <jansson.h>
 
-/* What a document holds, as a new reference; NULL when it is no JSON object. */
+/* Returns the content as a new reference, or NULL if it is not a JSON object. */
 json_t *document_parse(StoreContent *content);
-/* The document there, a new object, empty if there is none; *revision (may be NULL) is the
- * one at which it was changed last, 0 if it is not there. */
+/* Returns the document as a new object, empty if it does not exist. *revision (may be NULL) is
+ * the revision of its last change, or 0 if it does not exist. */
 json_t *document_read(const Store *store, const char *path, guint64 *revision);
 guint64 document_revision(const Store *store, const char *path);
 
-/* Whether the document is at the revision that params name, if they do. what: in words, "the
- * notes of vm/100". */
+/* Checks that the document is at the revision given in params, if any. what describes it for
+ * the error: "the notes of vm/100". */
 gboolean document_check(const Store *store, const char *path, const json_t *params,
                         const char *what, GError **error);
-/* A change of what is there now, which is read and judged here: NULL refuses it. */
+/* Reads and validates the current state and returns the transaction, or NULL to refuse the
+ * change. */
 typedef StoreTransaction *(*DocumentBuild)(const Store *store, gpointer user, GError **error);
-/* Has it built and commits it; when another change came first, as from a node whose changes
- * this one had not heard of yet, it is built anew on what that left. When params (may be
- * NULL; kept by the caller until done) name a revision from after what is known here, that
- * is awaited first. done may be called from within, when build refuses at once. */
+/* Builds and commits a change. On a conflict, such as with another node's change that had not
+ * arrived yet, builds it again on the new state. If params (may be NULL; must stay valid until
+ * done) name a revision newer than the local one, waits for that revision first. done may be
+ * called before this returns, if build refuses at once. */
 void document_change(Store *store, const json_t *params, DocumentBuild build, StoreDone done,
                      gpointer user);
 
-/* For who makes content anew: copies to it the members of the document there, but for those
- * that known names (with blanks between) and those that content has. */
+/* Preserves unknown members when a document is rebuilt: copies the stored members into content,
+ * except those listed in known (space-separated) and those that content already has. */
 void document_keep_unknown(const Store *store, const char *path, json_t *content,
                            const char *known);
 
-/* Adds to the transaction that the document is as it is here now. */
+/* Makes the transaction conditional on the document being unchanged from the local copy. */
 void document_require(const Store *store, StoreTransaction *transaction, const char *path);
-/* A transaction that puts content there instead of what is there now; NULL, or nothing in it,
+/* Returns a transaction that replaces the current document with content. NULL or empty content
  * deletes it. */
 StoreTransaction *document_replace(const Store *store, const char *path, const json_t *content);

@@ -35,9 +35,10 @@
 #define HA_GUEST_FOLDER        "ha/guest"
 #define SCHEDULE_FOLDER        "schedule"
 
-/* guest/101/gantry -> 101, and "/gantry" in *rest; 0: it is no guest's path. */
+/* Parses guest/101/gantry into 101, with "/gantry" in *rest. Returns 0 if it is not a guest's
+ * path. */
 int guest_path_number(const char *path, const char **rest);
 int guest_documents_number_of(const char *path);
 
-/* The document that puts a guest under high availability. The caller frees it. */
+/* Returns the path of a guest's HA document. The caller frees it. */
 char *ha_guest_path(int number);

@@ -1,6 +1,5 @@
-/* task/ask - how the process of a task calls its own agent, which has it done for whoever began
- * the task: with an administrator's rights, and under that name in the audit. An agent that is
- * just being started anew is waited for. Blocks. */
+/* task/ask - calls from a task process to its own agent. They run with admin rights and are
+ * audited under the name of the task's owner. Waits for an agent that is restarting. Blocks. */
 #pragma once
 
 #include "agent/task/kind.h"
@@ -9,10 +8,10 @@
 /* Steals params. */
 json_t *task_ask(const TaskRequest *request, const char *method, json_t *params,
                  GError **error);
-/* A watch on a task of the same agent, for task_await() and task_poll(). */
+/* Returns a watch on a task of the same agent, for task_await() and task_poll(). */
 TaskWatch task_watch(const TaskRequest *request, const char *id);
-/* As task_ask(), for who is no task, and asks as the user that runs it. */
+/* Like task_ask(), for a process that is not a task; the call is made as the process's user. */
 json_t *agent_ask(const char *socket, const char *method, json_t *params, GError **error);
-/* The same, of another member of its cluster; node may be NULL. */
+/* Like agent_ask(), addressed to another cluster member; node may be NULL. */
 json_t *agent_ask_node(const char *socket, const char *node, const char *method, json_t *params,
                        GError **error);

@@ -1,9 +1,8 @@
-/* task/board - the task engine joined to the rest of the agent.
+/* task/board - the task manager, which connects the task engine to the rest of the agent.
  *
- * It shows tasks in the inventory, marks the objects that a task works on, turns ends
- * into events, and answers those who wait for an end. It also owns the node's
- * local database, on which tasks, audit and events are recorded.
- */
+ * It publishes tasks in the inventory, marks the objects that they work on, logs an event when
+ * a task ends, and replies to waiting clients. It also owns the node's local database, which
+ * records tasks, the audit log and events. */
 #pragma once
 
 #include "agent/agent.h"
@@ -13,29 +12,29 @@
 
 typedef struct TaskBoard TaskBoard;
 
-/* What the board is told of the nouns, which it does not know. */
+/* Hooks into the feature modules, on which the task manager does not depend. */
 typedef struct {
     TaskKindFind find;
-    /* Adds to the settings that the processes of all tasks get; and see TaskSettings.adapt. */
+    /* Adds to the settings that every task process receives; see also TaskSettings.adapt. */
     void (*add_settings)(const Agent *agent, json_t *settings);
     void (*adapt_settings)(json_t *settings, const char *task);
-    /* Before the kind's check(): sets the subject and the object that the call names, if any.
-     */
+    /* Sets the subject and the object that the call names, if any. Runs before the kind's
+     * check(). */
     gboolean (*find_subject)(struct TaskStart *start, GError **error);
-    /* A task works on the object, or none does any more (NULL). */
+    /* Sets the task that is working on the object, or clears it (NULL). */
     void (*set_task)(Agent *agent, const char *object, const TaskInfo *task);
-    /* Calls done() once the inventory shows the object as it is now, and then release(). FALSE:
-     * there is nothing to wait for, and neither is called. */
+    /* Calls done() once the object is up to date in the inventory, and then release(). Returns
+     * FALSE, and calls neither, if there is nothing to wait for. */
     gboolean (*refresh)(Agent *agent, const char *object, void (*done)(gpointer user),
                         gpointer user, GDestroyNotify release);
 } TaskHooks;
 
 /* Opens the local database: audit and events can be recorded from here on. */
 TaskBoard *task_board_new(Agent *agent, const TaskHooks *hooks);
-/* Picks up the tasks on record; the guests must be known. read() is called each time when
- * the record was read, or could not be: before the first time no task is known. */
+/* Resumes the recorded tasks; the guests must already be loaded. read() is called after each
+ * attempt to load the records, successful or not; no task is known before the first call. */
 void task_board_start(TaskBoard *board, void (*read)(gpointer user), gpointer user);
-/* Lets go of the tasks: those at work go on. */
+/* Detaches from the tasks; running ones continue. */
 void task_board_stop(TaskBoard *board);
 void task_board_free(TaskBoard *board);
 void task_board_reload(TaskBoard *board);
@@ -44,10 +43,11 @@ const TaskHooks *task_board_hooks(const TaskBoard *board);
 /* NULL before task_board_start(). */
 TaskEngine *task_board_engine(const TaskBoard *board);
 
-/* The task as clients see it (task_info_json(), and its node). It counts as running until what
- * it did can be seen in the inventory and the store, so whoever polls it may rely on that. */
+/* Returns the task as clients see it (task_info_json() plus its node). It is reported as
+ * running until its effects are visible in the inventory and the store, so polling clients can
+ * rely on them. */
 json_t *task_board_json(const TaskBoard *board, const TaskInfo *info, gboolean full);
 
-/* Answers the request with the task when it has ended, or with TIMEOUT after so
- * many seconds (0: no limit). */
+/* Replies with the task once it has ended, or with TIMEOUT after timeout seconds (0: no
+ * limit). */
 void task_board_wait(TaskBoard *board, const char *id, guint timeout, Request *request);

@@ -1,25 +1,24 @@
-/* task/child - the process that does a task: `gantryd task --directory DIR ID`.
+/* task/child - the process that runs a task: `gantryd task --directory DIR ID`.
  *
- * It takes the task's lock, reads request.json, finds the kind of the method
- * (kind.h) and runs it with a Job whose progress, log and notes go to the task's
- * directory (see task/files) and which is cancelled by SIGTERM. Its result is
- * written before it ends. With --recover it calls the kind's recover with the
- * note that an interrupted run has left, and removes the note when that worked.
+ * It takes the task's lock, reads request.json, finds the method's task kind (kind.h) and runs
+ * it with a Job. The Job writes progress, log and journal (the "note") to the task's directory
+ * (see task/files), and SIGTERM cancels it. The result is written before the process exits.
+ * With --recover, it passes the journal of an interrupted run to the kind's recover(), and
+ * removes the journal on success.
  *
- * A note is also left when a run fails: run need not undo anything itself, the
- * agent starts a recovery. A run that succeeds loses its note.
+ * A failed run also leaves its journal, so run() need not roll back: the agent starts a
+ * recovery. A successful run's journal is removed.
  *
- * It does nothing when another process holds the lock or the task has run.
- */
+ * The process does nothing if another one holds the lock or the task has already run. */
 #pragma once
 
 #include "agent/task/kind.h"
 
-/* Called before a kind's run() and recover(), which fail with it. */
+/* Called before a kind's run() or recover(); if it fails, so do they. */
 typedef gboolean (*TaskBegin)(const TaskKind *kind, const TaskRequest *request, const Job *job,
                               GError **error);
 void task_child_on_begin(TaskBegin begin);
 
-/* argv: "task" and what follows. Returns the exit status: 0 when the result was written,
- * whatever it is. */
+/* argv: "task" and the following arguments. Returns the exit status: 0 if the result was
+ * written, even if it is an error. */
 int task_child_main(TaskKindFind find, int argc, char **argv);

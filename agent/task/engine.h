@@ -1,34 +1,30 @@
-/* task/engine - starts tasks, follows them, and picks them up again.
+/* task/engine - starts and monitors tasks, and resumes them after a restart.
  *
- * A task is a process of its own (task/child) that outlives the agent. It is on
- * record in the node's database before it starts. Life of a task:
+ * A task is a separate process (task/child) that outlives the agent. It is recorded in the
+ * node's database before it starts. Its states:
  *
- *   queued    recorded; waits for room in its lane (kind.h), where turns are taken round
- *             robin by owner, in the order in which each owner asked
- *   running   its process is at work (or its recovery is: see below)
- *   done, failed, cancelled   for good, with result or error
+ *    queued    recorded; waits for a slot in its lane (kind.h). Owners are served round
+ *              robin, and each owner's tasks in the order of submission
+ *    running   its process, or its recovery (see below), is running
+ *    done, failed, cancelled   final, with a result or an error
  *
- * A task holds its object, and what else its kind says, until it has ended: another one on
- * them is refused with WIRE_ERROR_BUSY that names the first and its owner, but for what the
- * two kinds say of each other (see kind.h).
+ * Until it ends, a task locks its object and any others that its kind names. Another task on
+ * these objects is refused with WIRE_ERROR_BUSY, naming the first task and its owner; for the
+ * exceptions, see kind.h.
  *
- * Recovery. A task that failed, was killed or was cut off by a reboot and has
- * left a note is given to a recovery process, which finishes or undoes what was
- * begun; until it is through, the object stays busy. The outcome is added to the
- * task's error and stands in its log. When the recovery fails, the task says so
- * and it is tried again when the agent starts.
+ * Recovery. If a task fails, is killed or is interrupted by a reboot, and has left a journal
+ * (note), a recovery process completes or rolls back its work; the object stays locked until
+ * then. The outcome is appended to the task's error and to its log. A failed recovery is
+ * reported in the task and retried when the agent starts.
  *
- * On start the engine loads the record: processes still at work are followed on,
- * results that came meanwhile are taken, tasks whose process is gone are failed
- * (and recovered), queued ones of this boot are started, directories without a
- * record are removed. Dead is told from alive by the lock in the task's
- * directory, never by process numbers.
+ * At startup the engine loads the task records. It reattaches to running processes, collects
+ * results written in the meantime, fails (and recovers) tasks whose process is gone, starts
+ * tasks queued during this boot, and removes directories without a record. Liveness is
+ * determined by the lock in the task's directory, never by PID.
  *
- * Nothing here blocks: the database and the directories are worked on in
- * threads. Callbacks come in the main context which was the thread's default at
- * task_engine_new(), never from within the function that was given them, and not
- * after task_engine_free().
- */
+ * Nothing here blocks: database and directory I/O runs in threads. Callbacks run in the main
+ * context that was the thread's default at task_engine_new(), never from within the function
+ * they were passed to, and not after task_engine_free(). */
 #pragma once
 
 #include "agent/local/database.h"
@@ -38,19 +34,19 @@
 #define TASK_BULK_DEFAULT     4
 #define TASK_PATIENT_DEFAULT  64
 #define TASK_GRACE_S          10   /* from SIGTERM to SIGKILL */
-#define TASK_KEPT_IN_MEMORY   1000 /* ended ones, the newest */
+#define TASK_KEPT_IN_MEMORY   1000 /* the most recent ended tasks */
 #define TASK_QUEUE_MAX        1000 /* not yet started */
 
 typedef struct TaskEngine TaskEngine;
 
 typedef struct {
-    const char *directory; /* STATE/tasks; created when it is not there */
+    const char *directory; /* STATE/tasks; created if missing */
     const char *node;
     TaskKindFind find;
-    guint parallel;         /* of the lane POWER; 0: the default */
-    guint bulk;             /* of the lane BULK; 0: the default */
-    guint patient;          /* of the lane PATIENT; 0: the default */
-    guint keep_days;        /* of ended tasks; 0: LOCAL_TASK_DAYS */
+    guint parallel;         /* slots in lane POWER; 0: the default */
+    guint bulk;             /* slots in lane BULK; 0: the default */
+    guint patient;          /* slots in lane PATIENT; 0: the default */
+    guint keep_days;        /* retention of ended tasks; 0: LOCAL_TASK_DAYS */
     guint grace;            /* seconds; 0: the default */
     const json_t *settings; /* an object for the tasks' requests; copied */
     /* Changes one task's copy of these settings. May be NULL. */
@@ -58,57 +54,57 @@ typedef struct {
 } TaskSettings;
 
 typedef struct {
-    /* A task is new or changed; at most ten times a second each. Borrowed. */
+    /* A task is new or has changed; at most ten calls per second and task. info is borrowed. */
     void (*changed)(const TaskInfo *info, gpointer user);
-    /* It is not among task_engine_list() any more. */
+    /* The task is no longer in task_engine_list(). */
     void (*removed)(const char *id, gpointer user);
-    /* The record was loaded, or (error) could not be: tasks can't be started until
-     * the database works. */
+    /* The task records were loaded, or loading failed (error); then no task can start until the
+     * database works. */
     void (*loaded)(const GError *error, gpointer user);
 } TaskEvents;
 
 TaskEngine *task_engine_new(const TaskSettings *settings, Local *local,
                             const TaskEvents *events, gpointer user);
-/* Lets go: tasks at work go on by themselves. local must be closed after this.
- * Accepts NULL. */
+/* Detaches from running tasks, which continue. Close local only afterwards. Accepts NULL. */
 void task_engine_free(TaskEngine *engine);
 
-/* New settings, for tasks that start from now on (directory and node stay). */
+/* Applies new settings to tasks that start from now on; directory and node do not change. */
 void task_engine_reload(TaskEngine *engine, const TaskSettings *settings);
 
 typedef struct {
     const char *method;   /* guest.start */
-    const char *object;   /* vm/100; "": none, is never busy */
-    const char *name;     /* the object's name, for people */
+    const char *object;   /* vm/100; "": no object, so no lock */
+    const char *name;     /* the object's display name */
     const char *native;   /* its native identifier, or "" */
-    const json_t *params; /* checked; copied */
+    const json_t *params; /* validated; copied */
     const Caller *caller;
 } TaskSubmission;
 
-/* id is NULL with an error: BUSY, LIMIT, STORAGE (it can't be put on record). */
+/* On error, id is NULL: BUSY, LIMIT, or STORAGE (the task cannot be recorded). */
 typedef void (*TaskSubmitted)(const char *id, const GError *error, gpointer user);
 void task_engine_submit(TaskEngine *engine, const TaskSubmission *submission,
                         TaskSubmitted done, gpointer user);
 
-/* Asks it to stop: SIGTERM, and SIGKILL after the grace. Returns at once; NOT_FOUND
- * or STATE when there is nothing to cancel. */
+/* Cancels a task: SIGTERM, then SIGKILL after the grace period. Returns at once. Fails with
+ * NOT_FOUND or STATE if there is nothing to cancel. */
 gboolean task_engine_cancel(TaskEngine *engine, const char *id, const char *who,
                             GError **error);
 
-/* Borrowed, valid until the main context runs again. NULL: not in memory (older
- * ones are in the database, local_task_find). */
+/* Returns the task, borrowed until the main context runs again, or NULL if it is not in memory
+ * (older tasks are in the database: local_task_find). */
 const TaskInfo *task_engine_find(const TaskEngine *engine, const char *id);
-/* A task that holds an object: one at work before one that waits; or NULL. */
+/* Returns a task that locks the object, preferring a running one to a queued one, or NULL. */
 const TaskInfo *task_engine_find_object(const TaskEngine *engine, const char *object);
 /* The newest first; elements are borrowed, free the array with g_ptr_array_unref. */
 GPtrArray *task_engine_list(const TaskEngine *engine, guint limit);
 guint task_engine_count_running(const TaskEngine *engine);
-/* Whether a submission waits for its answer; a freed engine gives none. engine may be NULL. */
+/* Returns TRUE if a submission's callback is pending; freeing the engine would drop it. engine
+ * may be NULL. */
 gboolean task_engine_is_submitting(const TaskEngine *engine);
 
 typedef struct {
     const char *text; /* at most 64 KiB, valid UTF-8 */
-    guint64 next;     /* the offset to go on at */
+    guint64 next;     /* offset for the next read */
     guint64 size;
     gboolean end; /* the task has ended and this was the last piece */
 } TaskLogPiece;

@@ -1,12 +1,12 @@
 /* task/engine_private - what the parts of the engine share.
  *
- *   engine.c   making and freeing, the tasks in memory, the lists, logs
- *   submit.c   asking for a task, and asking it to stop
- *   locks.c    who holds which object
- *   queue.c    whose turn it is
- *   follow.c   one task from its start to its end, and what a restart finds
- *   record.c   loading the record, keeping it within its limits
- *   disk_work.c  work on the disk, in a thread
+ *    engine.c     creation and cleanup, in-memory tasks, lists, logs
+ *    submit.c     submitting and cancelling tasks
+ *    locks.c      object locks
+ *    queue.c      scheduling
+ *    follow.c     monitoring a task from start to end, also after a restart
+ *    record.c     loading and pruning the task records
+ *    disk_work.c  disk I/O in a thread
  */
 #pragma once
 
@@ -14,32 +14,32 @@
 #include "agent/task/files.h"
 
 typedef enum {
-    PHASE_RECORDING, /* on its way into the database */
+    PHASE_RECORDING, /* being written to the database */
     PHASE_QUEUED,
     PHASE_LAUNCHING,
-    PHASE_RUNNING,  /* a process is at it; pidfd is open */
-    PHASE_SETTLING, /* no process is known of: its directory is looked at */
+    PHASE_RUNNING,  /* a process is running; pidfd is open */
+    PHASE_SETTLING, /* no known process; its directory is being inspected */
     PHASE_ENDED,
 } TaskPhase;
 
 typedef struct {
     TaskEngine *engine;
     TaskInfo *info;
-    const TaskKind *kind; /* NULL: another version's; it holds all lanes back */
+    const TaskKind *kind; /* NULL: from another version; blocks all lanes */
     GPtrArray *locks;     /* objects, its own first; empty when it has ended */
     TaskPhase phase;
     gboolean recovering;    /* its process is a recovery */
     gboolean has_recovered; /* a recovery was tried since the agent started */
     gboolean is_cancelling, was_killed;
-    gboolean is_saved; /* the record says that it runs */
+    gboolean is_saved; /* recorded as running */
     char *unrecorded;  /* why it began without a record; or NULL */
     char *canceller;
     TaskSubmitted done; /* while RECORDING */
     gpointer user;
 
     int pidfd, watch;   /* -1: none */
-    gboolean has_ended; /* its last process has */
-    char *exit; /* how, in words; NULL: not known, as of one that the launcher started */
+    gboolean has_ended; /* its last process has exited */
+    char *exit; /* how it exited, as text; NULL if unknown, as for the launcher's children */
     GSource *process_source, *grace_source, *look_source;
     gboolean is_looking, look_again;
 } Task;
@@ -47,19 +47,19 @@ typedef struct {
 typedef struct {
     char *name;
     GQueue tasks; /* of Task, QUEUED */
-    guint64 turn; /* number of this person's last turn; 0: had none yet */
+    guint64 turn; /* number of this owner's last turn; 0: none yet */
 } Owner;
 
 struct TaskEngine {
-    gatomicrefcount references; /* the owner, each disk work and each database call */
+    gatomicrefcount references; /* held by the owner, each DiskWork and each database call */
     gboolean closed;
-    guint submitting; /* submissions that wait for their answer */
+    guint submitting; /* submissions whose callback is pending */
     GMainContext *context;
     Local *local;
     TaskEvents events;
     gpointer user;
 
-    char *directory; /* not changed after the start: read by the thread too */
+    char *directory; /* constant after startup: the thread reads it too */
     char *node, *boot;
     TaskKindFind find;
     guint room[TASK_LANES], keep_days, grace;
@@ -67,23 +67,23 @@ struct TaskEngine {
     void (*adapt)(json_t *settings, const char *id);
 
     gboolean is_loaded;
-    gint64 last_time;    /* of the last identifier */
+    gint64 last_time;    /* timestamp in the last identifier */
     GTree *tasks;        /* identifier -> Task, owned */
     GHashTable *holders; /* object -> GPtrArray of Task (borrowed) that have not ended */
-    GQueue owners; /* of Owner: everybody who has asked for a task since the agent began */
-    guint64 turns; /* given so far; whose last one is the longest ago is next */
+    GQueue owners;       /* of Owner: all users who submitted a task since the agent started */
+    guint64 turns;       /* turns so far; the owner with the oldest last turn is next */
     guint running[TASK_LANES], queued, ended;
     GHashTable *watches; /* inotify's descriptor -> Task */
     int inotify;
     GSource *inotify_source, *trim_source, *load_source;
 
     GThreadPool *pool;
-    int tasks_directory, spare_directory; /* the thread's own; -1 until they are open */
+    int tasks_directory, spare_directory; /* used only by the thread; -1 until opened */
 };
 
 TaskEngine *engine_ref(TaskEngine *engine);
 void engine_unref(TaskEngine *engine);
-/* Attaches a source to the engine's context and takes it. */
+/* Attaches a source to the engine's context and takes ownership of it. */
 GSource *engine_attach(TaskEngine *engine, GSource *source, GSourceFunc function,
                        gpointer data);
 void engine_detach(GSource **source);
@@ -93,35 +93,35 @@ void engine_save(const Task *task);
 
 /* engine.c */
 Task *engine_find(const TaskEngine *engine, const char *id);
-/* Takes over the info. */
+/* Takes ownership of info. */
 Task *engine_add(TaskEngine *engine, TaskInfo *info, TaskPhase phase);
 /* Frees a task that the database has refused to record. */
 void engine_remove(Task *task);
-/* It has ended: the state and the error are in its info. */
+/* Releases an ended task; its info must have the final state and error. */
 void engine_release(Task *task);
 
 /* locks.c */
 void locks_take(Task *task);
 void locks_drop(Task *task);
-/* The first task that holds something that this kind needs and does not let it through; those
- * that it overrules are added to overruled. *contested is the object in question. */
+/* Returns the first task with a conflicting lock on one of the objects, and sets *contested to
+ * that object. Tasks that this kind overrules are added to overruled. */
 const Task *locks_find_conflict(const TaskEngine *engine, const TaskKind *kind,
                                 const TaskInfo *info, const GPtrArray *objects,
                                 GPtrArray *overruled, const char **contested);
-/* What a task needs: its object and what its kind adds. */
+/* Returns the objects to lock: the task's own and those that its kind adds. */
 GPtrArray *locks_wanted(const TaskKind *kind, const TaskInfo *info);
-/* Whether all others that came before it and are in its way have ended. */
+/* Returns TRUE if all earlier conflicting tasks have ended. */
 gboolean locks_are_free(const Task *task);
 
 /* queue.c */
 void queue_add(Task *task);
-/* Does nothing when it is not there. */
+/* Does nothing if the task is not queued. */
 void queue_remove(Task *task);
-/* Starts as many as can be. */
+/* Starts as many queued tasks as possible. */
 void queue_start(TaskEngine *engine);
-/* A task is about to have a process, or has one. */
+/* Takes a lane slot for a task that has, or is about to have, a process. */
 void queue_occupy(Task *task);
-/* It has none any more, if it had. Before its phase changes. */
+/* Frees the task's slot, if it has one. Call before changing its phase. */
 void queue_vacate(Task *task);
 void queue_clear(TaskEngine *engine);
 
@@ -135,8 +135,8 @@ void follow_forget(Task *task); /* closes and detaches everything */
 /* record.c */
 void record_load(TaskEngine *engine);
 
-/* disk_work.c: run() in the thread, done() in the main context unless the engine was
- * freed meanwhile. The fields are for both; what is left in them is freed. */
+/* disk_work.c: run() runs in the thread, then done() in the main context unless the engine has
+ * been freed. Both share the fields; values left in them are freed. */
 typedef struct DiskWork DiskWork;
 struct DiskWork {
     TaskEngine *engine;
@@ -160,10 +160,10 @@ DiskWork *disk_work_new(TaskEngine *engine, const char *id, void (*run)(DiskWork
 void disk_work_start(DiskWork *work);
 void disk_work_pool_start(TaskEngine *engine);
 
-/* In the thread: the directory that a task's own is in, opened at the first use. On a disk that
- * is full a task works in memory (/run); id NULL: the one on disk. */
+/* Returns the parent of a task's directory, opened on first use. Thread only. If the disk is
+ * full, a task's directory is in memory (/run). With id NULL, returns the directory on disk. */
 int disk_work_directory(TaskEngine *engine, const char *id, GError **error);
 const char *disk_work_path(const TaskEngine *engine, const char *id);
-/* Before a task begins. Some room is held in reserve, to be given up for the tasks that come
- * when there is none; where even that was not enough the task gets its place in memory. */
+/* Call before a task starts. Releases reserved disk space if the disk is full; if that is not
+ * enough, puts the task's directory in memory. */
 void disk_work_make_room(TaskEngine *engine, const char *id);

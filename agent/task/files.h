@@ -1,25 +1,23 @@
-/* task/files - a task's directory, which its process and the agent share.
+/* task/files - a task's directory, shared by its process and the agent.
  *
  * STATE/tasks/ID/ holds
- *   request.json  what is to be done, without secrets; the agent writes it before the start
- *   lock          held by the task's process with a POSIX record lock for its
- *                 whole life; its text is "PID run" or "PID recover", and that it
- *                 has text shows that the task has begun
- *   status.json   {"progress": P, "doing": S}, replaced at most ten times a second; a recovery
- *                 says "recovery" for "doing"
- *   log           lines with their times, at most TASK_LOG_MAX bytes
- *   note.json     what the task left to be finished or undone; synced to disk
- *   result.json   {"result": {...}} or {"error": {...}}; synced to disk if there is
- *                 a note; the end. With "warnings", an array of strings, if there were any
- *   outcome.json  the same of the last recovery
+ *    request.json  the request, without secrets; the agent writes it before the start
+ *    lock          held by the task's process with a POSIX record lock until it exits;
+ *                  contains "PID run" or "PID recover"; if not empty, the task has begun
+ *    status.json   {"progress": P, "doing": S}, replaced at most ten times a second; in a
+ *                  recovery, "doing" is "recovery"
+ *    log           timestamped lines, at most TASK_LOG_MAX bytes
+ *    note.json     the journal: work to complete or roll back; synced to disk
+ *    result.json   {"result": {...}} or {"error": {...}}, plus "warnings", an array of strings,
+ *                  if any; marks the end of the task; synced to disk if there is a journal
+ *    outcome.json  the same for the last recovery
  *
- * A record lock (fcntl) rather than flock: it is not inherited by a fork, so a
- * daemon that the task starts does not make it look alive, and F_GETLK names the
- * holder, so no process identifier has to be trusted.
+ * The lock is a record lock (fcntl) rather than flock: fork does not inherit it, so a daemon
+ * started by the task does not make the task look alive, and F_GETLK reports the holder, so no
+ * stored PID has to be trusted.
  *
- * The agent never holds any of these files open. All functions may block on the
- * disk. JSON files are replaced as a whole: readers see the old or the new one.
- */
+ * The agent never keeps these files open. All functions may block on the disk. JSON files are
+ * replaced atomically. */
 #pragma once
 
 #include <glib.h>
@@ -36,13 +34,13 @@
 typedef enum {
     TASK_LIFE_FRESH, /* has not begun */
     TASK_LIFE_ALIVE, /* a process holds the lock */
-    TASK_LIFE_GONE,  /* it had begun, and there is no such process */
+    TASK_LIFE_GONE,  /* has begun, but its process is gone */
 } TaskLife;
 
 typedef struct {
     TaskLife life;
-    pid_t pid;         /* of the process that is or was at it; 0: none */
-    int pidfd;         /* of an ALIVE one; owned; -1 else */
+    pid_t pid;         /* of the current or last process; 0: none */
+    int pidfd;         /* owned; -1 unless ALIVE */
     gboolean recovery; /* that process is or was a recovery */
     gboolean has_note;
     json_t *result, *outcome, *status; /* owned; NULL when absent or not readable */
@@ -52,27 +50,27 @@ typedef struct {
 void task_on_disk_clear(TaskOnDisk *on_disk);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(TaskOnDisk, task_on_disk_clear)
 
-/* Opens the directory of a task below that of all tasks; -1 and an error. */
+/* Opens a task's directory under tasks. Returns -1 on error. */
 int task_files_open(int tasks, const char *id, gboolean create, GError **error);
 
-/* What there is to see of a task. A missing directory is a FRESH task. */
+/* Reads a task's state from disk. A missing directory means FRESH. */
 void task_files_find(int tasks, const char *id, TaskOnDisk *on_disk);
 
-/* Replaces a JSON file as a whole. synced: it is on disk, with its name, when this
- * returns. Otherwise it may be absent or not readable after a loss of power. */
+/* Replaces a JSON file atomically. With synced, the file and its directory entry are on disk on
+ * return; otherwise it may be missing or unreadable after a power loss. */
 gboolean task_files_write(int directory, const char *name, const json_t *value, gboolean synced,
                           GError **error);
-/* NULL and an error when it is absent, too large or not JSON. */
+/* Returns NULL with an error if the file is missing, too large or not JSON. */
 json_t *task_files_read(int directory, const char *name, size_t max, GError **error);
 
-/* Adds a line with the time to the log; FALSE when it would grow beyond max. */
+/* Appends a timestamped line to the log. Returns FALSE if the log would exceed max. */
 gboolean task_files_log(int directory, guint64 max, const char *line);
-/* Up to TASK_LOG_PIECE bytes of the log from an offset, valid UTF-8 and whole
- * characters (what is not UTF-8 is replaced). *next is where to go on. */
+/* Reads up to TASK_LOG_PIECE bytes of the log from offset, as whole UTF-8 characters (invalid
+ * bytes are replaced). *next is the offset for the next read. */
 char *task_files_log_piece(int tasks, const char *id, guint64 offset, guint64 *next,
                            guint64 *size, GError **error);
 
-/* Kills what is left of a dead task's session: processes of that session that
- * carry the task's identifier in their environment. Waits for their end, but only two seconds
- * for one that a hung storage holds. */
+/* Kills the remaining processes in a dead task's session that have the task's identifier in
+ * their environment. Waits for them to exit, but at most two seconds, since hung storage may
+ * block them. */
 void task_files_kill_session(pid_t session, const char *id);

@@ -1,4 +1,4 @@
-/* task/launch - starting the process of a task. Blocks briefly; for a worker. */
+/* task/launch - starts a task's process. Blocks briefly; call in a worker. */
 #pragma once
 
 #include <glib.h>

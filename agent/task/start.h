@@ -1,13 +1,12 @@
-/* task/start - from the call of a method to its task on record.
+/* task/start - turns a method call into a recorded task.
  *
- * Whoever starts a task does it by calling its method: people through their sessions, schedules
- * and the manager of high availability through request_call() (rpc/request.h). So everybody
- * meets the same checks and leaves the same trace.
+ * Every task is started by calling its method: by users through their sessions, by schedules
+ * and the HA manager through request_call() (rpc/request.h). So all get the same checks and
+ * audit entries.
  *
- * A method with a kind (kind.h) and no handler of its own is served here: when it has a
- * parameter `guest`, that guest is found and is the task's object; the kind's check() says
- * whether the task makes sense; then the task is submitted, and its identifier is the answer.
- */
+ * A method with a task kind (kind.h) and no handler of its own is served here. If it has a
+ * parameter `guest`, that guest is looked up and becomes the task's object. The kind's check()
+ * validates the request; then the task is submitted, and the reply is its identifier. */
 #pragma once
 
 #include "agent/rpc/request.h"
@@ -16,7 +15,7 @@
 /* A task that is about to be submitted. check() may change everything but the first four. */
 typedef struct TaskStart {
     Agent *agent;
-    const Request *request; /* who asks, and for what; its params stay as they were asked */
+    const Request *request; /* the original request; its params are not modified */
     const TaskKind *kind;
     gconstpointer subject; /* what TaskHooks.find_subject found: see guest_of_task() */
     json_t *params;        /* the task's own copy */
@@ -24,14 +23,14 @@ typedef struct TaskStart {
     char *native;          /* the guest's, or "" */
 } TaskStart;
 
-/* For check(): the task is about something else. The object "" locks nothing. */
+/* For check(): changes the task's object. The object "" locks nothing. */
 void task_start_set_object(TaskStart *start, const char *object, const char *name,
                            const char *native);
 
 /* A RequestHandler. */
 void task_start_serve(Request *request);
-/* Another method's task for this request, which has the parameters of both. */
+/* Starts another method's task for this request, which has the parameters of both methods. */
 void task_start_serve_as(Request *request, const char *method);
 
-/* A TaskSubmitted whose user is the request, which it answers with {"task": id}. */
+/* A TaskSubmitted that takes a request as user data and replies with {"task": id}. */
 void task_start_answer(const char *id, const GError *error, gpointer user);

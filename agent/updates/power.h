@@ -1,12 +1,11 @@
 /* updates/power - the tasks node.reboot and node.shutdown, and node.return after them.
  *
- * They check, migrate guests if that is asked for, and then leave it to the machine's own
- * shutdown to tell the cluster and stop the other guests (conf/gantry-leave.service). So a
- * reboot by Gantry and one from a shell are the same to the guests.
+ * They run checks and migrate guests if requested. The system's normal shutdown then notifies
+ * the cluster and stops the remaining guests (conf/gantry-leave.service), so guests are treated
+ * the same in a reboot by Gantry and one from a shell.
  *
- * STATE/return.json, {"boot","with_disks","baseline"}, says that guests have left for a reboot
- * in that boot. The agent of a later boot starts node.return.
- */
+ * STATE/return.json, {"boot","with_disks","baseline"}, records that guests were migrated away
+ * for a reboot during that boot. In a later boot, the agent starts node.return. */
 #pragma once
 
 #include "agent/task/kind.h"

@@ -1,4 +1,4 @@
-/* updates/steps - what the tasks of this folder have their own agent do. All of it blocks. */
+/* updates/steps - calls that this folder's tasks make to the local agent. All of them block. */
 #pragma once
 
 #include "agent/task/ask.h"
@@ -8,7 +8,7 @@ typedef struct {
     const TaskRequest *request;
     const Job *job;
     const char *node;
-    gboolean no_ceph; /* Ceph's health is not waited for */
+    gboolean no_ceph; /* do not wait for Ceph to be healthy */
 } UpdateTask;
 
 UpdateTask update_task(const TaskRequest *request, const Job *job);
@@ -16,14 +16,14 @@ UpdateTask update_task(const TaskRequest *request, const Job *job);
 /* Runs a task to its end and returns its result, a new object. Its warnings become the job's.
  * Steals params. */
 json_t *update_do(const UpdateTask *task, const char *method, json_t *params, GError **error);
-/* That member of a method's answer, as a new reference. */
+/* Calls a method and returns one member of its result, as a new reference. */
 json_t *update_list(const UpdateTask *task, const char *method, const char *member,
                     GError **error);
 
 /* The plan of backend/updates/downtime.h for this node. */
 json_t *update_foretell(const UpdateTask *task, gboolean reboots, gboolean migrates,
                         gboolean with_disks, GError **error);
-/* Migrates the guests of such a plan that are to, and puts the node into maintenance. */
+/* Migrates the guests that the plan selects, and puts the node into maintenance. */
 gboolean update_drain(const UpdateTask *task, const json_t *plan, gboolean with_disks,
                       GError **error);
 /* Ends the maintenance; fails when a guest is not back. */
@@ -32,6 +32,7 @@ gboolean update_is_in_maintenance(const UpdateTask *task, gboolean *is, GError *
 
 /* See backend/updates/health.h. */
 json_t *update_baseline(const UpdateTask *task, GError **error);
-/* WIRE_ERROR_TIMEOUT with what is still wrong. whole: Ceph and all other nodes count, too. */
+/* Waits for the node to be healthy; fails with WIRE_ERROR_TIMEOUT naming the remaining
+ * problems. whole: also check Ceph and all other nodes. */
 gboolean update_await_health(const UpdateTask *task, const json_t *baseline, gboolean whole,
                              gint64 seconds, GError **error);

@@ -1,9 +1,8 @@
-/* updates/turn - the task node.upgrade_turn: this node's steps of a rolling upgrade
- * (backend/updates/rolling.h), from the one on record. It ends when the node is done, when a
- * step fails, and when it has asked for the reboot; after the boot a new one goes on.
+/* updates/turn - the task node.upgrade_turn, which runs this node's steps of a rolling upgrade
+ * (backend/updates/rolling.h), starting at the recorded step. It ends when the node is done, a
+ * step fails, or it has requested the reboot; after the reboot a new task continues.
  *
- * Its parameters are the run as it was when the task was submitted.
- */
+ * Its parameters are the upgrade's state at submission. */
 #pragma once
 
 #include "agent/task/kind.h"

@@ -13,9 +13,9 @@
 #define BACKUP_TIME_LENGTH 20
 #define BACKUP_NAME_MAX    512
 
-/* A word of a path: letters, digits and "_", and inside also "." and "-". */
+/* Validates a path component: letters, digits and "_", and inside also "." and "-". */
 gboolean backup_word_is_good(const char *word, size_t length);
-/* "vm/100", with namespaces before it or without. */
+/* Validates a group name such as "vm/100", optionally preceded by namespaces. */
 gboolean backup_group_is_good(const char *group);
 
 /* Seconds since 1970 as 2026-12-17T20:00:00Z, and back; 0 when it is not that. */

@@ -1,14 +1,13 @@
-/* backup/packer - several threads that hash, compress and store chunks, while the caller
+/* backup/packer - a thread pool that hashes, compresses and stores chunks while the caller
  * reads the next ones.
  *
- * The caller takes a buffer, fills it and gives it back for a place in an index; when it is
- * stored, its digest stands there. There are few buffers, and taking one waits for the
- * threads: so memory stays constant, whatever the size of a backup. The first failure ends
- * the work, and every later call says it.
+ * The caller takes a buffer, fills it and submits it for a position in an index; once the chunk
+ * is stored, its digest is written there. The buffer pool is small, and taking a buffer blocks
+ * until one is free, so memory use is constant whatever the backup's size. The first failure
+ * stops the work, and every later call reports it.
  *
- * Who uses a packer is one thread; an index that chunks are packed for must not be read or
- * freed before packer_wait(), also after a failure.
- */
+ * Only one thread may use a packer. An index with submitted chunks must not be read or freed
+ * before packer_wait(), even after a failure. */
 #pragma once
 
 #include "backend/backup/store.h"
@@ -24,22 +23,22 @@ typedef struct {
 
 typedef struct Packer Packer;
 
-/* session: a writer. threads 0: one more than there are processors, but few. */
+/* session must be a writer. threads 0: the number of CPUs plus one, up to a small limit. */
 Packer *packer_new(BackupSession *session, guint threads);
 /* Waits for what is under way. */
 void packer_free(Packer *packer);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(Packer, packer_free)
 
-/* PACKER_BUFFER bytes; NULL after a failure. */
+/* Returns a buffer of PACKER_BUFFER bytes, or NULL after a failure. */
 guint8 *packer_take(Packer *packer, GError **error);
 /* Gives it back unused. */
 void packer_return(Packer *packer, guint8 *buffer);
-/* Stores length bytes of the buffer for the place in the index. before (may be NULL, copied):
- * the chunk that a finished backup has there; when the data is still that, the store's copy
- * is relied upon without a look into it. */
+/* Stores length bytes of the buffer at this position of the index. before (may be NULL, copied)
+ * is the digest that a finished backup has at that position; if the data still matches it, the
+ * stored chunk is reused without verification. */
 void packer_put(Packer *packer, BackupIndex *index, guint place, guint8 *buffer, size_t length,
                 const ChunkDigest *before);
-/* Adds a chunk to a dynamic index and stores it for that place. reread: as for put_chunk(). */
+/* Appends a chunk to a dynamic index and stores it. reread: as for put_chunk(). */
 void packer_append(Packer *packer, BackupIndex *index, guint8 *buffer, size_t length,
                    gboolean reread);
 /* Adds a chunk that the store has to a dynamic index. */
@@ -47,10 +46,11 @@ gboolean packer_append_known(Packer *packer, BackupIndex *index, const ChunkDige
                              guint64 length, GError **error);
 /* Adds a chunk of zeros to a dynamic index, which costs nothing from the second on. */
 gboolean packer_append_zeros(Packer *packer, BackupIndex *index, size_t length, GError **error);
-/* The place is all zeros: nothing needs to be read for it. */
+/* Records a chunk of zeros at this position; no data needs to be read. */
 gboolean packer_put_zeros(Packer *packer, BackupIndex *index, guint place, GError **error);
 
-/* All that was put is stored and every digest in its place, or it failed. */
+/* Waits until all submitted chunks are stored and their digests are in the index, or one
+ * fails. */
 gboolean packer_wait(Packer *packer, GError **error);
 /* May be asked at any time. */
 PackerStats packer_stats(Packer *packer);

@@ -1,14 +1,13 @@
-/* backup/prune - which backups of a guest are kept. Pure.
+/* backup/prune - the retention policy: which backups of a guest are kept. Pure.
  *
- * As Proxmox does it: the newest `last` ones, then the newest of each of so many hours, days,
- * weeks, months and years, where periods that an earlier rule covers don't count again. Times
- * are local. Protected backups are kept and count for nothing, as do damaged ones and those
- * dated in the future: a good one must not go for such a one. Unfinished ones are left to the
- * clean-up. Without any rule everything is kept.
+ * As in Proxmox: keeps the newest `last` backups, then the newest of each of N hours, days,
+ * weeks, months and years, skipping periods that an earlier rule covers. Times are local.
+ * Protected, damaged and future-dated backups are kept but not counted, so that they never
+ * displace a good one. Unfinished ones are left to garbage collection. Without any rule
+ * everything is kept.
  *
- * One that has failed its boot test takes no other's place either. It is kept for as long as
- * the rules would keep it if it counted, so that such backups do not pile up.
- */
+ * A backup that failed its boot test displaces no other either. It is kept only as long as the
+ * rules would keep it if it counted, so that such backups do not pile up. */
 #pragma once
 
 #include "backend/backup/backup.h"
@@ -17,8 +16,8 @@ typedef struct {
     guint last, hourly, daily, weekly, monthly, yearly;
 } PruneKeep;
 
-/* There is no rule. */
+/* Returns TRUE if no rule is set. */
 gboolean prune_keeps_all(const PruneKeep *keep);
-/* backups: of one group, the newest first. why[i] becomes a word such as "daily" for one that
- * is kept, and NULL for one that goes. */
+/* backups: of one group, newest first. Sets why[i] to the rule that keeps backup i, such as
+ * "daily", or to NULL if it is to be pruned. */
 void prune_choose(const PruneKeep *keep, const GPtrArray *backups, const char **why);

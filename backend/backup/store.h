@@ -1,23 +1,22 @@
-/* backup/store - where backups are kept: one table of operations a kind of store.
+/* backup/store - the backup store interface: one operations table per kind of store.
  *
- * The table asks for no more than a Proxmox Backup Server offers. A store has groups (vm/100)
- * of backups; a backup has a manifest, small files and indexes; indexes name chunks. Files and
- * chunks are reached through a session, which reads or writes one backup. How a store keeps
- * sessions and its clean-up out of each other's way is its own business.
+ * The table requires no more than a Proxmox Backup Server offers. A store has groups (vm/100)
+ * of backups; a backup has a manifest, small files and indexes; indexes reference chunks. Files
+ * and chunks are accessed through a session, which reads or writes one backup. Each store does
+ * its own locking between sessions and garbage collection.
  *
  * Invariants:
- *   - A backup is finished when its manifest is there, and then it outlives any crash.
- *   - While a session is open, no chunk vanishes that it has put, or that an index names which
- *     it has read, or of which has_chunk() was TRUE.
- *   - What a store returns is not trusted: backup.h checks it against sums and digests.
- *   - A store neither encrypts nor decrypts: it gets blobs, and returns them.
- *   - Names of groups and backups have passed name.h before a store sees them.
+ *   - A backup is finished once its manifest exists, and then survives any crash.
+ *   - While a session is open, no chunk is deleted that it has put, that an index it has read
+ *     references, or for which has_chunk() returned TRUE.
+ *   - Data from a store is untrusted: backup.h verifies it against checksums and digests.
+ *   - A store neither encrypts nor decrypts: it stores and returns blobs.
+ *   - Group and backup names have been validated by name.h before a store sees them.
  *
- * A store that cannot be reached says WIRE_ERROR_UNAVAILABLE or WIRE_ERROR_TIMEOUT, which
- * nobody takes for damage. Every operation blocks. The chunk operations of one session may be
- * called by several threads at once. Code outside of the stores uses backup.h, and collect()
- * and verify() from here.
- */
+ * An unreachable store fails with WIRE_ERROR_UNAVAILABLE or WIRE_ERROR_TIMEOUT, which is never
+ * treated as damage. Every operation blocks. The chunk operations of one session may be called
+ * by several threads at once. Code outside the stores uses backup.h, and collect() and verify()
+ * from here. */
 #pragma once
 
 #include "backend/backup/key.h"
@@ -27,12 +26,12 @@
 #define BACKUP_MANIFEST "index.json.blob"
 #define BACKUP_FILE_MAX (16u << 20) /* bytes of a small file, and of a manifest */
 
-/* Each kind has these two as the first members of structs of its own. */
+/* Base structs: each kind embeds these two as the first members of its own structs. */
 typedef struct {
     const struct BackupStoreOps *ops;
     char *label;      /* for people: a directory, or a server and its datastore */
-    guint chunk_size; /* the only one that it takes for disks; 0: any */
-    /* Whoever opens the store gives it these, and backup_store_close() frees them. */
+    guint chunk_size; /* the only chunk size accepted for disks; 0: any */
+    /* Set by the code that opens the store; backup_store_close() frees them. */
     GPtrArray *keys;      /* of BackupKey, that its backups may need; may be NULL */
     const BackupKey *key; /* the one of them that encrypts new backups; NULL: none does */
 } BackupStore;
@@ -70,20 +69,20 @@ typedef struct {
 
 typedef struct {
     gboolean wait;     /* for open sessions; else WIRE_ERROR_BUSY if they are in the way */
-    gboolean complete; /* also make what Proxmox's server needs to take the store over */
+    gboolean complete; /* also create what Proxmox's server needs to adopt the store */
 } CollectOptions;
 
 typedef struct {
     guint64 chunks, bytes;  /* that are kept */
-    guint64 removed, freed; /* chunks that went, and their bytes */
-    guint unfinished;       /* backups without a manifest that went */
+    guint64 removed, freed; /* chunks removed, and their bytes */
+    guint unfinished;       /* removed backups without a manifest */
 } CollectStats;
 
 typedef struct {
     guint64 chunks, bytes; /* that were read */
     guint bad;             /* damaged chunks */
     guint unread;          /* chunks that the disk has failed to read */
-    guint backups, hurt;   /* looked through; of these, with something damaged */
+    guint backups, hurt;   /* backups checked; of these, damaged ones */
     guint locked;          /* encrypted backups of which only the checksums were checked */
     guint skipped;         /* backups that a server has left out of this verification */
 } VerifyStats;
@@ -93,10 +92,11 @@ typedef struct BackupStoreOps {
 
     /* Adds the name of each group, of all namespaces, in a stable order (g_strdup). */
     gboolean (*groups)(BackupStore *store, GPtrArray *groups, GError **error);
-    /* Adds a Backup for each of the group's, the newest first; `future` is not its to set. */
+    /* Appends a Backup for each backup of the group, newest first. Does not set `future`. */
     gboolean (*list)(BackupStore *store, const char *group, GPtrArray *backups, GError **error);
     gboolean lists_at_once; /* several threads may call list() */
-    /* Also an unfinished one. Its chunks stay. WIRE_ERROR_STATE when it is protected. */
+    /* Removes a backup, even an unfinished one, but not its chunks. WIRE_ERROR_STATE if it is
+     * protected. */
     gboolean (*remove)(BackupStore *store, const char *name, GError **error);
     gboolean (*protect)(BackupStore *store, const char *name, gboolean on, GError **error);
     gboolean (*set_notes)(BackupStore *store, const char *name, const char *notes,
@@ -108,25 +108,25 @@ typedef struct BackupStoreOps {
     /* Frees the chunks that no backup needs, and the backups that were never finished. */
     gboolean (*collect)(BackupStore *store, CollectOptions options, const Job *job,
                         CollectStats *stats, GError **error);
-    /* Reads all that is stored. TRUE also when something is damaged: the job's log names each
-     * such backup, and its manifest gets a "verify_state" in the name of that node. A damaged
-     * chunk is stored anew by the next backup that has its data. */
+    /* Verifies all stored data. Returns TRUE even if it finds damage: the job's log names each
+     * damaged backup, and its manifest gets a "verify_state" attributed to `node`. A damaged
+     * chunk is rewritten by the next backup that contains its data. */
     gboolean (*verify)(BackupStore *store, const char *node, const Job *job, VerifyStats *stats,
                        GError **error);
 
-    /* A session may have to wait for a clean-up, which its job is told, and can cancel. The job
-     * and the store must outlive it. WIRE_ERROR_NOT_FOUND. */
+    /* Opening a session may wait for garbage collection; the job is told and can cancel the
+     * wait. The job and the store must outlive the session. WIRE_ERROR_NOT_FOUND. */
     BackupSession *(*open_reader)(BackupStore *store, const char *name, const Job *job,
                                   GError **error);
-    /* Begins a backup that is dated now, or as little later as it takes to be new and not
-     * before `earliest`. */
+    /* Begins a backup dated now, or just enough later to be unique and not before
+     * `earliest`. */
     BackupSession *(*open_writer)(BackupStore *store, const char *group, gint64 earliest,
                                   const Job *job, GError **error);
     /* Begins a backup of just that name. WIRE_ERROR_CONFLICT when there is a finished one, or,
      * in a store that only appends, a later one. */
     BackupSession *(*open_copy)(BackupStore *store, const char *name, const Job *job,
                                 GError **error);
-    /* A backup that was begun and not finished goes. */
+    /* Closes the session and removes its backup if that is unfinished. */
     void (*close_session)(BackupSession *session);
 
     /* Readers: a blob or an index as it is stored, of at most max bytes. */
@@ -138,11 +138,10 @@ typedef struct BackupStoreOps {
     /* Writers: whether an index may name the chunk without put_chunk(). It is asked only for
      * chunks of this backup and of the group's last one, and FALSE is always safe. */
     gboolean (*has_chunk)(BackupSession *session, const ChunkDigest *digest);
-    /* Chunks that are put from now on belong to this index, or to dynamic ones like it. No
-     * chunk may be on its way, and put_index() of that file comes before the next call. May be
-     * NULL. */
+    /* Assigns subsequent chunks to this index, or to dynamic ones written with it. No chunk may
+     * be in flight, and put_index() for this file must precede the next call. May be NULL. */
     void (*begin_index)(BackupSession *session, const char *file);
-    /* Stores it, unless it is there and whole. */
+    /* Stores the chunk, unless an intact copy exists. */
     gboolean (*put_chunk)(BackupSession *session, const BackupChunk *chunk, ChunkPut *put,
                           GError **error);
     /* secret: for the store's owner alone. */
@@ -172,6 +171,7 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(Backup, backup_free)
 GBytes *backup_chunk_blob(const BackupSession *session, const BackupChunk *chunk,
                           GError **error);
 
-/* Between a manifest and its blob. WIRE_ERROR_PARSE, also for that of another backup. */
+/* Convert between a manifest and its blob. WIRE_ERROR_PARSE, also for another backup's
+ * manifest. */
 json_t *backup_manifest_parse(GBytes *blob, const char *name, GError **error);
 GBytes *backup_manifest_print(const json_t *manifest);

@@ -1,10 +1,8 @@
-/* backup/stream - a row of bytes that is cut into chunks where its content says so, and
- * read again from them.
+/* backup/stream - content-defined chunking of a byte stream, and reading it back.
  *
- * Chunks have 1 to 8 MiB, about 4 on average. Where one ends depends on the 64 bytes before
- * (a gear hash), so that bytes put in or taken out change the chunks around them and no
- * others. Where other programs cut does not matter: any cut can be read.
- */
+ * Chunks are 1 to 8 MiB, about 4 on average. A boundary depends on the preceding 64 bytes (a
+ * gear hash), so an insertion or deletion changes only the chunks around it. The reader accepts
+ * any boundaries, including those of other programs. */
 #pragma once
 
 #include "backend/backup/backup.h"
@@ -23,14 +21,14 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(ChunkStream, chunk_stream_free)
 guint64 chunk_stream_position(const ChunkStream *stream);
 gboolean chunk_stream_write(ChunkStream *stream, const void *data, size_t length,
                             GError **error);
-/* Where the next bytes may be put straight away, at least one, until the next call;
- * chunk_stream_filled() says how many were. NULL after a failure. */
+/* Returns a buffer of at least one byte for writing directly, valid until the next call; report
+ * the bytes written with chunk_stream_filled(). Returns NULL after a failure. */
 guint8 *chunk_stream_room(ChunkStream *stream, size_t *length, GError **error);
 void chunk_stream_filled(ChunkStream *stream, size_t length);
 /* So many zeros. Each whole CHUNK_SIZE of them is a chunk that is neither hashed nor stored
  * again. */
 gboolean chunk_stream_write_zeros(ChunkStream *stream, guint64 length, GError **error);
-/* Ends the chunk here, also before its time. The last call of all must be this one. */
+/* Forces a chunk boundary. This must also be the stream's last call. */
 gboolean chunk_stream_cut(ChunkStream *stream, GError **error);
 /* Adds a chunk that the store has, after a cut. */
 gboolean chunk_stream_add_known(ChunkStream *stream, const ChunkDigest *digest, guint64 length,
@@ -48,6 +46,6 @@ guint64 chunk_reader_size(const ChunkReader *reader);
 /* All of the bytes, or WIRE_ERROR_PARSE (also past the end) or WIRE_ERROR_STORAGE. */
 gboolean chunk_reader_read(ChunkReader *reader, guint64 offset, void *data, size_t length,
                            GError **error);
-/* How many of the `length` bytes at offset, from the first on, lie in such chunks of zeros
- * (`zeros`), or in none. It reads nothing. */
+/* Returns how many of the `length` bytes from offset on lie in zero chunks or, if not `zeros`,
+ * in other chunks. Reads no data. */
 guint64 chunk_reader_run(ChunkReader *reader, guint64 offset, guint64 length, gboolean zeros);

@@ -1,9 +1,8 @@
-/* disk/claim - holding a disk while it is overwritten.
+/* disk/claim - safely claims a disk that is to be overwritten.
  *
- * The kernel gives a disk's name to no other while somebody has it open. So whoever writes
- * first pins the name, then finds out that this is the disk that was meant and that nobody
- * uses it (usage.h), and only then claims it and writes. All functions block.
- */
+ * The kernel does not reuse a disk's name while the disk is open. So a writer first pins the
+ * name, then verifies that it is the intended disk and unused (usage.h), and only then claims
+ * it and writes. All functions block. */
 #pragma once
 
 #include "backend/base/job.h"
@@ -18,9 +17,9 @@ DiskPin *disk_pin(const char *name, GError **error);
 void disk_pin_free(DiskPin *pin);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(DiskPin, disk_pin_free)
 
-/* The kernel's word on what no list shows: WIRE_ERROR_BUSY when it keeps the device for
- * somebody, in any mount namespace, or a process has it or one of `partitions` (paths; may be
- * NULL) open for writing. */
+/* Asks the kernel about users that no listing shows. Fails with WIRE_ERROR_BUSY if the device
+ * is claimed, in any mount namespace, or if a process has it or one of `partitions` (paths; may
+ * be NULL) open for writing. */
 gboolean disk_check_idle(const DiskPin *pin, const char *const *partitions, GError **error);
 /* After the same check: erases the signatures, and the first and the last MiB, of the
  * partitions and of the device. Succeeds once it is seen to be blank. */
@@ -28,8 +27,8 @@ gboolean disk_wipe(const DiskPin *pin, const char *const *partitions, const Job 
                    GError **error);
 /* Writes a GPT without partitions on a blank disk. uuid may be NULL. */
 gboolean disk_write_gpt(const DiskPin *pin, const char *uuid, GError **error);
-/* Whether that is all there is on it. The kernel may not know the partitions, so the table is
- * read. FALSE when it can't be. */
+/* Returns whether the disk has only an empty GPT. Reads the table itself, since the kernel may
+ * not know the partitions. Returns FALSE if it is unreadable. */
 gboolean disk_has_empty_gpt(const DiskPin *pin);
-/* Until udev has seen what was changed, where it runs. */
+/* Waits until udev, if it is running, has processed the changes. */
 void disk_await_udev(void);

@@ -26,11 +26,12 @@ json_t *disk_devices_parse(const char *text, GError **error);
  * mount or guest have `hidden`. Blocks. */
 json_t *disk_devices_read(const json_t *probe, gboolean passive, GError **error);
 
-/* The devices and all that lies on them, borrowed, each before its children. */
+/* Returns the devices and everything stacked on them, borrowed, parents before children. */
 GPtrArray *disk_devices_flatten(const json_t *devices);
 const char *disk_device_name(const json_t *device);              /* the kernel's: sdb1, dm-3 */
 gboolean disk_device_is(const json_t *device, const char *type); /* "part", "lvm" */
-/* Whether it is called so: sdb, /dev/sdb, one of its links, or a name in /dev/disk/by-id. */
+/* Returns whether name matches the device: sdb, /dev/sdb, one of its links, or a name in
+ * /dev/disk/by-id. */
 gboolean disk_device_is_named(const json_t *device, const char *name);
 
 /* The link of a device on `disk` (or of the disk itself) that survives a reboot and does not

@@ -21,11 +21,10 @@ char *disk_fstab_find(const char *text, const json_t *device);
 char *disk_crypttab_find(const char *text, const json_t *device);
 /* The lines that disk_fstab_add() has written, as a new object: mount point -> UUID. Pure. */
 json_t *disk_fstab_list_own(const char *text);
-/* Whether it mounts anything at that place. Pure. */
+/* Returns whether the text has an entry for this mount point. Pure. */
 gboolean disk_fstab_has_place(const char *text, const char *place);
-/* The target of the first line that needs what is mounted at the place, or NULL. The line that
- * disk_fstab_add() has written for that uuid (may be NULL) does not count. Pure. The caller
- * frees it. */
+/* Returns the target of the first entry that depends on the given mount point, or NULL. Ignores
+ * the line that disk_fstab_add() wrote for uuid (may be NULL). Pure. The caller frees it. */
 char *disk_fstab_find_user(const char *text, const char *uuid, const char *place);
 /* Why, according to mounts_read(), the place does not show all of a file system, or is not the
  * only way to it: words that follow its name. NULL: it does, and is. Pure. The caller frees it.
@@ -34,8 +33,8 @@ char *disk_mount_find_doubt(const GPtrArray *mounts, const char *place);
 /* Whether a path or a dataset's name is top, or below it. Pure. */
 gboolean disk_is_at_or_below(const char *path, const char *top);
 
-/* Both replace the file as a whole, durably. The node boots without the file system, but waits
- * for it first. To remove a line that is not there is no error. */
+/* Both replace the file atomically and durably. At boot the node waits for the file system, but
+ * continues without it. Removing a missing line is not an error. */
 gboolean disk_fstab_add(const char *path, const char *uuid, const char *place, const char *type,
                         GError **error);
 gboolean disk_fstab_remove(const char *path, const char *uuid, GError **error);

@@ -7,6 +7,7 @@
 
 #include <jansson.h>
 
-/* A new object. survey is disk_survey()'s, with a reading (smart.h) in the row of each disk.
- * Those of `before` (may be NULL) stay, whose kind of pool could not be asked. */
+/* Returns a new object of alarms. survey is disk_survey()'s, with a reading (smart.h) in each
+ * disk's row. Alarms in `before` (may be NULL) are kept if their kind of pool could not be
+ * queried. */
 json_t *disk_health_alarms(const json_t *survey, const char *node, const json_t *before);

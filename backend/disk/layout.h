@@ -1,9 +1,8 @@
-/* disk/layout - what is made of blank disks, to be a storage: a mounted file system, a volume
- * group, a thin pool or a ZFS pool. One row a kind.
+/* disk/layout - formats blank disks for a storage: as a mounted file system, a volume group, a
+ * thin pool or a ZFS pool. One row per kind.
  *
- * The caller has pinned the disks and found them unused (claim.h). What is made comes back at
- * the next boot by the system's own means, without Gantry.
- */
+ * The caller must have pinned the disks and found them unused (claim.h). The system itself
+ * reactivates the result at the next boot, without Gantry. */
 #pragma once
 
 #include "backend/base/job.h"
@@ -29,28 +28,29 @@ json_t *disk_layout_parameters(const DiskLayout *layout);
 /* The arguments of `zpool create`. Pure. */
 GStrv disk_layout_zpool_argv(const DiskLayout *layout);
 
-/* These block. The first changes nothing: the programs are there, and the name is free among
- * `pools` (pools.h). */
+/* These block. The first changes nothing: it checks that the tools are installed and that the
+ * name is unused in `pools` (pools.h). */
 gboolean disk_layout_prepare(const DiskLayout *layout, const json_t *pools, GError **error);
 gboolean disk_layout_make(const DiskLayout *layout, const Job *job, GError **error);
-/* Takes down whatever disk_layout_make() has left, wherever it stopped, but for the signatures
- * on the disks. `disks` are as they are now, and may be fewer. May be repeated. */
+/* Undoes a complete or partial disk_layout_make(), except for the signatures on the disks.
+ * `disks` has the current rows, and may be incomplete. Idempotent. */
 gboolean disk_layout_undo(const DiskLayout *layout, GError **error);
 /* Whether a row shows nothing but what disk_layout_make() puts on a disk. Pure. */
 gboolean disk_layout_owns(const DiskLayout *layout, const json_t *row);
 
-/* ---- taking down, whoever has made it. Only what holds nothing is taken down ---- */
+/* ---- removal of empty layouts, including those that Gantry did not create ---- */
 
-/* The rows of its disks in a survey (usage.h): a new array. WIRE_ERROR_NOT_FOUND only when it
- * is known not to be there. Blocks. */
+/* Returns the layout's disk rows from a survey (usage.h), as a new array. WIRE_ERROR_NOT_FOUND
+ * only if the layout is known not to exist. Blocks. */
 json_t *disk_layout_find(const DiskLayout *layout, const json_t *survey, GError **error);
-/* Where its files are; NULL: it has none. Pure. The caller frees it. */
+/* Returns the layout's directory, or NULL if it has none. Pure. The caller frees it. */
 char *disk_layout_place(const DiskLayout *layout);
-/* Whether the document of a storage lies on it. Pure. */
+/* Returns whether the storage with this document is on the layout. Pure. */
 gboolean disk_layout_carries(const DiskLayout *layout, const json_t *storage);
 /* Refuses while it holds a volume or a file, or its disks may be somebody else's. whole: a thin
  * pool's group goes too. Blocks. */
 gboolean disk_layout_check_empty(const DiskLayout *layout, const json_t *survey, gboolean whole,
                                  GError **error);
-/* After that check. The signatures stay on the disks. Blocks. */
+/* Removes the layout; call after disk_layout_check_empty(). The signatures stay on the disks.
+ * Blocks. */
 gboolean disk_layout_remove(const DiskLayout *layout, gboolean whole, GError **error);

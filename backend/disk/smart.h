@@ -28,6 +28,6 @@ json_t *disk_smart_parse(const char *text);
 json_t *disk_smart_read(const char *name);
 /* The reading of a disk that could not be asked, for that reason. */
 json_t *disk_smart_unknown(const char *why);
-/* What counts now. A disk that sleeps, or no longer answers, is as it was. before may be NULL.
- */
+/* Merges a fresh reading with the previous one (may be NULL). A disk that is asleep or no
+ * longer answers keeps its previous reading. */
 json_t *disk_smart_update(const json_t *before, const json_t *fresh);

@@ -1,4 +1,4 @@
-/* doctor/check - what the files of this folder write their rows with. For them only. */
+/* doctor/check - helpers for defining checks, private to this folder. */
 #pragma once
 
 #include "backend/base/each.h"
@@ -9,12 +9,12 @@ typedef struct Exam Exam;
 /* In remedy, command, run_on and causes, {node} and {object} stand for those of the finding. */
 typedef struct {
     const char *name; /* part of ids, and of stored acceptances: it never changes */
-    /* Either a judge, which is called when all these sources (with blanks between) are there,
-     */
+    /* Either a function, called when all the sources in `needs` (space-separated) are
+     * available, */
     const char *needs;
     void (*judge)(Exam *exam);
-    /* or the keys of the alarms that it stands for, with blanks; one that ends in / is a
-     * prefix. The first row that has a key gets the alarm. */
+    /* or the space-separated keys of the alarms that the check reports; a key that ends in / is
+     * a prefix. An alarm goes to the first row that matches it. */
     const char *alarms;
     enum {
         ABOUT_NODE,        /* CHECK@NODE */
@@ -30,7 +30,7 @@ struct Exam {
     const json_t *facts;
     const char *node;
     gint64 now;
-    const Check *check; /* that runs */
+    const Check *check; /* the current check */
     json_t *findings;
 };
 
@@ -38,11 +38,11 @@ struct Exam {
 
 typedef enum { WARNING, ERROR } Severity;
 
-/* Adds a finding of the check that runs; object is NULL where its row has none. Returns it,
- * borrowed, for the functions below; one with that id may have been there already. */
+/* Adds a finding for the current check, or finds the existing one with the same id. object is
+ * NULL if the row has none. Returns the finding, borrowed, for the functions below. */
 json_t *exam_find(Exam *exam, Severity severity, const char *object, const char *format, ...)
     G_GNUC_PRINTF(4, 5);
-/* Another command than the row's: {object} is the argument, quoted where a shell needs that. */
+/* Overrides the row's command. {object} is replaced by argument, shell-quoted if necessary. */
 void exam_set_command(const Exam *exam, json_t *finding, const char *command,
                       const char *argument);
 void exam_add_causes(const Exam *exam, json_t *finding, const char *causes, const char *object);

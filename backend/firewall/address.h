@@ -23,8 +23,8 @@ FirewallAddress firewall_range_last(const FirewallRange *range);
 gboolean firewall_range_link_local(const char *mac, FirewallRange *range);
 
 GArray *firewall_ranges_new(void);
-/* Makes networks, some of them excluded, into sorted ranges that do not touch. As in ipset(8),
- * the smallest network that has an address decides about it. */
+/* Converts networks, some of them excluded, to sorted, non-adjacent ranges. As in ipset(8), the
+ * most specific network that contains an address wins. */
 void firewall_ranges_flatten(GArray *ranges);
 /* Whether one of them has the first address of `one`. */
 gboolean firewall_ranges_contain(const GArray *ranges, const FirewallRange *one);

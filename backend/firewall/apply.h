@@ -1,16 +1,15 @@
-/* firewall/apply - keeps this node's kernel filtering as the plan says, with or without an
+/* firewall/apply - keeps this node's kernel rules in sync with the plan, with or without an
  * agent.
  *
- * FIREWALL_PLAN has the confirmed rules of this node and its guests. It exists only while a
- * firewall is on somewhere in the cluster, and is what holds at boot. FIREWALL_RUN has what a
- * reboot must forget: which port is which guest's, the rules that are on trial, and the guests
- * that are starting. Each function here changes some of that and loads the result, under a
- * lock, so any number of processes may call them. They block, and need all rights of root.
+ * FIREWALL_PLAN holds the confirmed rules of this node and its guests. It exists only while a
+ * firewall is enabled somewhere in the cluster, and is loaded at boot. FIREWALL_RUN holds state
+ * that must not survive a reboot: the mapping of ports to guests, the rules on trial, and the
+ * guests that are starting. Each function updates part of this state and loads the result under
+ * a lock, so any number of processes may call them. They block and need full root privileges.
  *
- * A port's name is not known before libvirt or LXC has made it, when the guest can already
- * send. So firewall_hold() lets no port pass traffic that does not exist yet, and
- * firewall_release() ends that in the transaction that brings the guest's rules.
- */
+ * A port's name is unknown until libvirt or LXC has created it, by which time the guest can
+ * already send. So firewall_hold() blocks traffic on all ports created from then on, and
+ * firewall_release() lifts that in the transaction that loads the guest's rules. */
 #pragma once
 
 #include "backend/firewall/compile.h"
@@ -19,57 +18,59 @@
 #define FIREWALL_PLAN "/var/lib/gantry/firewall.json"
 #define FIREWALL_RUN  "/run/gantry-firewall"
 
-#define FIREWALL_HOLD_SECONDS 300 /* a start that nobody ends holds new ports no longer */
+#define FIREWALL_HOLD_SECONDS 300 /* a hold that is never released expires after this */
 
-/* site: a FirewallSite. cluster and host: the texts of their files. guests: a FirewallPlanned
- * by native identifier, for those that are on. others: the native identifiers and names of
- * those that are on and are on other nodes. */
+/* site: a FirewallSite. cluster and host: the text of their files. guests: a FirewallPlanned by
+ * native identifier, for guests with the firewall enabled. others: the native identifiers and
+ * names of such guests on other nodes. */
 #define FIREWALL_PLAN_MEMBERS(X)                                                               \
     X(JSON, site) X(STRING, cluster) X(STRING, host) X(JSON, guests) X(STRINGS, others)
 WIRE_STRUCT(FirewallPlan, firewall_plan, FIREWALL_PLAN_MEMBERS)
 
-/* allotted: the addresses that virtual networks have given it, a list by MAC address. */
+/* allotted: the addresses that virtual networks have assigned to the guest, a list per MAC
+ * address. */
 #define FIREWALL_PLANNED(X) X(STRING, id) X(STRING, text) X(JSON, allotted)
 WIRE_STRUCT(FirewallPlanned, firewall_planned, FIREWALL_PLANNED)
 
-/* These texts hold for the node in place of the plan's, for so many seconds from when its id is
- * first seen. deadline: on CLOCK_BOOTTIME, set here. */
+/* Trial rules: they replace the plan's cluster and host rules on this node for `seconds` after
+ * the id is first seen. deadline: on CLOCK_BOOTTIME, set by this module. */
 #define FIREWALL_TRIAL_MEMBERS(X)                                                              \
     X(STRING, id) X(STRING, cluster) X(STRING, host) X(INTEGER, seconds) X(INTEGER, deadline)
 WIRE_STRUCT(FirewallTrialRules, firewall_trial_rules, FIREWALL_TRIAL_MEMBERS)
 
-/* What the agent knows. Without a plan, all is switched off. nics: FirewallNic each, of running
- * guests; they add to those that are known. */
+/* An update from the agent. Without a plan, the firewall is disabled. nics: a FirewallNic for
+ * each NIC of running guests, added to those already known. */
 #define FIREWALL_UPDATE(X) X(JSON, plan) X(JSON, trial) X(JSON, nics)
 WIRE_STRUCT(FirewallUpdate, firewall_update, FIREWALL_UPDATE)
 
-/* trial: the id of the one that is in force. undo_in: seconds, when it has just begun; the
- * caller sees to a firewall_apply() then. tracking: the kernel's module, when a guest needs it.
- * problems: what is not in force, in sentences. */
+/* trial: the id of the active trial. undo_in: seconds, set when a trial has just begun; the
+ * caller must call firewall_apply() again after that time. tracking: the kernel's connection
+ * tracking module, if a guest needs it. problems: messages about what is not in effect. */
 #define FIREWALL_REPORT(X)                                                                     \
     X(STRING, trial) X(INTEGER, undo_in) X(STRING, tracking) X(STRINGS, problems)
 WIRE_STRUCT(FirewallReport, firewall_report, FIREWALL_REPORT)
 
-/* A new FirewallReport. update: NULL loads what is recorded, as at boot. After a failure the
- * kernel has the rules that it had. */
+/* Applies the update and returns a new FirewallReport. update NULL loads the recorded state, as
+ * at boot. A failure leaves the kernel's rules unchanged. */
 json_t *firewall_apply(const FirewallUpdate *update, GError **error);
 /* Removes the firewall's rules from the kernel. The plan stays, so a running agent or the next
  * firewall_apply() loads them again. */
 gboolean firewall_unload(GError **error);
-/* Cheap when all is well: loads the rules again if they were flushed, or a hold has run out. */
+/* Reloads the rules if they were flushed or a hold has expired. Cheap otherwise. */
 gboolean firewall_verify(GError **error);
 
-/* WIRE_ERROR_UNAVAILABLE, with the reason, when this node cannot filter itself, or guests. */
+/* Checks that this node can filter its own traffic or, with for_guests, its guests'.
+ * WIRE_ERROR_UNAVAILABLE gives the reason. */
 gboolean firewall_probe(gboolean for_guests, GError **error);
 
 typedef enum { FIREWALL_NOT_PLANNED, FIREWALL_PLANNED_HERE, FIREWALL_ELSEWHERE } FirewallPlace;
-/* What the plan says of a guest. name may be NULL. */
+/* Returns where the plan has the guest, if at all. name may be NULL. */
 FirewallPlace firewall_place(const char *native, const char *name);
 
-/* Before a guest of the plan gets new ports. After a failure it must not start. */
+/* Call before a guest in the plan gets new ports. If this fails, the guest must not start. */
 gboolean firewall_hold(const char *native, GError **error);
-/* When it has them. running: NULL when it did not start. Does nothing for a guest that is not
- * in the plan. After a failure it must not run. */
+/* Call once the guest has its ports; running is NULL if it did not start. Does nothing for a
+ * guest that is not in the plan. If this fails, the guest must not run. */
 gboolean firewall_release(const char *native, const GuestSpec *running, GError **error);
 
 /* Appends a FirewallNic for each NIC of the spec. Those of a running guest have their port. */

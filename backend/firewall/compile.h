@@ -1,18 +1,17 @@
-/* firewall/compile - a policy as rules of nftables.
+/* firewall/compile - compiles a policy to nftables rules.
  *
- * A node is filtered in the family inet. A guest is filtered in the family bridge, at its port:
- * what it sends in prerouting, and what it gets in postrouting, whether that was bridged,
- * routed or sent by the node. Ports are known by their interface index, which the kernel never
- * gives twice. Each rule has a counter, whose comment is its origin's key. What is dropped is
- * noted in sets that forget it after FIREWALL_DROPS_SECONDS, so no process has to listen.
+ * A node is filtered in the inet family. A guest is filtered in the bridge family, at its port:
+ * outgoing traffic in prerouting, and incoming traffic in postrouting, whether bridged, routed
+ * or sent by the node. Ports are matched by interface index, which the kernel never reuses.
+ * Each rule has a counter, whose comment is its origin's key. Dropped packets are recorded in
+ * sets whose elements expire after FIREWALL_DROPS_SECONDS, so no process has to listen.
  *
- * The machines on a bridge share its connections, so a neighbour could make one known by
- * forging a packet of the guest's. Where the kernel has labels, a guest labels each connection
- * on which it sends, and no other is known to it; and none that began between two ports is to
- * the node.
+ * All machines on a bridge share its conntrack entries, so a neighbour could establish one by
+ * spoofing a guest's packet. If the kernel supports conntrack labels, each connection on which
+ * a guest sends is labelled, and only those count as established for that guest. A connection
+ * that began between two ports never counts as established for the node.
  *
- * The kernel can answer a refused packet only in prerouting, so a guest's IN REJECT drops.
- */
+ * The kernel can reject a packet only in prerouting, so a guest's IN REJECT drops. */
 #pragma once
 
 #include "backend/firewall/nft.h"
@@ -33,8 +32,8 @@ typedef enum {
 typedef struct {
     const char *name;
     int ifindex;
-    gboolean apart; /* the node takes no part in its traffic, which is tracked apart from all
-                       other: two tenants may use the same addresses and ports */
+    gboolean apart; /* the node takes no part in its traffic, which is tracked separately: two
+                       tenants may use the same addresses and ports */
 } FirewallBridge;
 
 typedef struct {
@@ -63,5 +62,6 @@ json_t *firewall_drops_read(GError **error);
 /* For firewall_compile(): the chain that notes a packet under the key in its mark. */
 const char *firewall_drops_chain(NftRules *rules, NftFamily family);
 
-/* nft_read_counters() of the chains that have the rules of a target, as in FirewallOrigin. */
+/* Returns nft_read_counters() for the chains that hold a target's rules (see
+ * FirewallOrigin). */
 json_t *firewall_counters_read(const char *target, GError **error);

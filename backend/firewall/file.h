@@ -56,15 +56,15 @@ typedef struct {
     GStringChunk *texts;
 } FirewallFile;
 
-/* Lines that cannot be taken are left out. problems (may be NULL) gets a sentence for each, to
- * be freed with g_free(). text may be NULL. Never fails. */
+/* Parses the text (may be NULL), skipping invalid lines. problems (may be NULL) gets a message
+ * for each, to be freed with g_free(). Never fails. */
 FirewallFile *firewall_file_parse(const char *text, FirewallScope scope, GPtrArray *problems);
 /* The caller frees it. */
 char *firewall_file_print(const FirewallFile *file);
 void firewall_file_free(FirewallFile *file);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(FirewallFile, firewall_file_free)
 
-/* Adds a sentence for each line of a guest's file that would be left out. */
+/* Appends a message for each invalid line of a guest's file. */
 void firewall_file_review(const char *text, GPtrArray *sentences);
 
 /* A copy that lives as long as the file; NULL for NULL and "". */
@@ -79,7 +79,8 @@ FirewallSection *firewall_section_find(const FirewallFile *file, FirewallSection
 FirewallSection *firewall_section_open(FirewallFile *file, FirewallSectionKind kind,
                                        const char *name, GError **error);
 
-/* section may be NULL, which has no lines. A line moves when its section changes. */
+/* Iterates over a section's lines; section may be NULL. Changing the section invalidates line
+ * pointers. */
 /* NOLINTBEGIN(bugprone-macro-parentheses) */
 #define FIREWALL_EACH_LINE(line, section)                                                      \
     for (FirewallLine *line = firewall_line_at(section, 0); line;                              \

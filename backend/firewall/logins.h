@@ -1,13 +1,13 @@
-/* firewall/logins - who is logged in to this node by SSH, as sshd has told the processes that
- * it started. So one who has only connected is not among them, and one behind sudo or tmux is.
- */
+/* firewall/logins - the SSH logins on this node, as sshd reports them to the processes that it
+ * starts. So a connection that has not logged in is excluded, and a user behind sudo or tmux is
+ * included. */
 #pragma once
 
 #include "backend/wire/struct.h"
 
-/* A TCP connection to a node. iface: by which it comes in, where that is known. */
+/* A TCP connection to a node. iface: the ingress interface, if known. */
 #define FIREWALL_LOGIN(X) X(STRING, source) X(STRING, dest) X(INTEGER, port) X(STRING, iface)
 WIRE_STRUCT(FirewallLogin, firewall_login, FIREWALL_LOGIN)
 
-/* A new array of these, each once, without iface. Blocks, and needs all rights of root. */
+/* Returns a new array of distinct logins, without iface. Blocks; needs full root privileges. */
 json_t *firewall_logins_read(void);

@@ -61,8 +61,8 @@ char *nft_rules_print(const NftRules *rules, GError **error);
 
 /* ---- the kernel: these block, and need CAP_NET_ADMIN ---- */
 
-/* Empty rules remove the part. Any number of processes may call it at once. After a failure the
- * kernel has what it had. */
+/* Replaces the part's rules; empty rules remove the part. Any number of processes may call it
+ * at once. A failure leaves the kernel's rules unchanged. */
 gboolean nft_load(const char *part, const NftRules *rules, GError **error);
 /* Loads the table again if somebody has flushed or deleted it. */
 gboolean nft_repair(GError **error);

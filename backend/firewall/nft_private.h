@@ -20,6 +20,6 @@ const char *nft_family_name(NftFamily family);
 void nft_print_command(GString *out, const char *verb, const char *kind, const char *key);
 /* Appends the command that makes the block, empty. */
 void nft_print_declaration(GString *out, const char *key, const NftRecord *record);
-/* Appends its rules or elements. counts: what its counters begin with, by their comments, which
- * are taken out of it; may be NULL. */
+/* Appends the block's rules or elements. counts (may be NULL) has initial counter values by
+ * comment; the entries used are removed from it. */
 void nft_print_body(GString *out, const char *key, const NftRecord *record, json_t *counts);

@@ -1,17 +1,16 @@
-/* firewall/policy - what files of rules mean on one node: chains of steps, with all names
- * resolved, macros expanded, and the built-in rules in their places. Pure.
+/* firewall/policy - evaluates the rule files for one node into chains of steps, with names
+ * resolved, macros expanded and built-in rules inserted. Pure.
  *
- * compile.h turns the chains into nftables, and firewall_chain_decide() walks the same chains,
- * so `gantry firewall check` cannot say one thing and the kernel do another.
+ * compile.h turns the chains into nftables rules, and firewall_chain_decide() walks the same
+ * chains, so `gantry firewall check` always agrees with the kernel.
  *
- * The order is Proxmox VE's. For a node: known connections, the cluster's own traffic, the set
- * `blacklist`, the node's rules, the cluster's, SSH and the API from the set `management`, the
- * policy. For a guest's NIC: spoofing filters, known connections, DHCP and NDP, `blacklist`,
- * the guest's rules, its policy.
+ * The order is Proxmox VE's. For a node: established connections, the cluster's own traffic,
+ * the set `blacklist`, the node's rules, the cluster's rules, SSH and the API from the set
+ * `management`, the default policy. For a guest's NIC: spoofing filters, established
+ * connections, DHCP and NDP, `blacklist`, the guest's rules, its default policy.
  *
- * A rule that names something which does not exist is left out, and is among the problems.
- * The files must outlive the policy, which owns everything else here.
- */
+ * A rule that references an undefined name is skipped and listed in `problems`. The files must
+ * outlive the policy, which owns everything else here. */
 #pragma once
 
 #include "backend/firewall/address.h"
@@ -21,7 +20,7 @@
 
 #define FIREWALL_CLUSTER_TARGET "cluster"
 #define FIREWALL_BLACKLISTED    "the IP set blacklist" /* the text of that step's origin */
-#define FIREWALL_CLIENT_PORT    50000                  /* of a packet that is only imagined */
+#define FIREWALL_CLIENT_PORT    50000                  /* of a simulated packet */
 /* Steps of protection_synflood count in the sets of this name and -4 or -6. */
 #define FIREWALL_FLOOD_SET "fw-syn"
 
@@ -53,7 +52,7 @@ typedef struct {
     const FirewallOrigin *origin;
     /* These two never match the first packet of a well-formed connection. */
     enum { FIREWALL_ANY_STATE, FIREWALL_KNOWN, FIREWALL_INVALID } state;
-    const char *special; /* in nft's words */
+    const char *special; /* a match in nft syntax */
     const char *iface;   /* a node's interface, or a guest's NIC as net0 */
     int family;
     const FirewallAddresses *source, *dest;
@@ -63,7 +62,7 @@ typedef struct {
     const GArray *sport, *dport; /* of FirewallPorts */
     const char *log;             /* a level */
     FirewallVerdict verdict;
-    const FirewallChain *jump; /* a packet that it does not decide goes on after this step */
+    const FirewallChain *jump; /* packets without a verdict there continue after this step */
 } FirewallStep;
 
 typedef struct FirewallGuest FirewallGuest;
@@ -75,8 +74,8 @@ struct FirewallChain {
     GArray *steps;
 };
 
-/* A NIC of a guest. name and ifindex: of its port on the node, while the guest runs. addresses:
- * those that it is known to have been given. exempt: it is not filtered. */
+/* A guest's NIC. name and ifindex: of its port on the node, while the guest runs. addresses:
+ * its known assigned addresses. exempt: it is not filtered. */
 #define FIREWALL_NIC(X)                                                                        \
     X(INTEGER, index)                                                                          \
     X(STRING, mac)                                                                             \
@@ -96,9 +95,9 @@ struct FirewallGuest {
     GArray *ports;                  /* of FirewallPort */
 };
 
-/* What a node knows of its surroundings. local: its own networks, the alias local_network.
- * members: the addresses of the cluster's nodes. links: this node's networks in which those
- * are. port: the agents'. */
+/* A node's network environment. local: its own networks, the alias local_network. members: the
+ * addresses of the cluster's nodes. links: this node's networks that contain those addresses.
+ * port: the agents' port. */
 #define FIREWALL_SITE(X)                                                                       \
     X(STRING, node) X(STRINGS, local) X(STRINGS, members) X(STRINGS, links) X(INTEGER, port)
 WIRE_STRUCT(FirewallSite, firewall_site, FIREWALL_SITE)
@@ -123,17 +122,17 @@ FirewallPolicy *firewall_policy_new(const FirewallSite *site, const FirewallFile
 void firewall_policy_free(FirewallPolicy *policy);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(FirewallPolicy, firewall_policy_free)
 
-/* Whether the guest is switched on is for the caller to know. id: vm/100. */
+/* Adds a guest; the caller checks whether its firewall is enabled. id: vm/100. */
 FirewallGuest *firewall_policy_add_guest(FirewallPolicy *policy, const char *id,
                                          const FirewallFile *file);
 FirewallPort firewall_policy_add_port(FirewallPolicy *policy, FirewallGuest *guest,
                                       const FirewallNic *nic);
 
-/* Adds a sentence (g_free) for each name in the file that leads nowhere, in rules that are
- * disabled too. file may be the cluster's. */
+/* Appends a message (g_free) for each undefined name in the file, including in disabled rules.
+ * file may be the cluster's. */
 void firewall_check_names(const FirewallFile *cluster, const FirewallFile *file,
                           GPtrArray *problems);
-/* The first of them in one rule, to be freed; or NULL. */
+/* Returns the first such message for one rule, or NULL. The caller frees it. */
 char *firewall_rule_problem(const FirewallFile *cluster, const FirewallFile *file,
                             const FirewallLine *rule);
 
@@ -148,7 +147,7 @@ typedef struct {
     const char *iface; /* as in a step; NULL: no rule with -i matches */
 } FirewallPacket;
 
-/* The step that gives it its verdict; NULL: none does. */
+/* Returns the step that decides the packet's verdict, or NULL if none does. */
 const FirewallStep *firewall_chain_decide(const FirewallChain *chain,
                                           const FirewallPacket *packet);
 /* Whether some other machine can open a TCP connection to that port. chain may be NULL. */

@@ -13,7 +13,7 @@ struct FirewallPolicyMemory {
 /* These live as long as the policy. */
 const char *policy_text(FirewallPolicy *policy, const char *format, ...) G_GNUC_PRINTF(2, 3);
 gpointer policy_block(FirewallPolicy *policy, size_t size);
-GArray *policy_array(FirewallPolicy *policy, GArray *array); /* takes it over; may be NULL */
+GArray *policy_array(FirewallPolicy *policy, GArray *array); /* takes ownership; may be NULL */
 
 /* A step that matches everything. text is copied. */
 FirewallStep policy_step(FirewallPolicy *policy, const char *target, const char *text,
@@ -22,7 +22,7 @@ FirewallStep policy_step(FirewallPolicy *policy, const char *target, const char 
 FirewallChain *policy_chain(FirewallPolicy *policy, const char *stem,
                             FirewallDirection direction, gboolean *is_new);
 void policy_append(FirewallChain *chain, FirewallStep step);
-/* The step once for each item of the traffic, which is written as a FirewallMacro's. */
+/* Appends a copy of the step for each item of traffic, which has FirewallMacro's syntax. */
 void policy_append_traffic(FirewallPolicy *policy, FirewallChain *chain, FirewallStep step,
                            const char *traffic);
 /* The enabled rules of a section that are for the chain's direction. */
@@ -34,15 +34,16 @@ void policy_append_default(FirewallPolicy *policy, FirewallChain *chain, const c
 
 /* ---- names.c ---- */
 
-/* What a rule's -source or -dest means. guest may be NULL. NULL: a name leads nowhere. */
+/* Resolves a rule's -source or -dest. guest may be NULL. Returns NULL if a name is
+ * undefined. */
 const FirewallAddresses *policy_addresses(FirewallPolicy *policy, const FirewallGuest *guest,
                                           const char *text);
-/* Adds what the entries of an IP set mean, not yet flat. set may be NULL. */
+/* Appends the ranges of an IP set's entries, without flattening them. set may be NULL. */
 void policy_add_entries(const FirewallPolicy *policy, const FirewallFile *file,
                         const FirewallSection *set, GArray *ranges);
 /* Adds those of the texts that are addresses or networks. */
 void policy_add_texts(GArray *ranges, WireStrings texts);
-/* Takes the ranges over, and flattens them. name may be NULL. */
+/* Takes ownership of ranges and flattens them. name may be NULL. */
 const FirewallAddresses *policy_addresses_of(FirewallPolicy *policy, const char *name,
                                              GArray *ranges);
 

@@ -12,12 +12,12 @@
 GuestSource *backup_source_open(BackupStore *store, const char *name, const Job *job,
                                 GError **error);
 
-/* For whoever reads such a source in another way. The indexes are the caller's. */
+/* For callers that read such a source directly. The caller owns the returned indexes. */
 const BackupReader *backup_source_reader(const GuestSource *source);
 BackupIndex *backup_source_image(const GuestSource *source, const GuestDiskSpec *disk,
                                  GError **error);
-/* Whether a container's volumes are all in the tree of its root, with IDs as it sees them. Else
- * each has a tree, with the node's. */
+/* Returns whether all of a container's volumes are in its root tree, with container-side IDs.
+ * Otherwise each has its own tree, with host IDs. */
 gboolean backup_source_is_one_tree(const GuestSource *source);
 /* Tells the writer which IDs the trees have. */
 void backup_source_tar_ids(const GuestSource *source, TarWriter *writer);

@@ -16,7 +16,9 @@
 #define EFI_STORE_MAX (16u << 20) /* bytes of a file of variables */
 #define EFI_BOOT_MAX  (64u << 10) /* bytes of those that are taken */
 
-/* From VMware's .nvram file, or from the store of OVMF or VirtualBox. NULL: it is none. */
+/* Extracts the boot variables from a VMware .nvram file or an OVMF or VirtualBox variable
+ * store. Returns NULL for any other data. */
 GBytes *efi_boot_read(GBytes *store);
-/* A copy of a store of OVMF that also has these. NULL: it is none, or has no space. */
+/* Returns a copy of an OVMF variable store with the variables added; NULL if the store is
+ * invalid or full. */
 GBytes *efi_boot_write(GBytes *store, GBytes *variables);

@@ -38,7 +38,8 @@ ForeignDisk *foreign_disk_open(ImportFile *file, guint64 capacity, const Job *jo
 void foreign_disk_free(ForeignDisk *disk);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(ForeignDisk, foreign_disk_free)
 
-/* The first bytes of the disk itself. FALSE where only all of it could tell them. */
+/* Reads the first bytes of the virtual disk. Returns FALSE if that would require reading all of
+ * it. */
 gboolean foreign_disk_peek(ForeignDisk *disk, guint8 *data, size_t length);
 
 typedef enum {

@@ -1,13 +1,14 @@
-/* formats/foreign_qemu - an image in a format that QEMU knows, as the disk that a guest sees.
+/* formats/foreign_qemu - exposes the virtual disk inside an image of any format that QEMU
+ * knows.
  *
- * qemu-nbd decodes it. That gets the image from this process, over NBD too, so the image may be
- * in any origin. It sees the head that storage_image_judge() has passed, whatever becomes of
- * the file meanwhile, and so opens no other file. Blocks.
- */
+ * qemu-nbd decodes the image, which it reads from this process over NBD, so the image may be in
+ * any origin. It always sees the header that storage_image_judge() approved, even if the file
+ * changes, and so opens no other file. Blocks. */
 #pragma once
 
 #include "backend/formats/origin.h"
 
-/* format: QEMU's name. Nobody else reads the image's origin until the result is released. */
+/* format: QEMU's name. Do not read the image's origin elsewhere until the result is
+ * released. */
 ImportFile *foreign_qemu_open(ImportFile *image, const char *format, const guint8 *head,
                               size_t length, GError **error);

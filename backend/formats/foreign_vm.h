@@ -1,11 +1,10 @@
-/* formats/foreign_vm - a VM of another hypervisor as a source: what the readers of OVF, VMX and
- * bare disks share.
+/* formats/foreign_vm - another hypervisor's VM as a source: shared by the readers of OVF, VMX
+ * and bare disks.
  *
- * A reader says what the VM has there. foreign_vm_finish() chooses what it gets here: the same
- * hardware where QEMU has it and the firmware boots from it, and else a controller that the VM
- * had besides, so that its system has the driver. Each difference becomes a sentence of the
- * source. Texts need not be clean; they are copied.
- */
+ * A reader describes the VM's original hardware, and foreign_vm_finish() chooses the hardware
+ * here: the same if QEMU has it and the firmware can boot from it, otherwise another controller
+ * that the VM had, so that its OS has the driver. Each difference is added to the source as a
+ * message. Strings are copied and need not be sanitized. */
 #pragma once
 
 #include "backend/formats/foreign_disk.h"
@@ -18,7 +17,7 @@ typedef enum {
     FOREIGN_SATA,
     FOREIGN_NVME,
     FOREIGN_BUSLOGIC,
-    FOREIGN_LSI, /* 53C1030, parallel SCSI: not the chip that QEMU calls so */
+    FOREIGN_LSI, /* 53C1030, parallel SCSI; not QEMU's "lsi" chip */
     FOREIGN_LSI_SAS,
     FOREIGN_PVSCSI,
     FOREIGN_VIRTIO_SCSI,
@@ -40,13 +39,13 @@ typedef struct {
 } ForeignVm;
 
 ForeignVm *foreign_vm_new(const char *name);
-/* Makes the spec whole. The source is the caller's to free, also after a failure. */
+/* Completes the spec. The caller frees the source, even after a failure. */
 void foreign_vm_finish(ForeignVm *vm);
 
-/* ---- what it has ---- */
+/* ---- describing the original hardware ---- */
 
-/* As VMware or VirtualBox name a system: rhel9-64, windows2019srv_64Guest, Ubuntu_64. Refuses
- * one that is not for x86. */
+/* Sets the OS from a VMware or VirtualBox name: rhel9-64, windows2019srv_64Guest, Ubuntu_64.
+ * Rejects one that is not x86. */
 gboolean foreign_vm_set_system(ForeignVm *vm, const char *system, GError **error);
 void foreign_vm_set_cpus(ForeignVm *vm, guint64 count, guint64 cores_per_socket);
 /* 32 hexadecimal digits, between which anything may stand. version: of VMware's virtual
@@ -56,9 +55,9 @@ void foreign_vm_set_uuid(ForeignVm *vm, const char *text, guint64 version);
 #define FOREIGN_UUID_VERSION 13
 void foreign_uuid_swap(char uuid[37]);
 
-/* In the guest's order. place: for people, as scsi0:1. Without a file it is an empty disk of
- * that capacity. A bus that the reader sets itself stays. WIRE_ERROR_LIMIT, and as
- * foreign_disk_open(). */
+/* Adds a disk; call in the guest's order. `place` is its slot for display, e.g. scsi0:1.
+ * Without a file it is an empty disk of that capacity. A bus that the reader sets itself is
+ * kept. Errors: WIRE_ERROR_LIMIT, and those of foreign_disk_open(). */
 GuestDiskSpec *foreign_vm_add_disk(ForeignVm *vm, const char *place,
                                    ForeignController controller, ImportFile *file,
                                    guint64 capacity, const Job *job, GError **error);
@@ -76,12 +75,13 @@ void foreign_vm_boot_from_drives(ForeignVm *vm, gboolean cdrom);
  */
 void foreign_vm_guess_firmware(ForeignVm *vm);
 
-/* What has no counterpart. A setting is listed unless it is off or VMware's own bookkeeping. */
+/* Report a device or setting without an equivalent here. Settings that are off, or are VMware's
+ * own bookkeeping, are not listed. */
 void foreign_vm_drop_device(ForeignVm *vm, const char *name);
 void foreign_vm_drop_setting(ForeignVm *vm, const char *key, const char *value);
 void foreign_vm_add_tpm(ForeignVm *vm);
 
-/* ---- for whoever copies its disks in another way ---- */
+/* ---- for callers that copy the disks themselves ---- */
 
 /* Borrowed. NULL for an empty disk. */
 ForeignDisk *foreign_vm_disk(const GuestSource *source, const GuestDiskSpec *disk);

@@ -1,22 +1,20 @@
-/* formats/format - what guests are imported from: one row for each format, in
- * backend/import/formats.c.
+/* formats/format - the import formats: one row per format, in backend/import/formats.c.
  *
- * A file is recognised by its first bytes, never by its name. It has one guest or several, and
- * each opens as a GuestSource. Opening reads little and writes nothing, since a plan does it
- * too. All calls block, in the process of a task.
+ * A file is recognised by its first bytes, never by its name. It contains one or more guests,
+ * each of which opens as a GuestSource. Opening reads little and writes nothing, since planning
+ * does it too. All calls block, in a task's process.
  *
- * The spec of such a source says what the guest is where it comes from. The plan (plan.h) finds
- * its place here:
+ * Such a source's spec describes the guest on its original host. The plan (plan.h) maps it to
+ * this cluster:
  *
- *   name, uuid    as they are there: any text, and the SMBIOS UUID
- *   a disk        label: its place, as scsi0; bus; size; storage: its storage or datastore, if
- *                 that is known. Its content is its file or volume, which the plan shows.
+ *   name, uuid    the original ones: any text, and the SMBIOS UUID
+ *   a disk        label: its slot, as scsi0; bus; size; storage: its storage or datastore, if
+ *                 known. Its content is its file or volume, which the plan shows.
  *                 Disks are in the guest's order, and `boot` has labels
  *   a NIC         bridge: the network's name, as "VM Network"; vlan, mac and model
  *
- * Whatever it has and the spec has not is a sentence in the source's warnings (it is left out)
- * or changes (it becomes something else).
- */
+ * Anything that the spec cannot express becomes a message in the source's warnings (omitted) or
+ * changes (converted). */
 #pragma once
 
 #include "backend/formats/origin.h"
@@ -26,20 +24,20 @@
 
 /* A guest of a list. */
 typedef struct {
-    char *id;   /* what open() takes, and people too: 100 */
-    char *name; /* people may say this instead */
+    char *id;   /* passed to open(), and typed by users: 100 */
+    char *name; /* users may give this instead */
     GuestKind kind;
     gboolean running;
     guint64 size;    /* bytes of its disks; 0: not known */
     char *problem;   /* why it can't be imported, if that is known already; else NULL */
-    GuestSpec *spec; /* enough to know it by; NULL: not read */
+    GuestSpec *spec; /* enough to identify it; NULL: not read */
 } ImportEntry;
 
 /* Appends one with copies of the two texts. */
 ImportEntry *import_entry_add(GPtrArray *entries, const char *id, const char *name,
                               GuestKind kind);
 
-/* What a person has named: a file, or a host at the other end of a relay
+/* The import source that the user named: a file, or a host behind a relay
  * (backend/import/relay.h). It outlives the sources that are opened from it. */
 typedef struct {
     ImportFile *file;
@@ -63,7 +61,7 @@ extern const ImportFormat import_format_ova, import_format_ovf, import_format_vm
     import_format_vzdump, import_format_disk, import_format_proxmox_host,
     import_format_esxi_host;
 
-/* WIRE_ERROR_PARSE says which formats there are. */
+/* Detects the file's format. On failure, WIRE_ERROR_PARSE lists the supported formats. */
 const ImportFormat *import_format_of(ImportFile *file, GError **error);
 /* Of ImportEntry, which the array frees. */
 GPtrArray *import_format_list(const ImportFormat *format, const ImportFrom *from,

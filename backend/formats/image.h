@@ -1,13 +1,12 @@
-/* formats/image - a file that a VM's disk is to be made from, as something that storages copy.
+/* formats/image - prepares an image file so that a storage can copy it into a VM's disk.
  *
- * What a file is, its bytes say, not its name. Raw and qcow2 are used where they are. One that
- * is packed (input.h, whose limit holds) is unpacked first, and vmdk, vhdx, vhd and vdi become
- * qcow2; zeros take no space on the way. The scratch files have no names, so they go with the
- * process.
+ * The format is detected from the content, not the name. Raw and qcow2 are used in place. A
+ * compressed file (input.h, whose limit applies) is unpacked first, and vmdk, vhdx, vhd and vdi
+ * are converted to qcow2; intermediate files are sparse. The scratch files are unnamed, so they
+ * vanish with the process.
  *
- * The file is not trusted. It is refused if it is no disk, is cut short, or names another file:
- * qemu-img would copy that one into the guest. Blocks.
- */
+ * The file is untrusted. It is rejected if it is not a disk, is truncated, or references
+ * another file, which qemu-img would copy into the guest. Blocks. */
 #pragma once
 
 #include "backend/storage/driver.h"

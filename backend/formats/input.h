@@ -14,13 +14,13 @@
 
 typedef struct ImportInput ImportInput;
 
-/* Of a regular file; it takes the descriptor over. trusted: there is no limit to the ratio.
- * WIRE_ERROR_UNAVAILABLE when the program is missing. */
+/* Opens a regular file, taking ownership of the descriptor. trusted: no limit on the
+ * compression ratio. WIRE_ERROR_UNAVAILABLE if the decompressor is missing. */
 ImportInput *import_input_open(int file, gboolean trusted, GError **error);
 /* The same of a file of an origin, which a thread reads ahead while this is open. */
 ImportInput *import_input_open_file(ImportFile *file, gboolean trusted, GError **error);
-/* After import_input_open(): a few bytes after gzip's data are a warning to the job, and no
- * error. For images, whose makers sign them so. */
+/* Call after import_input_open() to make a few trailing bytes after gzip data a job warning
+ * instead of an error. Some publishers sign their images that way. */
 void import_input_allow_trailer(ImportInput *input, const Job *job);
 /* Whether a file that begins so is compressed. Pure. */
 gboolean import_input_is_packed(const guint8 *head, size_t length);

@@ -1,15 +1,11 @@
-/* formats/origin - where the files of a foreign guest are: named files that are read at an
- * offset.
+/* formats/origin - an abstract directory of a foreign guest's files, with random-access reads.
  *
- * The readers of OVF, VMX and disk images see nothing else, so they work the same on a
- * directory of the node, on the members of an OVA (ovf/ova.h), and on the files of another
- * machine.
+ * The readers of OVF, VMX and disk images use only this interface, so they work the same on a
+ * local directory, on the members of an OVA (ovf/ova.h), and on files of another machine.
  *
- * An origin is a directory. The names of its files come from untrusted text: one that is
- * absolute or has a ".." is refused before a kind sees it, and a kind follows no symbolic link
- * that leaves the directory. Calls block. Origins and files are counted references, and a file
- * keeps its origin alive.
- */
+ * File names come from untrusted text. Absolute names and ".." are rejected before an
+ * implementation sees them, and no implementation follows a symlink out of the directory. Calls
+ * block. Origins and files are reference-counted, and a file keeps its origin alive. */
 #pragma once
 
 #include <glib.h>
@@ -27,11 +23,11 @@ typedef struct {
     /* As import_file_find_data(). NULL: the kind knows of no holes. */
     gboolean (*find_data)(ImportFile *file, guint64 offset, guint64 *begin, guint64 *end,
                           GError **error);
-    /* Of what its kind has besides the members below. May be NULL. */
+    /* Frees the members that are specific to this kind of file. May be NULL. */
     void (*clear)(ImportFile *file);
 } ImportFileOps;
 
-/* Each kind has it as the first member of a struct of its own. */
+/* Base struct, the first member of each kind's own struct. */
 struct ImportFile {
     const ImportFileOps *ops;
     char *name; /* in its origin */
@@ -45,16 +41,16 @@ typedef struct {
     /* The names in one of its folders ("": the top one). May be NULL. */
     GStrv (*list)(ImportOrigin *origin, const char *folder, GError **error);
     void (*clear)(ImportOrigin *origin); /* may be NULL */
-    /* For a hypervisor's own host, whose definitions name disks on other datastores: opens an
-     * absolute path there. NULL, as for everything that a user hands in: it is refused. */
+    /* Opens an absolute path on a hypervisor host, whose definitions name disks on other
+     * datastores. NULL, as for all user-supplied files: absolute paths are rejected. */
     ImportFile *(*open_absolute)(ImportOrigin *origin, const char *path, GError **error);
-    /* A text that is another once that file has been written to. May be NULL. */
+    /* Returns a string that changes whenever the file is modified. May be NULL. */
     char *(*stamp)(ImportOrigin *origin, const char *name, GError **error);
 } ImportOriginOps;
 
 struct ImportOrigin {
     const ImportOriginOps *ops;
-    char *name;         /* for people */
+    char *name;         /* display name */
     GHashTable *stamps; /* private: of its files by their names, when they were first opened */
 };
 
@@ -76,7 +72,7 @@ char *import_name_clean(const char *name);
 /* WIRE_ERROR_PARAMS for a name that leaves the origin, WIRE_ERROR_NOT_FOUND. A name that is not
  * there is also tried in other letter cases, since Windows makes no difference. */
 ImportFile *import_origin_open(ImportOrigin *origin, const char *name, GError **error);
-/* The same for a name that stands in a file, and so is relative to that file's folder. */
+/* Like import_origin_open(), for a name found inside `file`, relative to that file's folder. */
 ImportFile *import_file_open_beside(const ImportFile *file, const char *name, GError **error);
 /* WIRE_ERROR_CONFLICT if one of its files has been written to since it was first opened. */
 gboolean import_origin_check_unchanged(ImportOrigin *origin, GError **error);
@@ -86,7 +82,7 @@ gboolean import_origin_check_unchanged(ImportOrigin *origin, GError **error);
 /* A regular file of this machine. Its origin is its directory, of which it gives out only what
  * wire/values/vm_files.h allows. WIRE_ERROR_STATE for any file that a QEMU writes to. */
 ImportFile *import_file_of_path(const char *path, GError **error);
-/* A regular file that is in no origin. Takes the descriptor over. */
+/* Wraps a regular file that is in no origin. Takes ownership of the descriptor. */
 ImportFile *import_file_of_descriptor(int descriptor, const char *name, GError **error);
 /* A file in memory that is in no origin. */
 ImportFile *import_file_of_bytes(GBytes *bytes, const char *name);
@@ -103,7 +99,7 @@ gboolean import_file_find_data(ImportFile *file, guint64 offset, guint64 *begin,
                                GError **error);
 /* The names in its folder; NULL if its origin tells none. */
 GStrv import_file_list_beside(const ImportFile *file);
-/* WIRE_ERROR_STATE if VMware's lock for it lies beside it. */
+/* Fails with WIRE_ERROR_STATE if a VMware lock exists next to the file. */
 gboolean import_file_check_unlocked(const ImportFile *file, GError **error);
 /* All of a small file, followed by a NUL that does not count. WIRE_ERROR_LIMIT beyond max. */
 GBytes *import_file_load(ImportFile *file, size_t max, GError **error);

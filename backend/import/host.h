@@ -1,9 +1,8 @@
-/* import/host - what the imports from a Proxmox VE host and from an ESXi host share: the order
- * of copying and shutting down, and the words for how a failure leaves the guest there.
+/* import/host - shared by the imports from Proxmox VE and ESXi hosts: the sequence of copying
+ * and shutting down, and the messages about the guest's state there after a failure.
  *
- * A guest is shut down only after everything that can be copied while it runs is here. It is
- * asked to, and never switched off. Blocks.
- */
+ * A guest is shut down only after everything that can be copied while it runs has arrived. The
+ * shutdown is always graceful, never a power-off. Blocks. */
 #pragma once
 
 #include "backend/import/relay.h"
@@ -12,7 +11,7 @@
 
 typedef enum {
     HOST_ONLY, /* the guest has been off all along */
-    HOST_LIVE, /* it runs, so what is read need not be right */
+    HOST_LIVE, /* it is running, so the data may be inconsistent */
     HOST_LAST, /* it has been shut down after HOST_LIVE; may be repeated */
 } HostPass;
 
@@ -24,8 +23,8 @@ typedef struct {
     gboolean (*is_running)(GuestSource *source, gboolean *running, GError **error);
     /* WIRE_ERROR_CONFLICT when the guest's disks are no longer those that are being copied. */
     gboolean (*check)(GuestSource *source, GError **error);
-    /* Of a guest that is off: a text that is another once its disks may have been written to.
-     * An empty one says that they have not. */
+    /* For a stopped guest: returns a string that changes when its disks may have been written.
+     * An empty one means that they have not been. */
     GString *(*mark)(GuestSource *source, GError **error);
     /* from, to: percent of the job's progress. */
     gboolean (*copy)(GuestSource *source, const GuestSourceRead *read, HostPass pass,
@@ -35,7 +34,7 @@ typedef struct {
 typedef struct {
     const HostOps *ops;
     ImportRelay *relay; /* counted */
-    char *id;           /* there */
+    char *id;           /* the guest's ID on the host */
     char *start;        /* the command that starts it there */
 } HostGuest;
 
@@ -46,5 +45,5 @@ GString *host_guest_ask(const HostGuest *guest, const char *operation, GError **
 gboolean host_guest_read(const HostGuest *guest, GuestSource *source,
                          const GuestSourceRead *read, GError **error);
 
-/* Makes so many bytes of a disk zeros again. */
+/* Zeroes a range of a disk. */
 gboolean host_write_zeros(DiskWriter *image, guint64 offset, guint64 length, GError **error);

@@ -1,19 +1,18 @@
-/* import/host_blocks - a disk of a Proxmox VE host, block by block, of which each pass brings
- * only what differs from the passes before.
+/* import/host_blocks - copies a disk from a Proxmox VE host in passes, each of which transfers
+ * only the blocks that have changed.
  *
- * The host has a sum for each block: MD5 with a salt, so that no guest can prepare two blocks
- * with one sum; all zeros for a block of zeros. The node only keeps the sums of what it has
- * written, and sends the first KNOWN of them with the operation. The host answers with the
- * disk's size (8 bytes), and then with records from block FIRST on: a letter and a block's
- * number (4 bytes).
+ * The host computes a checksum per block: salted MD5, so that a guest cannot prepare a
+ * collision; all zeros for a zero block. The node keeps only the checksums of what it has
+ * written, and sends the first KNOWN of them with the operation. The host replies with the
+ * disk's size (8 bytes), then with records from block FIRST on: a letter and a block number (4
+ * bytes).
  *
- *   D   its sum and its data follow
- *   Z   it has become zeros
- *   S   it is the same, as are those that were left out before it
- *   E   the end; the number is that of all blocks
+ *   D   its checksum and data follow
+ *   Z   it is now zeros
+ *   S   it is unchanged, as are the blocks skipped before it
+ *   E   the end; the number is the block count
  *
- * Numbers are big-endian. A cut pass goes on after its last record. Blocks.
- */
+ * Numbers are big-endian. An interrupted pass resumes after its last record. Blocks. */
 #pragma once
 
 #include "backend/import/host.h"

@@ -1,11 +1,11 @@
-/* import/host_tree - a volume of a container of a Proxmox VE host, by rsync.
+/* import/host_tree - copies a container volume from a Proxmox VE host with rsync.
  *
- * Both ends run as the container's root, so owners come over as the container sees them. The
- * node's rsync is in the cell of backend/formats/vzdump/tar.h. The last pass compares contents,
- * since a file can change without its size or its time doing so. A cut pass keeps what has
- * come. A live pass that fails is repeated, since files change under it; what stays wrong is a
- * failure then, and not only after the shutdown. /lost+found is left out. Blocks.
- */
+ * Both ends run as the container's root, so owners are transferred as the container sees them.
+ * The local rsync runs in the sandbox of backend/formats/vzdump/tar.h. The last pass compares
+ * contents, since a file can change without a change of size or mtime. An interrupted pass
+ * keeps what it has copied. A failed live pass is retried, since files change under it; a
+ * persistent error then fails the import before the guest is shut down. /lost+found is skipped.
+ * Blocks. */
 #pragma once
 
 #include "backend/import/host.h"

@@ -13,7 +13,7 @@
 
 #include "backend/formats/format.h"
 
-#define IMPORT_RELAY_PATIENCE   600 /* seconds for which a cut connection is waited for */
+#define IMPORT_RELAY_PATIENCE   600         /* seconds to wait for a reconnect */
 #define IMPORT_RELAY_ANSWER_MAX (16u << 20) /* bytes */
 
 typedef struct ImportRelay ImportRelay;
@@ -26,19 +26,22 @@ ImportRelay *import_relay_ref(ImportRelay *relay);
 void import_relay_close(ImportRelay *relay);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(ImportRelay, import_relay_close)
 
-/* Of the host or the file, as the person has typed it. */
+/* Returns the name of the host or file, as the user typed it. */
 const char *import_relay_name(const ImportRelay *relay);
 
-/* The whole answer to an operation, which is repeated after a cut. words end with NULL. */
+/* Runs an operation (a NULL-terminated argv) and returns its whole output. Retries after a
+ * disconnect. */
 GString *import_relay_ask(ImportRelay *relay, const char *const *words, GError **error);
 
-/* Begins an operation, and gives up the one before. Its number, from 1; 0 on failure. */
+/* Starts an operation and aborts the previous one. Returns its number, from 1, or 0 on
+ * failure. */
 guint import_relay_begin(ImportRelay *relay, const char *const *words, GError **error);
 /* Whether the operation of that number still has output. */
 gboolean import_relay_is_at(const ImportRelay *relay, guint operation);
 /* Input for an operation that reads it all before it answers. */
 gboolean import_relay_send(ImportRelay *relay, const void *data, size_t length, GError **error);
-/* Its output: fewer bytes than length only when it has ended well; -1 on failure. */
+/* Reads the operation's output. Returns less than length only at a successful end; -1 on
+ * failure. */
 gssize import_relay_read(ImportRelay *relay, void *data, size_t length, GError **error);
 /* Joins the operation's input and output to a blocking socket, until it has ended. moved is
  * told of each piece of output. Afterwards the socket is shut down. */
@@ -46,16 +49,16 @@ gboolean import_relay_join(ImportRelay *relay, int socket,
                            void (*moved)(size_t bytes, gpointer user), gpointer user,
                            GError **error);
 
-/* If *failure is a cut connection and there is patience left: clears it, waits a little and
- * returns TRUE. Otherwise it is left set. */
+/* If *failure is a disconnect and the retry period has not expired, clears it, waits briefly
+ * and returns TRUE. Otherwise leaves it set. */
 gboolean import_relay_again(ImportRelay *relay, GError **failure);
 
 /* The next operation goes to another client that offers the source, if there is one. */
 void import_relay_change_client(ImportRelay *relay);
 
-/* In the process of a stream: keeps it until a task has taken it and is done with it, or the
- * client is gone. */
+/* Called in a stream's process: holds the stream until a task has claimed it and finished with
+ * it, or the client disconnects. */
 gboolean import_relay_offer(const char *id, int stream, GError **error);
 
-/* For tests: a relay that has this stream, which it takes over, and never gets another. */
+/* For tests: creates a relay that takes ownership of this stream and never gets another. */
 ImportRelay *import_relay_of(int stream, const char *name);

@@ -44,7 +44,7 @@ typedef struct {
     char *path;
     char *source;    /* device, server:/export, ... */
     char *type;      /* ext4, nfs4, fuse.sshfs, ... */
-    gboolean remote; /* answers only as long as somebody else does */
+    gboolean remote; /* depends on a server to respond */
     gboolean read_only;
 } NodeMount;
 
@@ -69,18 +69,19 @@ gboolean node_mount_measure(const char *path, NodeUse *use, GError **error);
  * and what to do. */
 gboolean node_kvm_probe(char **reason);
 
-/* How the clock stands. */
+/* The clock's synchronisation state. */
 typedef struct {
     gboolean synchronised; /* a time service says that it is */
     double offset;         /* seconds that this clock is ahead of the true time; or NAN */
     const char *source;    /* "chrony", "kernel" or "timesyncd": who says so; static */
 } NodeClock;
 
-/* Asks chronyd where it runs, at most so many seconds, else the kernel, which
- * systemd-timesyncd and ntpd steer. Under the agent's unit the kernel refuses (ProtectClock),
- * and systemd-timesyncd's own word is taken. */
+/* Queries chronyd if it is running, with a timeout of `seconds`; otherwise the kernel, whose
+ * clock systemd-timesyncd and ntpd adjust. Under the agent's unit the kernel refuses
+ * (ProtectClock), and systemd-timesyncd's own status is used. */
 gboolean node_clock_read(guint seconds, NodeClock *clock, GError **error);
-/* By its runtime directory; FALSE when it does not run. now: seconds since 1970. */
+/* Reads timesyncd's status from its runtime directory. Returns FALSE if it is not running. now:
+ * seconds since 1970. */
 gboolean node_clock_read_timesyncd(const char *directory, gint64 now, NodeClock *clock);
 /* The answer of "chronyc -c tracking". Pure. */
 gboolean node_clock_parse_chrony(const char *text, NodeClock *clock);

@@ -1,18 +1,17 @@
-/* node/figures - how busy the machine is, once a second.
+/* node/figures - the node's load metrics, sampled once a second.
  *
- * A NodeReader keeps descriptors of /proc open, and reads each once a tick: about
- * ten system calls, no allocation after the first ticks, nothing that can block. All
- * rates are over CLOCK_MONOTONIC. A figure that the kernel does not give, that needs
- * two samples and has one, or whose counter went back is NAN: a gap, never a spike.
+ * A NodeReader keeps descriptors of /proc open and reads each once per tick: about ten system
+ * calls, no allocation after the first ticks, nothing that can block. All rates use
+ * CLOCK_MONOTONIC. A metric is NAN if the kernel does not provide it, if it needs a second
+ * sample, or if its counter decreased: a gap, never a spike.
  *
- * Disks are whole disks with a device below them (no partitions, loops, RAM disks,
- * device mapper or md, whose I/O is already counted below); links are those that
- * lead out of the machine. Both are sorted out at first sight.
+ * Disks are whole disks backed by a device (no partitions, loops, RAM disks, device mapper or
+ * md, whose I/O is already counted on the underlying disks); links are those that lead out of
+ * the machine. Both are classified when first seen.
  *
- * Memory used is memory less what the kernel says is available.
+ * Used memory is total memory minus what the kernel reports as available.
  *
- * One thread at a time.
- */
+ * One thread at a time. */
 #pragma once
 
 #include "backend/net/rates.h"
@@ -55,6 +54,6 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(NodeReader, node_reader_free)
  * when /proc/stat or /proc/meminfo can't be read; the rest becomes NAN. */
 gboolean node_reader_read(NodeReader *reader, NodeFigures *figures, GError **error);
 
-/* All links, for the rates of each; read now, if that was not a moment ago. Borrowed;
- * NULL when there is no netlink. */
+/* Returns the rates of all links, rereading them unless they are fresh. Borrowed; NULL if
+ * netlink is unavailable. */
 const NetRates *node_reader_links(NodeReader *reader);

@@ -1,4 +1,4 @@
-/* node/history - figures of the past: an hour, a day and a month, in fixed memory.
+/* node/history - metrics history for an hour, a day and a month, in fixed memory.
  *
  * An object (the node, or a guest) has a set of series, and each series three rings:
  *
@@ -6,31 +6,26 @@
  *   node       3600 x 1 s      1440 x 1 min     1488 x 30 min     280 KiB
  *   guest       360 x 10 s      288 x 5 min      372 x 2 h         28 KiB
  *
- * so that the node and 50 guests take 1.7 MiB, in memory as in the file. Points are
- * 32-bit floats. A point is the average of the figures that were known in its slot,
- * and NAN where none was: a gap stays a gap on every level. A figure stands for the
- * time since the one before when that is under two slots, so that a tick which comes
- * a few milliseconds late makes no gap.
+ * so the node and 50 guests take 1.7 MiB, both in memory and in the file. Points are 32-bit
+ * floats. A point is the average of the known samples in its slot, or NAN if there were none,
+ * so a gap stays a gap at every resolution. A sample covers the time since the previous one if
+ * that is under two slots, so a tick that is a few milliseconds late leaves no gap.
  *
- * Time. Points are placed by a clock of the history's own that only runs forward: it
- * is CLOCK_BOOTTIME plus a constant. The wall clock is not looked at when something
- * is added, and a query turns the history's time into wall-clock time with the
- * difference of the two at that moment. So a point's age is what counts: when the
- * wall clock is set an hour back or forth, every point keeps its age, nothing is lost,
- * overwritten or doubled, and the past is shown where the corrected clock would have
- * put it. The difference moves only when the clock was set by a second or more.
- * Over a restart of the program the history's clock goes on by CLOCK_BOOTTIME; over a
- * restart of the machine by the wall clock, and not at all if that went back.
+ * Time. Points are indexed by a private monotonic clock: CLOCK_BOOTTIME plus a constant. Adding
+ * a sample ignores the wall clock, and a query converts to wall-clock time with the current
+ * offset between the two. So when the wall clock is stepped in either direction, every point
+ * keeps its age, nothing is lost, overwritten or duplicated, and the past is shown where the
+ * corrected clock would have put it. The offset changes only when the clock is stepped by a
+ * second or more. Across a program restart the private clock advances by CLOCK_BOOTTIME; across
+ * a reboot by the wall clock, or not at all if that went backwards.
  *
- * File. One file holds all objects: a header with magic, version, sizes and a
- * checksum of 64 bits over everything, then a record an object; little endian,
- * described in history_file.c. It is at most HISTORY_FILE_MAX bytes. Any sequence of
- * bytes can be given to history_load_bytes(): what is not a whole, sound history is an
- * error, and the caller starts with a new one. Series are stored by name: one that a
- * later version adds starts empty, one that it drops is skipped.
+ * File. One file holds all objects: a header with magic, version, sizes and a 64-bit checksum
+ * over everything, then one record per object; little endian, described in history_file.c. It
+ * is at most HISTORY_FILE_MAX bytes. history_load_bytes() is safe on any input: anything but a
+ * complete, valid history is an error, and the caller starts a new one. Series are stored by
+ * name: one that a later version adds starts empty, one that it drops is skipped.
  *
- * One thread at a time. Nothing here blocks but the two functions on files.
- */
+ * One thread at a time. Only the two file functions block. */
 #pragma once
 
 #include <glib.h>
@@ -86,26 +81,25 @@ History *history_new(HistoryTime now);
 void history_free(History *history);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(History, history_free)
 
-/* Where an object was last found in its history, so that it need not be looked for by its
- * name each time. The caller keeps one for each object, zero at first. */
+/* Caches an object's lookup in the history, to avoid a search by name each time. The caller
+ * keeps one per object, initially zero. */
 typedef struct {
     struct HistoryObject *object;
-    guint removals; /* of the history by then */
+    guint removals; /* the history's removal count when cached */
 } HistoryPlace;
 
-/* The figures of an object for the time that just ended, as many as its kind has
- * series; NAN where not known. An object not seen before is made. It may be called at
- * any pace up to the slot's length. place may be NULL. WIRE_ERROR_LIMIT when there are too
- * many objects or the name is too long; WIRE_ERROR_CONFLICT when the object is of another
- * kind. */
+/* Adds an object's samples for the interval that just ended, one per series of its kind; NAN if
+ * unknown. Creates the object if it is new. May be called at any interval up to the slot
+ * length. The lookup cache may be NULL. WIRE_ERROR_LIMIT if there are too many objects or the
+ * name is too long; WIRE_ERROR_CONFLICT if the object is of another kind. */
 gboolean history_add(History *history, HistoryKind kind, const char *object,
                      HistoryPlace *place, HistoryTime now, const double *values,
                      GError **error);
-/* The object is gone for good. One without figures for a month goes by itself when
- * the history is saved. */
+/* Deletes an object's history. Objects without samples for a month are dropped automatically
+ * when the history is saved. */
 void history_forget(History *history, const char *object);
 
-/* An answer: points of all series of an object, one a step, ended slots only. */
+/* A query result: one point per step for each series of an object, completed slots only. */
 typedef struct {
     HistoryKind kind;
     gint64 start; /* of the first point, seconds since 1970; no multiple of step */
@@ -119,14 +113,14 @@ typedef struct {
  * object has no history. */
 gboolean history_query(History *history, const char *object, HistorySpan span, gint64 since,
                        HistoryTime now, HistoryAnswer *answer, GError **error);
-/* Makes one point of so many that it stands for at least step seconds: the mean of what
- * is known of them. Points at the beginning that do not fill one are left out. */
+/* Downsamples so that each point covers at least `step` seconds, averaging the known values.
+ * Leading points that do not fill a whole step are dropped. */
 void history_answer_widen(HistoryAnswer *answer, int step);
 void history_answer_clear(HistoryAnswer *answer);
 
-/* The whole as the bytes of a file. */
+/* Serializes the history in the file format. */
 GBytes *history_save_bytes(History *history, HistoryTime now, const char *boot_id);
-/* WIRE_ERROR_STORAGE with what is wrong when these bytes are no sound history. */
+/* Parses a serialized history. WIRE_ERROR_STORAGE gives the reason if it is invalid. */
 History *history_load_bytes(const guint8 *data, size_t length, HistoryTime now,
                             const char *boot_id, GError **error);
 

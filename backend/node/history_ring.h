@@ -22,7 +22,7 @@ typedef struct HistoryObject {
 
 struct History {
     GHashTable *objects; /* name -> HistoryObject */
-    guint removals;      /* how often any was taken out */
+    guint removals;      /* number of objects removed so far */
     gint64 base;         /* the history's time is CLOCK_BOOTTIME plus this, in ms */
     gint64 shift;        /* wall-clock time less the history's time, in seconds */
 };
@@ -44,7 +44,7 @@ size_t history_series_count(HistoryKind kind);
 HistoryObject *history_object_new(HistoryKind kind, gint64 time);
 void history_object_free(HistoryObject *object);
 
-/* Of a file's bytes, the field that holds it counting as zero: FNV-1a
- * (http://www.isthe.com/chongo/tech/comp/fnv/) taken eight bytes at a time, with the upper
- * half mixed into the lower, for a product carries bits upwards only. */
+/* Computes a file's checksum, with the checksum field taken as zero: FNV-1a
+ * (http://www.isthe.com/chongo/tech/comp/fnv/) over eight bytes at a time, with the upper half
+ * mixed into the lower, because multiplication only carries bits upwards. */
 guint64 history_checksum(const guint8 *data, size_t length);

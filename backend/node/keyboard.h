@@ -1,8 +1,8 @@
-/* node/keyboard - the layout of the keyboard at the machine's own screen.
+/* node/keyboard - the keyboard layout of the machine's local console.
  *
- * /etc/default/keyboard is the truth (keyboard(5)), and console-setup makes the kernel's keymap
- * of it. Layouts and variants are those of xkb-data's list. What takes no text blocks.
- */
+ * /etc/default/keyboard is authoritative (keyboard(5)), and console-setup generates the
+ * kernel's keymap from it. Layouts and variants come from xkb-data's list. Functions that do
+ * not take a file's text as an argument block. */
 #pragma once
 
 #include "backend/base/job.h"
@@ -14,8 +14,8 @@ char *keyboard_list_read(GError **error);
 /* "de German" and so on. layout NULL: all layouts; else the variants of the one with that code.
  * The caller frees them. */
 GStrv keyboard_choices(const char *list, const char *layout);
-/* The code that is meant among those choices: by its code, its name, or both as they are
- * offered, in any case. To be g_freed; NULL when there is none. */
+/* Resolves user input to a code among those choices. Matches the code, the name, or both as
+ * offered, in any case. Returns NULL if nothing matches; free with g_free(). */
 char *keyboard_choose(const char *list, const char *layout, const char *typed);
 
 /* Whether the keymap, as ckbcomp prints it, has the letters that a log-in needs. */
@@ -25,9 +25,10 @@ gboolean keyboard_is_latin(const char *keymap);
 char *keyboard_value(const char *text, const char *variable);
 /* That text with another layout and variant, which must be codes; all else stays. */
 char *keyboard_edit(const char *text, const char *layout, const char *variant);
-/* The same for one that is not Latin: it comes second to us, with keys that switch. */
+/* Like keyboard_edit(), for a non-Latin layout: adds it after "us", with keys to switch. */
 char *keyboard_edit_second(const char *text, const char *layout, const char *variant);
 
-/* As people type them; variant may be NULL. Writes the file and loads the keymap, or leaves
- * both as they were. Needs all rights of root. WIRE_ERROR_PARAMS, WIRE_ERROR_UNAVAILABLE. */
+/* Sets the layout and variant (may be NULL), given as user input. Writes the file and loads the
+ * keymap, or leaves both unchanged. Needs full root privileges. WIRE_ERROR_PARAMS,
+ * WIRE_ERROR_UNAVAILABLE. */
 gboolean keyboard_set(const char *layout, const char *variant, const Job *job, GError **error);

@@ -12,9 +12,8 @@
 #define NODE_CORES_MAX     4096
 #define NODE_DISK_NAME_MAX 64
 
-/* Time a processor was at work and not, in ticks since boot. Time stolen by a
- * hypervisor counts as work: it was not there to be used. A guest's time is already
- * in user time. */
+/* A CPU's busy and idle time, in ticks since boot. Steal time counts as busy, since it was not
+ * available. Guest time is already included in user time. */
 typedef struct {
     guint64 busy, idle;
     guint64 iowait; /* part of idle */

@@ -1,10 +1,8 @@
-/* node/setup - what a new machine has to be told: its name, its time, and who may come in as
- * root.
+/* node/setup - initial settings of a new machine: host name, time, and root's SSH keys.
  *
- * Done by the system's own tools where systemd runs (hostnamectl, timedatectl), and in the
- * files that they write where it does not. Each change is whole or not made, and keeps what
- * else these files have. Everything here blocks on disks and programs: for a worker.
- */
+ * Uses hostnamectl and timedatectl if systemd is running, and otherwise edits the files that
+ * they write. Each change is atomic and preserves the rest of these files. Everything here
+ * blocks on disks and programs: call from a worker. */
 #pragma once
 
 #include "backend/wire/values/ssh_key.h"
@@ -13,16 +11,17 @@
 
 #define NODE_ROOT_KEYS "/root/.ssh/authorized_keys"
 
-/* ---- its name ---- */
+/* ---- host name ---- */
 
-/* One word for host names and corosync: letters, digits and dashes, at most 63. In small
- * letters. WIRE_ERROR_PARAMS. Also in /etc/hosts, where the old one stands. */
+/* Sets the host name, and replaces the old one in /etc/hosts. The name must be one word that is
+ * valid for corosync too: letters, digits and dashes, at most 63, in lower case.
+ * WIRE_ERROR_PARAMS. */
 gboolean node_name_set(const char *name, GError **error);
 /* The text of /etc/hosts with another name in every place of the old one; "old.example.org"
  * becomes "new.example.org". To be g_freed. Pure. */
 char *node_hosts_rename(const char *text, const char *old, const char *name);
 
-/* ---- its time ---- */
+/* ---- time ---- */
 
 /* "Europe/Berlin"; NULL when it can't be told. */
 char *node_zone_read(void);
@@ -30,19 +29,21 @@ char *node_zone_read(void);
 gboolean node_zone_set(const char *zone, GError **error);
 /* All that the system knows, ended by NULL, to be freed with g_strfreev(). */
 GStrv node_zones(void);
-/* Time servers beside those that the system has by itself; none: only those. Told to chrony, or
- * else to systemd-timesyncd. WIRE_ERROR_UNAVAILABLE when there is neither. */
+/* Sets time servers in addition to the system's defaults; an empty list leaves only the
+ * defaults. Configures chrony, or else systemd-timesyncd. WIRE_ERROR_UNAVAILABLE if there is
+ * neither. */
 gboolean node_time_servers_set(const char *const *servers, GError **error);
 
-/* ---- who may come in as root ---- */
+/* ---- root's SSH keys ---- */
 
-/* SshKey pointers, owned, of a text as authorized_keys. Pure. */
+/* Parses text in authorized_keys format into an array that owns its SshKey pointers. Pure. */
 GPtrArray *node_keys_parse(const char *text);
 /* Those of root; empty when there is no such file. */
 GPtrArray *node_keys_read(const char *path);
-/* source: a key, or a web address that has some (https://github.com/anna.keys). Keys that are
- * there already are added once. *added: how many are new. WIRE_ERROR_PARAMS when it has none.
- */
+/* Adds keys from source: a key, or the URL of a key list (https://github.com/anna.keys).
+ * Existing keys are not duplicated. *added is the number of new keys. WIRE_ERROR_PARAMS if
+ * source has no key. */
 gboolean node_keys_add(const char *path, const char *source, guint *added, GError **error);
-/* print: the fingerprint; what stands behind it is ignored. WIRE_ERROR_NOT_FOUND. */
+/* Removes the key with the fingerprint `print`; text after the fingerprint is ignored.
+ * WIRE_ERROR_NOT_FOUND. */
 gboolean node_keys_remove(const char *path, const char *print, GError **error);

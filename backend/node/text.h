@@ -1,4 +1,4 @@
-/* node/text - text from outside made fit to be shown. Pure. */
+/* node/text - sanitizes untrusted text for display. Pure. */
 #pragma once
 
 #include <glib.h>

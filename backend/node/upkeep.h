@@ -1,5 +1,5 @@
-/* node/upkeep - what a person who keeps the system looks at: its log, and whether its
- * packages have changed. Both may block: for a worker. */
+/* node/upkeep - reads the system log and detects package changes. Both may block: call from a
+ * worker. */
 #pragma once
 
 #include <glib.h>
@@ -13,5 +13,5 @@
  * where they come from; static. */
 GPtrArray *node_log_read(guint lines, guint seconds, const char **source, GError **error);
 
-/* A number that changes when what an upgrade would do may have changed. Fast. */
+/* Returns a stamp that changes whenever the pending upgrades may have changed. Fast. */
 guint64 node_updates_stamp(void);

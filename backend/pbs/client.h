@@ -39,9 +39,10 @@ PbsClient *pbs_client_new(const PbsSettings *settings, GError **error);
 void pbs_client_free(PbsClient *client); /* accepts NULL */
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(PbsClient, pbs_client_free)
 
-/* path is one of the datastore ("snapshots"), or with a slash of the whole API ("/nodes/...").
- * params (an object, or NULL) is taken over. Returns the answer's "data", which may be JSON's
- * null. A call that meets a lock is repeated for some seconds. */
+/* Calls the API. path is relative to the datastore ("snapshots") or, with a leading slash, to
+ * the whole API ("/nodes/..."). Takes ownership of params (an object, or NULL). Returns the
+ * reply's "data", which may be JSON null. A call that hits a lock is retried for a few
+ * seconds. */
 json_t *pbs_client_call(PbsClient *client, const char *method, const char *path, json_t *params,
                         GError **error);
 /* The same for a GET that is answered with an array, and with a file of at most max bytes. */
@@ -51,14 +52,14 @@ GBytes *pbs_client_download(PbsClient *client, const char *path, json_t *params,
 /* Fails for an answer that lacks what the protocol promises. Returns FALSE. */
 gboolean pbs_client_refuse_answer(const PbsClient *client, GError **error);
 
-/* Begins a session about the backup that params (taken over) name: one that writes it, or one
- * that reads it. The job must outlive it. */
+/* Opens a writer or reader session for the backup that params identify. Takes ownership of
+ * params. The job must outlive the session. */
 PbsHttp2 *pbs_session_open(PbsClient *client, gboolean writes, json_t *params, const Job *job,
                            GError **error);
 
 typedef struct {
     const char *method, *path;
-    json_t *params; /* taken over; may be NULL */
+    json_t *params; /* ownership is taken; may be NULL */
     GBytes *upload; /* may be NULL */
     size_t max;     /* bytes of the file that is the answer; 0: the answer is JSON */
     gboolean slow;  /* the server may need many times as long as for other calls */
@@ -67,5 +68,6 @@ typedef struct {
 /* The answer's body. */
 GBytes *pbs_session_call(const PbsClient *client, PbsHttp2 *session, PbsSessionCall call,
                          GError **error);
-/* The "data" of an answer in JSON. body is taken over; NULL: the error is set already. */
+/* Returns the "data" of a JSON reply. Takes ownership of body; NULL means the error is already
+ * set. */
 json_t *pbs_client_parse(const PbsClient *client, GBytes *body, GError **error);

@@ -27,7 +27,8 @@ typedef struct {
 /* Also after a failure. */
 void pbs_answer_clear(PbsAnswer *answer);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(PbsAnswer, pbs_answer_clear)
-/* Makes room for so many more bytes of the body, and returns it; NULL: they are too many. */
+/* Extends the body by length bytes and returns a pointer to them; NULL if that exceeds the
+ * limit. */
 guint8 *pbs_answer_extend(PbsAnswer *answer, const PbsRequest *request, guint64 length,
                           GError **error);
 
@@ -38,7 +39,7 @@ gboolean pbs_http_call(PbsLink *link, const PbsRequest *request, const char *hea
 
 typedef struct PbsHttp2 PbsHttp2;
 
-/* Takes the link over. The job must outlive it. */
+/* Takes ownership of link. The job must outlive the connection. */
 PbsHttp2 *pbs_http2_new(PbsLink *link, const Job *job);
 void pbs_http2_free(PbsHttp2 *connection); /* accepts NULL */
 /* Several threads may call at once. After an error, every call fails with it. */

@@ -13,8 +13,7 @@
 #define PBS_PORT 8007
 
 typedef struct PbsLink {
-    /* Neither blocks. The bytes that were moved; 0: wait and call again; -1: an error, as is
-     * the end of the connection. */
+    /* Neither blocks. Return the bytes transferred; 0 to wait and retry; -1 on error or EOF. */
     gssize (*read)(struct PbsLink *link, void *data, size_t length, GError **error);
     gssize (*write)(struct PbsLink *link, const void *data, size_t length, GError **error);
     void (*close)(struct PbsLink *link);
@@ -29,8 +28,8 @@ PbsLink *pbs_link_open(const char *server, const char *fingerprint, guint second
 void pbs_link_close(PbsLink *link); /* accepts NULL */
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(PbsLink, pbs_link_close)
 
-/* The time that a server has left. Data that moves earns it more, but never more than it had at
- * first: so a slow line works, and a server that sends a byte now and then does not. */
+/* A deadline for the server. Transferred data extends it, but never to more than the initial
+ * timeout, so a slow link works but a server that trickles bytes times out. */
 typedef struct {
     const Job *job;
     guint seconds;

@@ -1,4 +1,4 @@
-/* placement/answer - a placement as methods answer it. */
+/* placement/answer - the JSON form of a placement in method replies. */
 #pragma once
 
 #include "backend/wire/message.h"
@@ -10,8 +10,8 @@
     X(STRING, guest) X(STRING, node) X(STRING, reason) X(JSON, nodes) X(INTEGER, group)
 WIRE_STRUCT(PlacementAnswer, placement_answer, PLACEMENT_ANSWER)
 
-/* objection is "" for a node that fits. unreached: the guest's disks that it does not reach.
- * memory is 0 when the node has not told it. */
+/* objection is "" for a suitable node. unreached: the guest's disks that the node cannot reach.
+ * memory is 0 if the node has not reported it. */
 #define PLACEMENT_OPTION(X)                                                                    \
     X(STRING, node)                                                                            \
     X(BOOLEAN, suitable)                                                                       \
@@ -27,7 +27,7 @@ WIRE_STRUCT(PlacementOption, placement_option, PLACEMENT_OPTION)
     X(STRING, from) X(STRING, node) X(BOOLEAN, restarts) X(STRING, outcome) X(STRING, reason)
 WIRE_STRUCT(PlacementMoveRow, placement_move_row, PLACEMENT_MOVE_ROW)
 
-/* A node's load in percent, around a balance. absence: why it takes no part. */
+/* A node's load in percent, before and after balancing. absence: why the node is excluded. */
 #define PLACEMENT_LOAD_ROW(X)                                                                  \
     X(STRING, node) X(INTEGER, before) X(INTEGER, after) X(STRING, absence)
 WIRE_STRUCT(PlacementLoadRow, placement_load_row, PLACEMENT_LOAD_ROW)

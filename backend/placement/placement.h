@@ -1,15 +1,13 @@
-/* placement/placement - which node a guest goes to, and why.
+/* placement/placement - chooses a node for a guest, and explains the choice.
  *
- * The one function for failover, drain, recovery, creation, the console's suggestion, and for
- * plans of several migrations (moves.h). Each node gets a verdict; the best verdict wins, then
- * the replica that loses least, then
- * the node that the guest's rules prefer (rules.h), then the most free memory, then the lowest
- * index. Too little memory refuses nobody: guests seldom use all of theirs.
+ * The single algorithm for failover, drain, recovery, creation, the console's suggestion, and
+ * multi-guest plans (moves.h). Each node gets a verdict. Nodes are ranked by verdict, then by
+ * least replica data loss, then by the guest's rules (rules.h), then by most free memory, then
+ * by lowest index. Low memory never disqualifies a node, since guests seldom use all of theirs.
  *
- * Pure. agent/ha/placement/placement.c gathers the facts. A fact that is zero or NULL speaks
- * against no node, so one of an older release, which tells less, is never ruled out for that.
- * Strings are borrowed, sizes are bytes, and sets of nodes are bits by index.
- */
+ * Pure. agent/ha/placement/placement.c gathers the inputs. A zero or NULL input never counts
+ * against a node, so a node of an older release, which reports less, is not ruled out for that.
+ * Strings are borrowed, sizes are bytes, and node sets are bit masks by index. */
 #pragma once
 
 #include <glib.h>
@@ -38,28 +36,28 @@ typedef struct {
     guint8 at[PLACEMENT_RULED_MAX]; /* the node of each of their members, or PLACEMENT_NONE */
 } PlacementCluster;
 
-/* What a node lacks for a guest, as lists for people. */
+/* What a node lacks for a guest, as lists for display. */
 typedef struct {
-    const char *disks;    /* that it does not reach */
+    const char *disks;    /* disks that the node cannot reach */
     const char *others;   /* media, bridges, a CPU, devices */
     const char *namesake; /* the id of another guest that has this one's path there */
-    gboolean unknown;     /* it was asked, and could not tell */
+    gboolean unknown;     /* the node could not determine this */
     gint64 loss;          /* seconds of the guest's work that its replica may lack */
 } PlacementGaps;
 
-/* What the guests do that rules keep together with the one that is placed. */
+/* Which of the guests that rules keep together with the placed guest move with it. */
 typedef enum {
     PLACEMENT_WITH_NODE,  /* those on its own node follow it, as in a failover or a drain */
     PLACEMENT_ALONE,      /* all stay where they are */
     PLACEMENT_WITH_GROUP, /* all follow it */
 } PlacementCompany;
 
-/* Decides which gaps refuse a node. The others only put it behind the nodes without them. */
+/* Decides which gaps disqualify a node. Other gaps only rank it below nodes without them. */
 typedef enum {
     PLACEMENT_FAILOVER,  /* all */
     PLACEMENT_CREATION,  /* all */
-    PLACEMENT_RECOVERY,  /* disks and namesakes: a person is there to fix the rest */
-    PLACEMENT_MIGRATION, /* namesakes: it may copy, and its own check has the last word */
+    PLACEMENT_RECOVERY,  /* disks and namesakes: a user can fix the rest */
+    PLACEMENT_MIGRATION, /* namesakes: it may copy disks, and runs its own final check */
 } PlacementPurpose;
 
 typedef struct {
@@ -67,10 +65,10 @@ typedef struct {
     int number, priority;
     PlacementPurpose purpose;
     gboolean ha;   /* it is under high availability */
-    gboolean runs; /* else it goes where most memory is free if all guests run */
+    gboolean runs; /* if not, it goes where most memory is free with all guests running */
     gint64 memory;
     guint32 here;  /* where it is, or is migrating to */
-    guint32 named; /* a person allows only these, in maintenance too; 0: any */
+    guint32 named; /* nodes the user allows, even in maintenance; 0: any */
     guint32 tried; /* its start has failed there */
     PlacementCompany company;
     PlacementGaps gaps[PLACEMENT_NODES_MAX];
@@ -84,7 +82,7 @@ typedef enum {
     PLACEMENT_SPLITS, /* a guest of its group could not follow it */
     PLACEMENT_TRIED,
     PLACEMENT_INCOMPLETE,
-    PLACEMENT_LACKS, /* this one and all after it refuse */
+    PLACEMENT_LACKS, /* this and all later verdicts disqualify */
     PLACEMENT_RULED_OUT,
     PLACEMENT_NAMESAKE,
     PLACEMENT_ONLY_RUNNING,
@@ -115,13 +113,13 @@ void placement_assign(PlacementCluster *cluster, const PlacementGuest *guest, gu
 /* Several guests are placed in this order: by priority, then the largest first. */
 int placement_compare(const PlacementGuest *first, const PlacementGuest *second);
 
-/* For people; the caller frees each. What speaks against a node, without its name: "is in
- * maintenance"; "" for one that fits. */
+/* Returns the objection to a node, without its name: "is in maintenance"; "" if the node is
+ * suitable. This and the following return text for display, which the caller frees. */
 char *placement_objection(const PlacementCluster *cluster, const PlacementGuest *guest,
                           const PlacementRank *rank);
 /* Why that node was chosen and not the others, or why none was. */
 char *placement_explain(const PlacementCluster *cluster, const PlacementGuest *guest,
                         const Placement *placement);
-/* The refusals alone; "": there is none. */
+/* Returns only the reasons why nodes were disqualified; "" if none was. */
 char *placement_refusals(const PlacementCluster *cluster, const PlacementGuest *guest,
                          const Placement *placement);

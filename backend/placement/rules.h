@@ -1,17 +1,17 @@
-/* placement/rules - where guests should be, or must be.
+/* placement/rules - affinity rules for guests.
  *
  *   prefer    on these nodes while one of them can take the guest; else on any
  *   require   on these nodes only
  *   together  all on one node
- *   apart     each on another node
+ *   apart     each on a different node
  *
- * All but the first are hard: a guest rather stays down than breaks them. Guests that rules
- * keep together, directly or through others, are a group, and what holds for one of them holds
- * for all. A guest counts where it is, whether it runs or not.
+ * All but the first are hard rules: a guest stays down rather than violate them. Guests that
+ * rules keep together, directly or transitively, form a group, and a rule for one member
+ * applies to all. A guest counts on its node whether or not it is running.
  *
- * Pure. A set of rules knows guests by number and nodes by their index in a PlacementCluster,
- * which also says where the guests are. It is filled, sealed, and only read from then on.
- */
+ * Pure. A rule set identifies guests by number and nodes by their index in a PlacementCluster,
+ * which also has the guests' locations. It is filled, then sealed, and read-only from then
+ * on. */
 #pragma once
 
 #include "backend/placement/placement.h"
@@ -54,7 +54,7 @@ struct PlacementRules {
 const char *placement_rule_kind_name(PlacementRuleKind kind);
 gboolean placement_rule_kind_from_name(const char *name, PlacementRuleKind *kind);
 gboolean placement_rule_has_nodes(PlacementRuleKind kind);
-/* Its nodes of the highest priority among these. */
+/* Returns the rule's highest-priority nodes out of the set `among`. */
 guint32 placement_rule_best(const PlacementRule *rule, guint32 among);
 /* "node2:10" or "node2", whose priority is 0. Returns the name, which the caller frees; NULL:
  * the priority is no number up to PLACEMENT_PRIORITY_MAX. */
@@ -78,7 +78,7 @@ int placement_rules_find(const PlacementRules *rules, int number);
 /* The first member of that member's group. */
 const PlacementMember *placement_rules_group(const PlacementRules *rules, guint member);
 
-/* What the rules say of one guest on one node; all zero: nothing. */
+/* The result of the rules for one guest on one node; all zero: no rule applies. */
 typedef struct {
     const PlacementRule *refusal; /* a hard rule that it would break there, */
     const PlacementMember *other; /* and with regard to which guest, if any */
@@ -92,14 +92,14 @@ PlacementRuling placement_rules_judge(const PlacementCluster *cluster,
 /* A rule that takes the guest back to a better node than the one it is on; or NULL. */
 const PlacementRule *placement_rules_failback(const PlacementRules *rules, int number);
 
-/* For people; the caller frees each. */
+/* These return text for display, which the caller frees. */
 
 /* Of a ruling with a refusal: "the rule dns keeps it apart from ns2, which is on node1". */
 char *placement_ruling_text(const PlacementCluster *cluster, const PlacementRuling *ruling);
-/* Why the rule and the others can't all be kept, wherever the guests go, with their names;
- * NULL: they can. Rules that have nothing to do with its guests are not looked at. */
+/* Returns why the rule and the other rules, which it names, cannot all be satisfied by any
+ * placement; NULL if they can. Rules unrelated to its guests are ignored. */
 char *placement_rule_contradiction(const PlacementCluster *cluster, const PlacementRule *rule);
-/* How the guests are not where the rule wants them; NULL: they are. *is_hard is FALSE when they
- * are only not on their best node. */
+/* Describes how the current placement violates the rule; NULL if it does not. *is_hard is FALSE
+ * if the guests are merely not on their best node. */
 char *placement_rule_breach(const PlacementCluster *cluster, const PlacementRule *rule,
                             gboolean *is_hard);

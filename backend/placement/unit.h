@@ -20,9 +20,9 @@ GArray *placement_moves_new(void);
 
 /* The nodes that its members are on. */
 guint32 placement_unit_nodes(const PlacementUnit *unit);
-/* Whether it may migrate there without a person looking at it. */
+/* Returns whether the unit may migrate to that node unattended. */
 gboolean placement_rank_is_ready(const PlacementRank *rank, gboolean copies);
-/* Tells the cluster, and appends a move for each member that is elsewhere. moves may be NULL.
- */
+/* Records the move in the cluster, and appends a move for each member that is on another node.
+ * moves may be NULL. */
 void placement_unit_move(PlacementUnit *unit, PlacementCluster *cluster, guint node,
                          GArray *moves, const char *reason);

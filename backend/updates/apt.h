@@ -8,10 +8,10 @@
 
 #include "backend/base/job.h"
 
-/* What the output said besides. */
+/* Information parsed from the output. */
 typedef struct {
     GString *errors; /* apt's and dpkg's complaints, with "; " between */
-    json_t *kept;    /* paths of local configuration files whose package brought another */
+    json_t *kept;    /* locally changed configuration files kept over a package's version */
     guint64 grows;   /* bytes of disk space that the installation takes */
     char *file;      /* the configuration file that dpkg is talking about */
 } AptReport;
@@ -25,7 +25,7 @@ void apt_report_read(AptReport *report, const char *line);
 typedef struct {
     const char *const *words; /* the program and its arguments, ended by NULL */
     const char *doing;        /* for the job's progress */
-    gboolean harmless;        /* it installs nothing, so a cancelled job ends it */
+    gboolean harmless;        /* installs nothing, so cancelling the job may stop it */
 } AptCall;
 
 /* WIRE_ERROR_FAILED with the program's complaints; WIRE_ERROR_CANCELLED. */
@@ -33,5 +33,6 @@ gboolean apt_run(const AptCall *call, const Job *job, AptReport *report, GError 
 
 /* WIRE_ERROR_BUSY, which names the process, while another holds a lock of dpkg's or apt's. */
 gboolean apt_check_unlocked(GError **error);
-/* Whether dpkg's journal has entries. It has while dpkg runs, and after it was cut off. */
+/* Returns whether dpkg's journal has entries, as it does while dpkg runs or after an
+ * interruption. */
 gboolean apt_has_journal(void);

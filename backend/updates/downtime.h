@@ -1,8 +1,8 @@
-/* updates/downtime - what a reboot or shutdown of a node does to its guests and its cluster.
+/* updates/downtime - predicts the effect of a node's reboot or shutdown on its guests and
+ * cluster.
  *
- * Pure: it foretells, from the agent's answers, what the machine's own shutdown will do
- * (agent/ha/away.h, agent/guest/stop_all.h) and its next boot (agent/guest/boot.h).
- */
+ * Pure: from the agent's replies, it predicts what the machine's shutdown (agent/ha/away.h,
+ * agent/guest/stop_all.h) and next boot (agent/guest/boot.h) will do. */
 #pragma once
 
 #include "backend/wire/message.h"
@@ -12,12 +12,12 @@
 typedef struct {
     const char *node;
     gboolean reboots;      /* else it stays off */
-    gboolean migrates;     /* all running guests are to; else only where the cluster says so */
+    gboolean migrates;     /* migrate all running guests; else by cluster policy */
     const json_t *guests;  /* the array of guest.list */
     const json_t *managed; /* the array of ha.list */
     const json_t *cluster; /* cluster.status */
     const json_t *tasks;   /* the array of task.list */
-    const char *task;      /* the one that asks */
+    const char *task;      /* the calling task */
     const json_t *moves;   /* the plans of node.drain for downtime_migrants(); may be NULL */
 } DowntimeFacts;
 

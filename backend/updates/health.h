@@ -1,7 +1,6 @@
-/* updates/health - whether a node is fit to have guests again, and its cluster fit to spare the
- * next node. A node is measured by what worked on it before: a storage that was dead already
- * holds up nothing.
- */
+/* updates/health - checks whether a node is ready for guests again, and whether its cluster can
+ * spare the next node. A node is compared with its earlier baseline, so a storage that was
+ * already down does not block an upgrade. */
 #pragma once
 
 #include "backend/wire/message.h"
@@ -17,12 +16,12 @@ typedef struct {
 /* This machine's pools (backend/disk/pools.h): a new array. Blocks. */
 json_t *health_read_pools(void);
 
-/* What works now, for health_problem() later: a new object. Its member ailing has the titles of
- * the pools that are not well. Pure. */
+/* Returns a new object that records what works now, for a later health_problem(). Its member
+ * `ailing` has the titles of unhealthy pools. Pure. */
 json_t *health_baseline(const HealthFacts *facts);
-/* The first thing that is not well, or NULL; the caller frees it. baseline may be NULL. whole:
- * all other nodes must be well too, and not only a majority, and no pool be rebuilding. Pure.
- */
+/* Returns the first health problem, or NULL; the caller frees it. baseline may be NULL. With
+ * `whole`, all other nodes must be healthy, not just a majority, and no pool may be rebuilding.
+ * Pure. */
 char *health_problem(const HealthFacts *facts, const json_t *baseline, gboolean whole);
 
 #define HEALTH_CEPH_DIRECTORY "/var/lib/ceph"

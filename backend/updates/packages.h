@@ -27,7 +27,7 @@ json_t *packages_installed(GError **error);
 /* The same from lines of "STATUS\tNAME\tVERSION\tARCH". Pure. */
 json_t *packages_parse_installed(const char *text);
 
-/* Of what packages_pending() gave. Pure. */
+/* These take the result of packages_pending(). Pure. */
 /* The packages to be removed that the node can't do without, with commas; or NULL. release:
  * of the running kernel. The caller frees it. */
 char *packages_vital_removals(const json_t *pending, const char *release);
@@ -36,8 +36,8 @@ gboolean packages_has_removals(const json_t *pending);
 const char *packages_find(const json_t *pending, const char *pattern);
 /* Whether a kernel is among them. */
 gboolean packages_has_kernel(const json_t *pending);
-/* The number of the Debian release that they lead to, if that is another one; or 0. */
+/* Returns the Debian release number that the packages upgrade to, or 0 if it stays the same. */
 int packages_new_release(const json_t *pending);
 
-/* An array of strings as "a, b, c", of many only the first. The caller frees it. */
+/* Joins an array of strings as "a, b, c", truncating a long list. The caller frees it. */
 char *packages_join(const json_t *names);

@@ -29,10 +29,12 @@ gboolean reboot_check_kernel(GError **error);
 /* The caller frees it; "" when the kernel does not say. */
 char *reboot_kernel_release(void);
 
-/* Notes that a reboot or shutdown is being ordered, or takes that back. systemd itself says so
- * only once inhibitors have let it begin. The note holds for five minutes of this boot. */
+/* Records that a reboot or shutdown has been requested, or clears that record. systemd reports
+ * it only once inhibitors have let it begin. The record is valid for five minutes, in this boot
+ * only. */
 void reboot_announce(gboolean going);
-/* WIRE_ERROR_STATE while the machine is going down, by that note or by systemd's word. */
+/* Fails with WIRE_ERROR_STATE while the machine is going down, according to that record or
+ * systemd. */
 gboolean reboot_check_staying(GError **error);
 
 /* WIRE_ERROR_STORAGE when the directory can't take a kernel like the largest that it has. */

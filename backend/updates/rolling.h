@@ -1,19 +1,19 @@
-/* updates/rolling - the state of a rolling upgrade, and every change of it. Pure.
+/* updates/rolling - the state machine of a rolling upgrade. Pure.
  *
- * It is one document of the cluster's store. No node directs the others: the first node that is
- * not done has the turn, does its own steps and records each before it begins it. So the
- * upgrade outlives any agent, reboot or client, and no node needs rights on another.
+ * The state is one document in the cluster store. There is no coordinator: the first node that
+ * is not done has the turn, runs its own steps and records each before starting it. So the
+ * upgrade survives the loss of any agent or client and any reboot, and no node needs privileges
+ * on another.
  *
- *   check    the cluster is healthy, the lists are fetched, nothing stands in the way
+ *   check    the cluster is healthy, package lists are fetched, there are no obstacles
  *   drain    the running guests migrate away
  *   upgrade  apt
- *   reboot   whether one is needed; other tasks of the node end
- *   boot     the reboot is requested; the step lasts until the boot id is another
- *   health   the node is as well as before, and the cluster whole
- *   return   the guests come back
+ *   reboot   decides whether one is needed; other tasks of the node end
+ *   boot     the reboot is requested; the step lasts until the boot id changes
+ *   health   the node is as healthy as before, and the cluster is complete
+ *   return   the guests migrate back
  *
- * Each step may be repeated, which is how a stopped upgrade is resumed.
- */
+ * Each step is idempotent, which is how a stopped upgrade is resumed. */
 #pragma once
 
 #include "backend/wire/message.h"
@@ -31,10 +31,10 @@
     X(INTEGER, ended) X(STRING, state) X(STRING, error) X(JSON, options) X(JSON, nodes)
 WIRE_STRUCT(Rolling, rolling_of, ROLLING)
 
-/* step: one of the above, waiting or done; since: when it began. task: the one that does the
- * turn. boot: the boot id before the reboot. baseline: see health.h. maintained: a person had
- * drained the node, so it stays so. reboots: a reboot is expected. stopped: guests that the
- * reboot shuts down. planned, upgraded: how many packages. */
+/* step: one of the above, waiting or done; since: when it began. task: the task that runs the
+ * node's turn. boot: the boot id before the reboot. baseline: see health.h. maintained: a user
+ * had already drained the node, so it stays drained. reboots: a reboot is expected. stopped:
+ * guests that the reboot shuts down. planned, upgraded: package counts. */
 #define ROLLING_NODE(X)                                                                        \
     X(STRING, node)                                                                            \
     X(STRING, step)                                                                            \
@@ -66,10 +66,10 @@ json_t *rolling_begin(const json_t *before, const Rolling *head, const json_t *n
 gboolean rolling_record(json_t *run, const char *id, const json_t *node, gint64 now,
                         GError **error);
 gboolean rolling_stop(json_t *run, const char *why, gint64 now, GError **error);
-/* options are put over the earlier ones. */
+/* Resumes a stopped run; options override the earlier ones. */
 gboolean rolling_resume(json_t *run, const json_t *options, gint64 now, GError **error);
 gboolean rolling_abandon(json_t *run, gint64 now, GError **error);
 
-/* Why the node that has the turn is given up, or NULL; the caller frees it. lost: since when
- * the cluster does not see that node, or 0. */
+/* Returns why the current node has timed out, or NULL; the caller frees it. lost: the time
+ * since which the cluster has not seen that node, or 0. */
 char *rolling_overdue(const json_t *run, gint64 lost, gint64 now);

@@ -75,7 +75,7 @@ typedef struct {
     bool disturbs; /* a guest field that is disruptive to write, so unchanged values are skipped
                     */
 
-    const char *since; /* "0.2.0": older agents refuse it; NULL: all with schedules know it */
+    const char *since; /* first release, "0.2.0"; NULL: known to all agents with schedules */
 
     /* For long rows, whose form has pages. All may be NULL. */
     const char *label; /* display name; default: name */

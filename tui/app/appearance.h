@@ -1,12 +1,12 @@
-/* app/appearance - from what a file says of the look to what the screen is told. */
+/* app/appearance - converts appearance settings from a configuration file for the screen. */
 #pragma once
 
 #include "conf/console.h"
 #include "tui/screen/skin.h"
 
-/* Has it a word to say of the skin? "terminal" is the usual one. */
+/* Returns TRUE if config sets styles, or a skin other than the default, "terminal". */
 bool look_has_skin(const ConsoleConfig *config);
-/* The built-in skin with these styles over it, the second over the first; each may be NULL. */
+/* Returns the built-in skin, overridden by first and then by second; each may be NULL. */
 Skin *look_skin(const char *name, const ConsoleWords *first, const ConsoleWords *second);
-/* The name of a style of charts; NULL: not said. */
+/* Returns the name of the chart style, or NULL if it is not set. */
 const char *look_charts(const ConsoleConfig *config);

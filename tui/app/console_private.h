@@ -1,4 +1,4 @@
-/* app/console_private - the console's parts, and what views may ask of it. */
+/* app/console_private - the console's internals, and its interface for views. */
 #pragma once
 
 #include "tui/app/page/view.h"
@@ -9,19 +9,20 @@
 
 #define CONSOLE_VIEWS_MAX 32
 #define CONSOLE_SPANS     3   /* of charts: hour, day, month */
-#define CONSOLE_FRAME     100 /* ms between frames that no key asked for */
+#define CONSOLE_FRAME     100 /* ms between frames not triggered by a key */
 
 typedef struct {
     const ViewClass *class;
     gpointer self;
 } View;
 
-/* What "5j" may mean, while it is not known yet: the digit has opened a view. */
+/* A possible count prefix, as in "5j", while it is ambiguous: the digit has already opened a
+ * view. */
 typedef struct {
     View views[CONSOLE_VIEWS_MAX]; /* as they were before the digit */
     guint view_count;
     guint number; /* typed so far; 0: none */
-    gint64 until; /* monotonic: a motion that comes later is one in the new view */
+    gint64 until; /* monotonic; a later motion applies to the new view */
 } Count;
 
 typedef struct State State;
@@ -29,29 +30,28 @@ typedef struct Panes Panes;
 
 struct Console {
     const ConsoleOptions *options;
-    ConsoleOptions
-        edited_options; /* personal_settings.c: in force once the person has edited them */
-    struct ConsoleSetup *edited; /* what they point to */
+    ConsoleOptions edited_options; /* personal_settings.c: used after the user edits them */
+    struct ConsoleSetup *edited;   /* what they point to */
     GMainLoop *loop;
     Screen *screen;
     ActionKeys *keys;
     State *state;
-    GPtrArray *clusters; /* Cluster, NULL until gone to */
+    GPtrArray *clusters; /* Cluster, NULL until first visited */
     guint cluster;
     GPtrArray *panes; /* Panes of each cluster, NULL until one is opened */
     View views[CONSOLE_VIEWS_MAX];
     guint view_count;
-    GArray *left; /* View: top views that were left; they come back as they were */
+    GArray *left; /* View: top views that were left, with their state */
     Count count;
     GPtrArray *overlays;
-    GHashTable *prompts; /* of nodes: the Overlay that asks for its connection */
-    GPtrArray *messages; /* action/results.h: Message, the newest last */
-    GPtrArray *results;  /* action/results.h: acts that are going on */
-    char *latest_task;   /* the last that was begun from here; the list of tasks begins at it */
-    char *message;       /* what is shown; or NULL */
+    GHashTable *prompts;  /* per node: the Overlay with its connection's prompt */
+    GPtrArray *messages;  /* action/results.h: Message, the newest last */
+    GPtrArray *results;   /* action/results.h: running actions */
+    char *latest_task;    /* the last one started here; the task list opens at it */
+    char *message;        /* what is shown; or NULL */
     gint64 message_until; /* monotonic */
     guint frame;          /* source of the next frame, or 0 */
-    guint waking;         /* source: when a question begins to take keys, or 0 */
+    guint waking;         /* source that lets a question start taking keys, or 0 */
     gint64 last_frame;
     gint64 last_key; /* monotonic */
     Input filter;
@@ -65,26 +65,27 @@ struct Console {
     GHashTable *own_tasks; /* results by the ids of their tasks */
     Role message_role;
     bool filtering, pasting, mouse;
-    gpointer handed;      /* to the view that is being opened */
+    gpointer handed;      /* passed to the view that is being opened */
     struct Asking *draft; /* action/call.c: the last form that has not succeeded, or NULL */
     struct Asking
         *opening;       /* action/call.c: the form that waits for its node's answer, or NULL */
-    GSList *background; /* action/background.c: the steps that are under way */
-    guint pending;      /* acts that no agent has answered yet */
+    GSList *background; /* action/background.c: running steps */
+    guint pending;      /* actions that await an agent's reply */
 };
 
-/* personal_settings.c: opens config.yaml in the person's editor and takes what it says then. */
+/* personal_settings.c: opens config.yaml in the user's editor, then reloads it. */
 void console_edit_settings(Console *console);
 
 /* console.c */
 Cluster *console_cluster(const Console *console);
 Model *console_model(const Console *console);
 View *console_view(Console *console);
-/* The keys of that view's own, as in ViewClass; or NULL. */
+/* Returns the current view's own keys, as in ViewClass, or NULL. */
 const char *const *console_view_keys(Console *console);
-/* Something may look different now; draws soon. */
+/* Schedules a redraw. */
 void console_changed(Console *console);
-/* Without the pause between frames that pushes have: a program answers a key. */
+/* Redraws without the frame delay that applies to pushed updates, for a program's response to a
+ * key. */
 void console_draw_soon(Console *console);
 void console_say(Console *console, Role role, const char *format, ...) G_GNUC_PRINTF(3, 4);
 /* Shows the newest of console->messages at the bottom, until a key. */
@@ -92,12 +93,12 @@ void console_show_message(Console *console);
 void console_push(Console *console, Overlay *overlay);
 void console_remove(Console *console, const Overlay *overlay);
 void console_open(Console *console, const ViewClass *class, const Subject *subject);
-/* A top view in place of the one that is shown: Esc does not walk back through tabs. */
+/* Replaces the current view with a top view, so that Esc does not walk back through tabs. */
 void console_replace_view(Console *console, const ViewClass *class);
 void console_open_object(Console *console, const ModelObject *object);
 void console_back(Console *console);
 void console_close_views(Console *console);
-/* Brings the views back that were there before; they must all be open or left still. */
+/* Restores an earlier view stack; all its views must still be open or in `left`. */
 void console_restore_views(Console *console, const View *views, guint count);
 void console_go_to_cluster(Console *console, guint cluster);
 
@@ -106,48 +107,49 @@ void console_draw(Console *console);
 
 /* keys.c */
 void console_key(Console *console, Key key);
-/* Whatever it is; targets: what it is about, where it is about objects. */
+/* Performs any action. targets: its objects, if it applies to objects. */
 void console_do(Console *console, const Action *action, GPtrArray *targets);
-/* The places and kinds that hold now, for action_for_key. */
+/* Returns the current contexts and object kinds, for action_for_key. */
 unsigned console_where(Console *console);
-/* What the person set for a kind of table, "columns" or "sort"; or NULL. */
+/* Returns the user's "columns" or "sort" setting for a kind of table, or NULL. */
 const char *console_layout(const Console *console, ObjectKind kind, const char *what);
-/* What the person set for a kind of table is kept. */
+/* Saves the user's layout for this kind of table. */
 void console_keep_layout(Console *console, const Table *table);
-/* What acts are about: marked, or under the cursor. To be unreffed. */
+/* Returns the action targets: the marked objects, or the one under the cursor. To be
+ * unreffed. */
 GPtrArray *console_targets(Console *console);
 
-/* count.c: before a digit opens a view, and before any key that is for a view. TRUE when it was
- * a motion with a count, and is done. */
+/* count.c: call before a digit opens a view, and before passing any key to a view. The latter
+ * returns TRUE if it handled the key as a motion with a count. */
 void console_count_digit(Console *console, Key key);
 bool console_count_motion(Console *console, Key key);
 
-/* action/acts.c: asks if need be, and calls the agents; or goes on in action/call.c or
+/* action/acts.c: confirms if needed and calls the agents, or continues in action/call.c or
  * view/guest/move.c. */
 void console_act(Console *console, const Action *action, GPtrArray *targets);
-/* Calls the agents for these subjects (Subject), with further parameters, without asking.
+/* Calls the agents for these subjects (Subject), with further parameters, without confirmation.
  * Steals both. */
 void console_act_on(Console *console, const Action *action, GArray *subjects, json_t *params);
 void console_show_error(Console *console, const char *title, const char *text);
 /* Says why something can't be done: "Can't start web1: it is running". name may be NULL. */
 void console_refuse(Console *console, const Action *action, const char *name, const char *why);
 
-/* action/call.c: the action's form and question, and its call, about the targets. */
+/* action/call.c: shows the action's form and confirmation, and calls it for the targets. */
 void console_fill_in(Console *console, const Action *action, const GPtrArray *targets);
-/* Why that can't be done now; to be g_freed. */
+/* Returns why the action is unavailable now; free it with g_free. */
 char *console_run_refusal(Console *console, const Action *action, const GPtrArray *targets);
 void console_drop_draft(Console *console);
-/* Keeps a key for a form that is about to open. FALSE when no form is. */
+/* Buffers a key for a form that is about to open. Returns FALSE if there is no such form. */
 bool console_hold_key(Console *console, Key key);
 
-/* view/guest/move.c: the choice of a node for guests, and then view/guest/move_plan.c: what
- * will move, and how; that alone for a node that is drained. */
+/* view/guest/move.c chooses a target node for guests; view/guest/move_plan.c then shows the
+ * migration plan. A drain shows only the plan. */
 void console_move(Console *console, const Action *action, GPtrArray *targets);
 void console_plan_move(Console *console, const Action *action, GArray *subjects,
                        const char *node);
 void console_plan_drain(Console *console, const Action *action, const ModelObject *node);
 
-/* user_commands.c: commands of the person's own. where as of console_where(). */
+/* user_commands.c: user-defined commands. where is as from console_where(). */
 #define CONSOLE_READONLY "the console was started with --readonly"
 bool console_user_command_fits(const ConsoleCommand *command, unsigned where);
 const ConsoleCommand *console_user_command_for_key(Console *console, Key key);
@@ -162,9 +164,9 @@ void console_palette(Console *console);
 
 /* view/panes.c */
 void console_open_program(Console *console, const ModelObject *object, bool is_console);
-/* The pane that was left, with its menu. */
+/* Returns to the last pane and opens its menu. */
 void console_open_menu(Console *console);
-/* gantry with these words, in a pane; title is for people. */
+/* Runs gantry with argv in a pane; title is displayed. */
 void console_open_command(Console *console, const char *title, char *const *argv);
 /* How many programs in them still run. */
 guint panes_count_running(const Panes *panes);
@@ -172,13 +174,13 @@ void panes_free(Panes *panes);
 
 /* prompts.c */
 void console_on_asking(Cluster *cluster, guint node, gpointer user);
-/* Puts the next question of SSH that waits, if nobody is typing anything. */
+/* Shows the next queued SSH prompt, unless the user is typing. */
 void console_ask_next(Console *console);
-/* The title of a question that waits until somebody is through with typing; or NULL. */
+/* Returns the title of a prompt that is waiting for the user to finish typing, or NULL. */
 const char *console_question_waiting(const Console *console);
 
-/* state.c: what is kept between runs. Strings by key ("guests.columns"). A file
- * that can't be read is said in *trouble (to be g_freed) and ignored. */
+/* state.c: state that persists between runs, as strings by key ("guests.columns"). An
+ * unreadable file is reported in *trouble (to be g_freed) and ignored. */
 State *state_load(char **trouble);
 const char *state_get(const State *state, const char *key);
 void state_set(State *state, const char *key, const char *value);
@@ -186,5 +188,5 @@ void state_set(State *state, const char *key, const char *value);
 char *state_save(State *state);
 void state_free(State *state);
 
-/* Says each line of an array, which may be NULL, as a warning. */
+/* Shows each line of an array, which may be NULL, as a warning. */
 void console_warn_all(Console *console, const GPtrArray *warnings);

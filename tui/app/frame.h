@@ -19,7 +19,7 @@ void footer_draw(Console *console);
 
 /* The section bar and the view in its panel. */
 void frame_draw(Console *console);
-/* Goes so many tabs to the right, or to the left, and around. */
+/* Moves by so many tabs to the right or left, wrapping around. */
 void frame_step_tab(Console *console, int by);
 /* TRUE when the click was on a section or a tab, which is shown then. */
 bool frame_click(Console *console, int row, int column);

@@ -1,10 +1,10 @@
-/* app/names - what the console's files may name: actions, keys, skins, roles and styles, and
- * the columns of views. */
+/* app/names - the names that are valid in the console's configuration: actions, keys, skins,
+ * roles, styles and view columns. */
 #pragma once
 
 #include "backend/wire/object.h"
 #include "conf/console.h"
 
 const ConsoleNames *console_names(void);
-/* The kind of object that a view is a table of; false when it is none. */
+/* Gets the object kind that a view's table lists. Returns false if it is not such a table. */
 bool console_view_kind(const char *view, ObjectKind *out);

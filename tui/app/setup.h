@@ -1,10 +1,8 @@
-/* app/setup - from the person's files and the words of the command line to what
- * console_run() is told.
+/* app/setup - builds the options for console_run() from the user's files and the command line.
  *
- * clusters.yaml names clusters; a word that is such a name stands for it, other
- * words are targets of one more cluster. Without words all named clusters are
- * there, the first one shown; without those, this machine's agent.
- */
+ * An argument that names a cluster in clusters.yaml selects it; the other arguments are the
+ * targets of one more cluster. Without arguments, all named clusters are used and the first is
+ * shown; if there are none, the local agent is used. */
 #pragma once
 
 #include "tui/app/console.h"
@@ -17,5 +15,5 @@ ConsoleSetup *console_setup_new(const char *const *words, GError **error);
 void console_setup_free(ConsoleSetup *setup);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(ConsoleSetup, console_setup_free)
 
-/* To be changed before use; what it points to is the setup's. */
+/* Returns the options, which may be changed before use. The setup owns them. */
 ConsoleOptions *console_setup_options(ConsoleSetup *setup);

@@ -1,19 +1,18 @@
-/* app/shared_settings - what a cluster says for the consoles of all its people, put under what
- * the person's own config.yaml says and what was chosen in the console itself.
+/* app/shared_settings - applies a cluster's console settings, which the user's config.yaml and
+ * choices in the console override.
  *
- * It comes once a node of the cluster answers, and again when it changes; what does not fit
- * this console is left out as a whole, and said. Of another cluster that is gone to, its own
- * holds. Nothing of it runs a program: see conf_shared_parse().
- */
+ * They are loaded once a node responds, and again when they change. Settings that this console
+ * cannot use are ignored as a whole, and reported. Switching clusters applies the new cluster's
+ * settings. They cannot run programs: see conf_shared_parse(). */
 #pragma once
 
 #include "tui/app/console_private.h"
 
-/* Room for what each of so many clusters says. */
+/* Allocates the settings array for so many clusters. */
 GPtrArray *shared_new(guint clusters);
-/* text: of the document; NULL: the cluster says nothing (any more). */
+/* Sets a cluster's settings from the document's text; NULL if it has none. */
 void shared_take(Console *console, const Cluster *cluster, const char *text);
-/* Another cluster is shown now. */
+/* Call after switching to another cluster. */
 void shared_apply(Console *console);
-/* The columns of such a table at first: the person's, else the cluster's; NULL: the usual. */
+/* Returns a table's initial columns: the user's, else the cluster's; NULL for the default. */
 const char *shared_columns(const Console *console, ObjectKind kind);

@@ -1,11 +1,10 @@
-/* cluster/cluster - one cluster's connections and the model they fill.
+/* cluster/cluster - one cluster's connections, and the model that they fill.
  *
- * Opens a connection to each target, watches every node, and keeps the model in step:
- * a lost connection marks its node, a gap in a watch opens it anew. Where the nodes are a
- * cluster the other members are reached too, each by an SSH session of its own
- * (connection/ways.h); they come and go as the nodes tell. Knows no screen; the questions of
- * SSH and calls are passed through.
- */
+ * Connects to each target, watches every node, and keeps the model in sync: a lost connection
+ * marks its node, and a gap in a watch reopens it. If the nodes form a cluster, it also
+ * connects to the other members, each by its own SSH session (connection/ways.h), and adds and
+ * removes them as the nodes report. Independent of the screen; SSH prompts and calls are passed
+ * through. */
 #pragma once
 
 #include "tui/connection/connection.h"
@@ -13,27 +12,28 @@
 
 typedef struct {
     const char *target; /* as in connection/target.h */
-    const char *via;    /* another target of the same cluster to go through, or NULL */
+    const char *via;    /* a jump host among this cluster's targets, or NULL */
 } ClusterMember;
 
 typedef struct {
-    const char *name; /* for people */
+    const char *name; /* display name */
     const ClusterMember *targets;
     guint target_count;
-    gboolean alone; /* only these: the other members of their cluster are not reached */
+    gboolean alone; /* connect only to these targets, not to other members */
 } ClusterSetup;
 
 typedef struct Cluster Cluster;
 typedef struct Ask Ask;
 
 typedef struct {
-    /* A connection wants an answer, or no longer does. */
+    /* A connection has started or stopped waiting for the answer to a prompt. */
     void (*asking)(Cluster *cluster, guint node, gpointer user);
-    /* A connection's state or its node's readiness is another. */
+    /* A connection's state or its node's readiness has changed. */
     void (*changed)(Cluster *cluster, guint node, gpointer user);
-    /* What the cluster says for consoles is another; text NULL: nothing. May be NULL. */
+    /* The cluster's console settings have changed; text is NULL if there are none. May be
+     * NULL. */
     void (*settings)(Cluster *cluster, const char *text, gpointer user);
-    /* A connection is made, but something about it is not as it should be. May be NULL. */
+    /* A connection was established, but with a warning. May be NULL. */
     void (*warned)(const char *text, gpointer user);
 } ClusterEvents;
 
@@ -47,17 +47,17 @@ Model *cluster_model(const Cluster *cluster);
 guint cluster_count(const Cluster *cluster);
 /* NULL for a target that is not well formed. */
 Connection *cluster_connection(const Cluster *cluster, guint node);
-/* What -H takes to reach that node, to be g_freed; NULL when it is only reached through
- * another one. */
+/* Returns the -H target for that node, to be g_freed, or NULL if it is reachable only through
+ * another node. */
 char *cluster_target(const Cluster *cluster, guint node);
-/* Tries all that are lost at once. */
+/* Retries all lost connections now. */
 void cluster_retry(Cluster *cluster);
-/* Every node answered whole, or will not. */
+/* Returns TRUE once every node has sent its full state or has failed. */
 gboolean cluster_settled(const Cluster *cluster);
 
 /* Calls a method of a node. The reply comes exactly once, never from inside this
  * call, unless the ask is dropped first. Steals params. */
 Ask *cluster_ask(Cluster *cluster, guint node, const char *method, json_t *params,
                  guint deadline, RpcReply reply, gpointer user);
-/* No reply will come. NULL is accepted; *ask becomes NULL. */
+/* Cancels the reply callback. Accepts NULL; sets *ask to NULL. */
 void ask_drop(Ask **ask);

@@ -11,34 +11,34 @@ typedef struct {
     GError *error; /* of a target that is not well formed */
     gint64 watch;
     Ask *opening;
-    bool jumps;    /* the person said to go through another */
-    json_t *peers; /* its cluster as it told last; NULL: it is in none, or never told */
+    bool jumps;    /* the user configured a jump host */
+    json_t *peers; /* its last reported peers; NULL: standalone, or none reported */
 
-    /* Of a node that another told of; the person's own have no ways. */
+    /* For a discovered node; targets given by the user have no routes (ways). */
     char *name;
     GArray *ways; /* of Way */
-    guint way;    /* that is tried now */
-    bool reached; /* by this way, once: it is kept */
-    guint pause;  /* source of the next round of all ways, or 0 */
+    guint way;    /* the route being tried */
+    bool reached; /* this route has worked once, so it is kept */
+    guint pause;  /* source that retries all routes, or 0 */
 
-    bool lost;  /* as the others said last */
-    Ask *knock; /* whether it still answers */
+    bool lost;  /* as last reported by the other nodes */
+    Ask *knock; /* a liveness check */
 
-    Ask *recall;  /* what the cluster knows of its guests, while it was never reached */
-    guint teller; /* who is asked */
+    Ask *recall;  /* query for its guests, while it has never been reached */
+    guint teller; /* the node that this query goes to */
 } Member;
 
 struct Cluster {
     char *name;
     Model *model;
-    GPtrArray *members; /* by the model's index; NULL where one went */
+    GPtrArray *members; /* by the model's index; NULL for a removed member */
     ClusterEvents events;
     gpointer user;
     char *ssh_config;
     gboolean once, alone;
-    gint64 settings; /* the revision of what it says for consoles; 0: nothing */
+    gint64 settings; /* revision of its console settings; 0: none */
     Ask *settings_ask;
-    guint review; /* source of the next look at who is in the cluster, or 0 */
+    guint review; /* source of the next membership review, or 0 */
 };
 
 extern const ConnectionEvents cluster_connection_events;
@@ -47,21 +47,20 @@ extern const ConnectionEvents cluster_connection_events;
 Member *cluster_member(const Cluster *cluster, guint node);
 void cluster_member_free(Member *member);
 
-/* members.c: the members of the cluster as the nodes tell them.
+/* members.c: the cluster's members, as reported by the nodes.
  *
- * A member that is not among the given targets gets a connection of its own, by one of its
- * ways; one that no node names any more goes, and so does a given target that turns out to be a
- * node that is reached already. What the nodes say of who is lost is shown at once.
- */
+ * A member that is not among the given targets gets its own connection, by one of its routes. A
+ * member that no node reports any more is removed, as is a given target that turns out to be an
+ * already connected node. Nodes reported as lost are shown so at once. */
 
-/* The node told who is in its cluster (NULL or null: it is in none). */
+/* Handles a node's list of peers (NULL or null: it is standalone). */
 void members_heard(Member *member, const json_t *peers);
-/* Its connection is up: FALSE when another than the one it was taken for answers. */
+/* Call when the connection is up. Returns FALSE if a different node than expected answered. */
 gboolean members_met(Member *member, const RpcPeer *peer);
-/* Its connection is not up: TRUE when it goes on by another way. */
+/* Call when the connection has failed. Returns TRUE if another route is being tried. */
 gboolean members_missed(Member *member);
-/* It is not reached: what its cluster knows of its guests is asked of another node, unless it
- * has told of them itself, or is lost (then the others tell by themselves). */
+/* Asks another node about an unreachable member's guests, unless the member has reported them
+ * itself, or is lost (the others then report them unasked). */
 void members_recall(Member *member);
-/* Tries all ways again, now. */
+/* Retries all routes now. */
 void members_try(Member *member);

@@ -1,4 +1,4 @@
-/* command/act - a command while it runs, what all commands share, and their functions. */
+/* command/act - the state of a running command, shared helpers, and the command functions. */
 #pragma once
 
 #include "backend/base/each.h"
@@ -16,87 +16,89 @@ struct Act {
     const CommandOptions *options;
     json_t *params;          /* as given, checked against the command's parameters */
     const GPtrArray *guests; /* see Arguments */
-    Connection *connection;  /* of the node that the command is about, if that is known */
+    Connection *connection;  /* to the command's target node, if known */
     json_t *results; /* an array that takes what act_print() would print as JSON; may be NULL */
     gboolean no_wait;
-    gboolean quiet; /* a step of another command: its plan and its result are not shown */
-    int *status;    /* to exit with */
+    gboolean quiet; /* a step of another command: hide its plan and result */
+    int *status;    /* the exit status */
 };
 
-/* Says on standard error what went wrong. Returns its exit status. */
+/* Prints the error to standard error, and returns its exit status. */
 int act_complain(const GError *error);
-/* These write to standard output and return TRUE; a failure sets the status. A value in the
- * format asked for, a text as it is, a line without control characters. */
+/* These write to standard output and return TRUE; a failure sets the status. They print a value
+ * in the requested format, raw text, and a line without control characters. */
 gboolean act_print(const Act *act, const json_t *value);
 gboolean act_write(const Act *act, const char *text);
 gboolean act_line(const Act *act, const char *format, ...) G_GNUC_PRINTF(2, 3);
-/* A line on standard error, for the person, without control characters. */
+/* Prints a line for the user to standard error, without control characters. */
 void act_remark(const char *format, ...) G_GNUC_PRINTF(1, 2);
-/* Whether the output is for a person: not JSON or YAML. */
+/* Returns TRUE if the output is human-readable, not JSON or YAML. */
 gboolean act_is_table(const Act *act);
-/* Whether an edited text is as it was, which the person is then told. */
+/* Returns TRUE, and tells the user, if an edited text is unchanged. */
 gboolean act_is_unchanged(const char *before, const char *after);
 /* Asks a question that ends in [y/N], unless --yes is given. */
 gboolean act_agrees(const Act *act, const char *question);
 
-/* Whether a person sits at both ends of the command, and has not said --yes. */
+/* Returns TRUE if the command is interactive and --yes was not given. */
 gboolean act_should_ask(const Act *act);
-/* Asks such a person before a command that loses data, about the subject. CANCELLED on a no. */
+/* Asks an interactive user to confirm a command that destroys data of subject. Fails with
+ * CANCELLED if declined. */
 gboolean act_accepts_loss(const Act *act, const char *subject, GError **error);
 /* Whether the word is the object's id, the number in that id, or its name. */
 gboolean act_is_named(const json_t *object, const char *word);
 
-/* The one connected node that the command is about: the only one, or the one
- * that has the guest or task. NULL and an error when there is none or several. */
+/* Returns the connection to the command's target node: the only one, or the one with the guest
+ * or task. Returns NULL with an error if there is none or several. */
 Connection *act_find_connection(const Act *act, GError **error);
 /* Those of the given parameters that the method has; a new object. */
 json_t *act_params(const Act *act, const WireMethod *method);
-/* Calls and waits; steals params. Without a connection it only returns NULL, so that it can
- * follow a search that has failed. */
+/* Calls a method and waits; steals params. If connection is NULL, just returns NULL, so that it
+ * can follow a failed lookup. */
 json_t *act_call(const Act *act, Connection *connection, const char *method, json_t *params,
                  GError **error);
-/* The same at the client's node of that index; its error if it is not connected. */
+/* Like act_call(), on the client's node with that index; fails with the node's error if it is
+ * not connected. */
 json_t *act_call_node(const Act *act, guint index, const char *method, json_t *params,
                       GError **error);
 /* Finds the node, and calls the command's method there. connection may be NULL. */
 json_t *act_call_method(const Act *act, Connection **connection, GError **error);
-/* Joins the stream that an answer names; -1 also without an answer. */
+/* Attaches to the stream that answer names. Returns -1 on error, or if answer is NULL. */
 int act_open_stream(Connection *connection, const json_t *answer, GError **error);
-/* Waits for that stream's end, and fails with its error; how it ended. */
+/* Waits for that stream to end, and returns its result or fails with its error. */
 json_t *act_end_stream(const Act *act, Connection *connection, const json_t *answer,
                        GError **error);
 
 /* The rows of the noun's ls that have this name, as a new array; NOT_FOUND when none has. */
 json_t *act_find_rows(const Act *act, const char *name, GError **error);
 
-/* Has the parameter `confirm` typed, where the method has one and it is not given. */
+/* Prompts for the parameter `confirm`, if the method has one and it was not given. */
 gboolean act_confirm(const Act *act, GError **error);
-/* Waits for a task's end, with its progress on a terminal; the object it ended as. */
+/* Waits for a task to end, showing progress on a terminal, and returns the final task
+ * object. */
 json_t *act_wait_task(const Act *act, Connection *connection, const char *task, GError **error);
-/* The same; Ctrl-C on a terminal asks whether to leave it, cancel it or wait on. The object is
- * in *ended. An error for one that is not done. */
+/* Like act_wait_task(), with the task object in *ended. Ctrl-C on a terminal asks whether to
+ * detach, cancel or keep waiting. Fails unless the task succeeded. */
 gboolean act_follow_task(const Act *act, Connection *connection, const char *task,
                          json_t **ended, GError **error);
-/* Ends a command with the answer to its call: follows the task that it names, and prints
- * the result, or the id of what was created. FALSE without an answer. */
+/* Completes a command from its call's reply: follows the task, if any, and prints the result or
+ * the id of the created object. Returns FALSE if answer is NULL. */
 gboolean act_finish(const Act *act, Connection *connection, const json_t *answer,
                     GError **error);
-/* What a task has to say to the person who waited (its result's "kept", "pending" and
- * "remarks"), on standard error. */
+/* Prints the "kept", "pending" and "remarks" of a task's result to standard error. */
 void act_tell_kept(const json_t *result);
 /* The parameters of a call about that task; a new object. */
 json_t *act_task_params(const char *task);
 
 /* ---- the functions of the commands, by file ---- */
 
-/* show.c: over all nodes where nothing names an object */
+/* show.c: these cover all nodes unless an object is named */
 ActFunction act_list, act_show, act_show_row, act_image_stored, act_text, act_whoami, act_api;
-/* What several nodes see alike is one row, with all of them. */
+/* Merges identical rows from several nodes into one that lists them all. */
 ActFunction act_list_shared;
-/* A list that is the same at all nodes of a cluster: one of them is asked. */
+/* For a list that is the same on all cluster nodes: queries only one. */
 ActFunction act_list_once;
-/* set.c. act_set() goes by the method that adds such an object: it must exist, and keeps what
- * is not given. */
+/* set.c. act_set() uses the method that adds such an object; the object must exist, and keeps
+ * the values that are not given. */
 ActFunction act_set, act_guest_set, act_storage_set, act_image_remove;
 ActFunction act_change, act_guest_delete, act_log, act_events; /* task.c */
 ActFunction act_audit;                                         /* audit.c */

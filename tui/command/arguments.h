@@ -1,15 +1,14 @@
-/* command/arguments - words of a command line to a command's parameters.
+/* command/arguments - parses command-line arguments into a command's parameters.
  *
- * Required parameters are given in their order. A list among them is the last, and takes all
- * the words that are left; a guest is the first, and takes the spare words where the command is
- * for several. The others, and `confirm`, are options: --name VALUE, --name=VALUE, name=VALUE,
- * and for a boolean --name alone; an underscore in a name may be a dash. After `--` nothing is
- * an option; for a program's arguments (guest exec) the first word ends the options.
+ * Required parameters are positional. A list comes last and takes all remaining arguments; a
+ * guest comes first, and takes the extra arguments if the command accepts several. The other
+ * parameters, and `confirm`, are options: --name VALUE, --name=VALUE, name=VALUE, or just
+ * --name for a boolean; a dash may replace an underscore in a name. `--` ends the options; for
+ * a program's arguments (guest exec), so does the first of them.
  *
- * A JSON object may be given as its text, as a file, or as - for standard input.
+ * A JSON object may be given as text, as a file, or as - for standard input.
  *
- * Beside them: --no-wait, --help, --json, and -H, -o, -F as before the noun.
- */
+ * Also accepted: --no-wait, --help, --json, and -H, -o, -F as before the noun. */
 #pragma once
 
 #include "tui/command/command.h"
@@ -23,8 +22,8 @@ typedef struct {
     gboolean help;
 } Arguments;
 
-/* WIRE_ERROR_PARAMS, with advice, when the words don't fit the command; the parameters' own
- * limits are checked too, but for a missing `confirm`. */
+/* Fails with WIRE_ERROR_PARAMS, and advice, if the arguments do not fit the command. Also
+ * validates the parameters' limits, but allows a missing `confirm`. */
 gboolean arguments_parse(const Command *command, char *const *words, CommandOptions *options,
                          Arguments *out, GError **error);
 void arguments_clear(Arguments *arguments);

@@ -1,10 +1,9 @@
-/* command/client - connections for a command: made, asked and waited for in turn.
+/* command/client - synchronous connections and calls for a command.
  *
- * A command has nothing else to do while it waits, so these functions run the
- * main loop until they have an answer. Questions of SSH are asked on /dev/tty,
- * without echo where it must not be; where there is no terminal they are
- * cancelled. SIGINT, SIGTERM and SIGHUP end a wait with WIRE_ERROR_CANCELLED.
- */
+ * A command has nothing else to do while it waits, so these functions run the main loop until
+ * they have a reply. SSH prompts are shown on /dev/tty, without echo where required, and
+ * cancelled if there is no terminal. SIGINT, SIGTERM and SIGHUP end a wait with
+ * WIRE_ERROR_CANCELLED. */
 #pragma once
 
 #include "tui/command/command.h"
@@ -13,61 +12,61 @@
 typedef struct {
     Connection *connection;
     GError *error; /* why it is not connected, or NULL */
-    char *name;    /* of one that another told of; its connection may be NULL with an error */
+    char *name;    /* of a discovered node; on error its connection may be NULL */
 } ClientNode;
 
 typedef struct Client Client;
 typedef void (*ClientNotified)(Connection *connection, const char *method, const json_t *params,
                                gpointer user);
 
-/* Connects to all targets at once and waits for all. Where none is given it is
- * the agent of this machine, if one is there. NULL when the targets are wrong;
- * a node that is not reached has its error. */
+/* Connects to all targets concurrently and waits for them. Without targets, uses the local
+ * agent if there is one. Returns NULL if the targets are invalid; an unreachable node has its
+ * error set. */
 Client *client_new(const CommandOptions *options, GError **error);
 /* One without nodes, for client_add(). */
 Client *client_new_empty(void);
 void client_free(Client *client);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(Client, client_free)
 
-/* How the client's further sessions to one target log in, so that nobody is asked twice. The
- * strings are the client's, which wipes them; each may be NULL. */
+/* Cached credentials for further sessions to one target, so that the user is not prompted
+ * twice. The client owns and wipes the strings; each may be NULL. */
 typedef struct {
-    char *password, *passphrase; /* of SSH, and of the key that it took */
+    char *password, *passphrase; /* the SSH password, and the accepted key's passphrase */
     gboolean sudo;               /* these two as in ConnectionOptions */
     char *sudo_password;
 } ClientLogin;
 
-/* That of a target as it was typed; empty at first, and owned by the client. */
+/* Returns the login for a target as typed; initially empty, and owned by the client. */
 ClientLogin *client_login(Client *client, const char *target);
 /* Keeps the answer (may be NULL) if it is a password or a passphrase; never a one-time code. */
 void client_login_remember(ClientLogin *login, const Prompt *prompt,
                            const char *const *answers);
 
-/* One more, connected and waited for; NULL and why when it can't be reached. */
+/* Connects to one more target and waits. Returns NULL with an error if it is unreachable. */
 ClientNode *client_add(Client *client, const char *target, const CommandOptions *options,
                        GError **error);
 
-/* The same node by a further session, at that address (NULL: where this one found it). */
+/* Opens another session to the same node, at address (NULL: the connection's own). */
 ClientNode *client_add_again(Client *client, const Connection *connection, const char *address,
                              const CommandOptions *options, GError **error);
 
-/* All nodes of the clusters that the connected ones are in, each by its own session: through
- * the agent of this machine if that is the one that tells of them, else by SSH. Those
- * that can't be reached get an error, those that the cluster lost without being tried. Does
- * nothing where there is no cluster, or when it was done. FALSE after a signal. */
+/* Connects to all nodes of the connected nodes' clusters, each by its own session: through the
+ * local agent if that reported them, else by SSH. Unreachable nodes get an error; those that
+ * the cluster reports as lost are not tried. Does nothing without a cluster, or if already
+ * done. Returns FALSE after a signal. */
 gboolean client_add_peers(Client *client, const CommandOptions *options, GError **error);
 
-/* Makes the node of that name, one of them or of their clusters, the only one. NOT_FOUND when
- * there is none. */
+/* Restricts the client to the named node, which is one of its nodes or their peers. Fails with
+ * NOT_FOUND if there is none. */
 gboolean client_focus(Client *client, const char *name, const CommandOptions *options,
                       GError **error);
 
-/* Whether all connected agents speak that minor version of the protocol. An older one refuses
- * the parameters that only spare it work. */
+/* Returns TRUE if all connected agents support that minor protocol version. An older agent
+ * refuses parameters that are only optimizations. */
 gboolean client_speaks(const Client *client, int minor);
 guint client_count(const Client *client);
 ClientNode *client_node(Client *client, guint index);
-/* Notifications go there; NULL: nowhere. */
+/* Sets the notification callback; NULL for none. */
 void client_listen(Client *client, ClientNotified notified, gpointer user);
 
 /* Calls and waits. Steals params. deadline in ms, 0: none. A new reference. */
@@ -78,5 +77,5 @@ json_t *client_call(Client *client, Connection *connection, const char *method, 
 gboolean client_iterate(Client *client, GError **error);
 /* Runs it for so many milliseconds; FALSE as above. */
 gboolean client_pause(Client *client, guint milliseconds, GError **error);
-/* After a signal: waits are possible again. FALSE when it was not SIGINT. */
+/* Allows waiting again after a signal. Returns FALSE if the signal was not SIGINT. */
 gboolean client_resume(Client *client);

@@ -1,10 +1,8 @@
 /* command/command - the command line: gantry NOUN VERB [ARGS].
  *
- * One table (table.c) says for each noun and verb its function and
- * its method of the wire. Arguments come from the method's own row
- * (backend/wire/method.h): parameters that it requires are given in order, the
- * others as --name VALUE. Help is made from the same two tables.
- */
+ * One table (table.c) maps each noun and verb to its function and its RPC method. Arguments
+ * come from the method's row (backend/wire/method.h): required parameters are positional, the
+ * others are --name VALUE. Help is generated from the same two tables. */
 #pragma once
 
 #include <glib.h>
@@ -20,7 +18,7 @@ typedef struct {
 /* Is that word one that a command begins with? */
 gboolean command_is_noun(const char *word);
 
-/* Are these words a command, though perhaps a mistyped one, rather than targets? */
+/* Returns TRUE if the arguments are a command, possibly mistyped, rather than targets. */
 gboolean command_is_meant(char *const *words);
 
 /* words: from the noun on, NULL-terminated. Options that may stand anywhere (-H,

@@ -6,7 +6,7 @@
 
 /* One screen: the nouns, and examples. */
 char *help_overview(void);
-/* What may stand before the noun. */
+/* The options that may precede the noun. */
 char *help_options(void);
 /* A noun's verbs; with NULL those of all nouns. */
 char *help_noun(const char *noun);
@@ -14,7 +14,7 @@ char *help_command(const Command *command);
 
 /* "GUEST... NAME": what follows the verb, without the options. */
 char *help_arguments(const Command *command);
-/* "SIZE": what stands for the parameter's value. */
+/* The placeholder for a parameter's value: "SIZE". */
 char *help_value_name(const WireParameter *parameter);
 /* What the parameter is, with its choices and its default, but without its limits. */
 char *help_parameter(const Command *command, const WireParameter *parameter);

@@ -1,10 +1,9 @@
-/* command/output - results on standard output: tables for people, JSON, YAML.
+/* command/output - prints results to standard output as tables, JSON or YAML.
  *
- * Tables are aligned by columns of the terminal (wide characters count twice),
- * hold no control character from outside, no colour, and nothing after the last
- * cell of a line. A value that is not known is a dash. On a terminal where a table does not fit
- * because of a few long cells, these stand out of their columns, whole, and the other rows keep
- * their line. */
+ * Tables are aligned by terminal columns (wide characters count twice), and contain no external
+ * control characters, no colour and no trailing whitespace. An unknown value is a dash. If a
+ * few long cells make a table too wide for the terminal, those cells overflow their columns
+ * untruncated, so that the other rows still fit on one line. */
 #pragma once
 
 #include "tui/command/command.h"
@@ -20,6 +19,6 @@ char *output_yaml(const json_t *value);
 /* A value as a cell shows it. Caller frees. */
 char *output_cell(const CommandColumn *column, const json_t *value);
 
-/* Writes it to standard output, to a terminal without control characters. FALSE when that
- * failed (a full disk; a reader that went away is not told). */
+/* Writes text to standard output, removing control characters for a terminal. Returns FALSE on
+ * failure, such as a full disk; a closed pipe is not reported. */
 gboolean output_print(const char *text);

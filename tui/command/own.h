@@ -1,5 +1,6 @@
-/* command/own - the parameters that commands have beside their methods'. Each list is both rows
- * of WireParameter (table.c) and the struct through which the command reads them. */
+/* command/own - the parameters that commands have in addition to their methods'. Each list
+ * defines both the WireParameter rows (table.c) and the struct through which the command reads
+ * them. */
 #pragma once
 
 #include "backend/wire/method.h"

@@ -1,13 +1,12 @@
-/* command/relayed - a relay (tui/connection/relay.h) for a command. It is served while the
- * command waits for anything, and SSH's questions are asked as by tui/prompt/ask.h.
- */
+/* command/relayed - a relay (tui/connection/relay.h) for a command. It is served whenever the
+ * command waits, and SSH prompts go through tui/prompt/ask.h. */
 #pragma once
 
 #include "tui/command/act.h"
 
 typedef struct Relayed Relayed;
 
-/* Both return when the node has the offer, and the person is let in at the host. */
+/* Both return once the node has the offer and the user is logged in to the host. */
 Relayed *relayed_file(const Act *act, Connection *connection, const char *path, GError **error);
 Relayed *relayed_host(const Act *act, Connection *connection, const char *target,
                       GError **error);
@@ -20,11 +19,11 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(Relayed, relayed_free)
 /* For a method's parameter `relay`. */
 const char *relayed_id(const Relayed *relayed);
 
-/* The person has agreed to have this guest of the host shut down. No other ever is. Either may
- * be NULL. */
+/* Allows shutting down this guest on the host, after the user has agreed; no other guest is
+ * ever shut down. Either argument may be NULL. */
 void relayed_allow_shutdown(Relayed *relayed, const char *guest);
 
-/* act_follow_task(), but a lost connection to the node is made anew. After a failure the person
- * is told what has been done to the guests of the host. */
+/* Like act_follow_task(), but reconnects to the node if the connection is lost. After a
+ * failure, tells the user what was done to the host's guests. */
 gboolean relayed_follow_task(Relayed *relayed, const char *task, json_t **ended,
                              GError **error);

@@ -1,5 +1,5 @@
-/* command/remote - a command on a machine without an agent, over the person's own SSH
- * session. For the host of a quorum device, which is no node. */
+/* command/remote - runs a command on a machine without an agent, over the user's own SSH
+ * session. Used for the host of a quorum device, which is not a node. */
 #pragma once
 
 #include "tui/command/client.h"
@@ -8,13 +8,13 @@
 
 typedef struct Remote Remote;
 
-/* Connected, with the host's key checked and the person let in, or NULL and why. */
+/* Connects, verifies the host key and logs in. Returns NULL on error. */
 Remote *remote_open(Client *client, const char *target, const CommandOptions *options,
                     GError **error);
 void remote_close(Remote *remote);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(Remote, remote_close)
 
-/* Runs a command of ours: nothing that others said may be in it. input (may be NULL) is what
- * it reads. What it writes to standard output, to be g_freed; or WIRE_ERROR_FAILED with what
- * it said on standard error; LIMIT. */
+/* Runs command, which must not contain external data. input (may be NULL) is its standard
+ * input. Returns its standard output, to be g_freed. Fails with WIRE_ERROR_FAILED and its
+ * standard error, or with LIMIT. */
 char *remote_run(Remote *remote, const char *command, const char *input, GError **error);

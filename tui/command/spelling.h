@@ -10,16 +10,18 @@ gboolean spelling_is_noun(const char *word);
 gboolean spelling_are_synonyms(const char *verb, const char *other);
 /* The command for that verb or a synonym of it; it may be another noun's. verb may be NULL. */
 const Command *spelling_find(const char *noun, const char *verb);
-/* The same for a whole line, where "status" without the name that it needs lists them all. */
+/* Like spelling_find(), for a whole command line; "status" without its required name lists all
+ * objects. */
 const Command *spelling_understand(char *const *words);
 
 /* Whether words that begin with no noun are a mistyped command rather than the names of nodes.
  */
 gboolean spelling_is_attempt(char *const *words);
-/* Why these words are no command, with a suggestion: one line. Caller frees. */
+/* Returns one line that explains why the arguments are not a command, with a suggestion. The
+ * caller frees it. */
 char *spelling_explain(char *const *words);
 
-/* The candidate (char *) that the word most likely is a slip for, or NULL. Borrowed. */
+/* Returns the candidate (char *) that word is most likely a typo of, or NULL. Borrowed. */
 const char *spelling_nearest(const char *word, const GPtrArray *candidates);
 /* Ends the error's message with a question, if there is a suggestion. Returns FALSE. */
 gboolean spelling_suggest(GError **error, const char *suggestion);

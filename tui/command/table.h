@@ -33,26 +33,25 @@ typedef struct {
     const char *method; /* gives it parameters, role and help; may be NULL */
     const char *key;    /* of the array or text in the result */
     const CommandColumn *columns;
-    ObjectKind object;   /* of what it shows: for units */
-    const char *help;    /* one line without a full stop; default: the method's */
-    const char *without; /* parameters of the method that it does not take: "a|b", or "*" */
-    const char *also;    /* a second method whose parameters it takes */
+    ObjectKind object;        /* of what it shows: for units */
+    const char *help;         /* one line without a full stop; default: the method's */
+    const char *without;      /* method parameters that it omits: "a|b", or "*" */
+    const char *also;         /* a second method whose parameters it takes */
     const WireParameter *own; /* see own.h */
-    const char *optional; /* the option whose value may also follow the arguments, as a word */
-    bool confirms;        /* it asks, unless --yes is given */
-    bool attended;        /* it does more after its task has begun, so it always waits */
-    bool lengthy;         /* a dialog of the console shows how far its tasks are */
-    bool unconnected;     /* it connects by itself, and -H names no node for it */
-    bool several;         /* it takes several guests, tags and pools */
-    const char *needless; /* guests of a tag or a pool in this state are left alone */
-    const char *creates; /* the member of the task's result, or the parameter, that is the id */
-    const char
-        *loses; /* what is lost by it, so a person is asked first; default: the method's */
+    const char *optional;     /* an option whose value may also be a trailing argument */
+    bool confirms;            /* asks for confirmation, unless --yes is given */
+    bool attended;            /* has more to do after starting its task, so always waits */
+    bool lengthy;             /* a console dialog shows its tasks' progress */
+    bool unconnected;         /* it connects by itself, and -H names no node for it */
+    bool several;             /* accepts several guests, tags and pools */
+    const char *needless;     /* skip a tag's or pool's guests that are in this state */
+    const char *creates;      /* the result member, or parameter, with the new object's id */
+    const char *loses;        /* what it destroys, to be confirmed; default: the method's */
     /* Filled in by command_table(): */
     const WireParameter *parameters; /* all of them; never NULL */
-    bool at_node;                    /* its parameter `node` says which node is asked */
+    bool at_node;                    /* its parameter `node` selects the node to call */
     bool takes_over;  /* it is sent to that node, although another one has the guest */
-    const char *type; /* of the nouns vm and ct: the only guests that it is for */
+    const char *type; /* for the nouns vm and ct: the guest type it applies to */
 } Command;
 
 /* Ended by one without a noun. */

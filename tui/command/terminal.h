@@ -1,8 +1,8 @@
-/* command/terminal - this program's terminal, joined to a stream.
+/* command/terminal - connects this program's terminal to a stream.
  *
- * While it is joined the terminal is raw; it is put back on every way out, also
- * when a signal ends the program or the terminal goes away; colours, cursor, mouse and page
- * too, whatever a guest's program has left. Ctrl-] leaves. */
+ * While connected, the terminal is in raw mode. It is restored on every exit path, including a
+ * signal or a hangup, along with any colours, cursor, mouse mode and screen page that a guest's
+ * program has changed. Ctrl-] disconnects. */
 #pragma once
 
 #include "tui/command/client.h"
@@ -17,7 +17,7 @@ typedef struct {
 /* Rows and columns of standard output; 24 and 80 when it is no terminal. */
 void terminal_size(int *rows, int *columns);
 
-/* Moves bytes until the stream ends, the person leaves or nobody reads standard output any more
- * (*left), or a signal comes. Takes the descriptor. */
+/* Relays bytes until the stream ends, the user disconnects or standard output is closed
+ * (*left), or a signal arrives. Takes ownership of descriptor. */
 gboolean terminal_join(Client *client, int descriptor, const TerminalOptions *options,
                        gboolean *left, GError **error);

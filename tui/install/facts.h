@@ -1,9 +1,8 @@
-/* install/facts - what a machine says about itself, and how far apt is there. Pure.
+/* install/facts - parses a machine's probe output, and apt's progress. Pure.
  *
- * machine.sh prints lines of "@KEY VALUE"; a key may come several times. Other lines, such as
- * the greeting of a shell's profile, are passed over. The machine is not trusted: values are
- * cleaned of control characters and cut, and their number has a limit.
- */
+ * machine.sh prints lines of "@KEY VALUE"; a key may repeat. Other lines, such as a shell
+ * profile's greeting, are ignored. The machine is untrusted: values are stripped of control
+ * characters and truncated, and their number is limited. */
 #pragma once
 
 #include <glib.h>
@@ -25,7 +24,7 @@ const char *const *facts_all(const Facts *facts, const char *key);
 /* The first value, or "". */
 const char *facts_get(const Facts *facts, const char *key);
 gboolean facts_has(const Facts *facts, const char *key);
-/* -1 when it is absent or no natural number. */
+/* Returns -1 if the key is absent or not a natural number. */
 gint64 facts_number(const Facts *facts, const char *key);
 
 /* "downloading 45%" or "installing 80%" for a line of APT::Status-Fd, else NULL; to be g_freed.

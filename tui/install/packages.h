@@ -1,10 +1,8 @@
-/* install/packages - the two .deb files that are carried to a machine.
+/* install/packages - the two .deb files that are copied to a machine.
  *
  * They are gantry_VERSION_ARCH.deb and gantry-agent_VERSION_ARCH.deb, as dpkg-buildpackage
- * names them, in DIRECTORY/CODENAME or else in DIRECTORY. Of several versions the highest is
- * taken. Whether they suit the machine's release is for its apt to say. Runs dpkg-deb and dpkg;
- * blocks.
- */
+ * names them, in DIRECTORY/CODENAME or else in DIRECTORY. The highest version is used. The
+ * machine's apt decides whether they suit its release. Runs dpkg-deb and dpkg; blocks. */
 #pragma once
 
 #include <glib.h>
@@ -19,9 +17,9 @@ typedef struct {
     GBytes *files[PACKAGES_COUNT]; /* gantry, gantry-agent */
 } Packages;
 
-/* directory NULL: the current one, then ~/.local/share/gantry/packages. WIRE_ERROR_NOT_FOUND
- * when there is no gantry-agent for that architecture; PARAMS when the files are no whole pair.
- */
+/* If directory is NULL, searches the current one, then ~/.local/share/gantry/packages. Fails
+ * with WIRE_ERROR_NOT_FOUND if there is no gantry-agent for that architecture, or with PARAMS
+ * if the files are not a complete pair. */
 Packages *packages_find(const char *directory, const char *codename, const char *architecture,
                         GError **error);
 void packages_free(Packages *packages);

@@ -1,11 +1,8 @@
-/* install/plan - from what the machines have said: the steps that each still needs, and what
- * stands in the way. Pure.
+/* install/plan - derives each machine's remaining steps and obstacles from its facts. Pure.
  *
- * A step is planned only while its effect is missing, so a run after a failure goes on where
- * the last one ended, and nothing is kept on the workstation. The first machine's cluster is
- * the one that the others join. Texts are for people, and do not begin with their machine's
- * name.
- */
+ * A step is planned only if its effect is missing, so a rerun after a failure resumes where the
+ * last run ended, and the workstation keeps no state. The other machines join the first one's
+ * cluster. Texts are for display, and do not begin with their machine's name. */
 #pragma once
 
 #include "tui/install/facts.h"
@@ -34,20 +31,20 @@ typedef enum { STEP_PLANNED, STEP_DONE, STEP_FAILED } PlanStepState;
 typedef struct {
     char *host; /* as it was typed */
     Facts *facts;
-    double clock;      /* seconds that it is ahead of the workstation, at the least */
-    char *source;      /* the directory of the packages that are carried over, or NULL */
-    gboolean resolved; /* its apt was asked */
+    double clock;                    /* minimum seconds that it is ahead of the workstation */
+    char *source;                    /* the directory of the packages to copy, or NULL */
+    gboolean resolved;               /* its apt was queried */
     GPtrArray *obstacles, *warnings; /* of char * */
     char *steps[STEP_COUNT];         /* what will be done; NULL: it is not needed */
     PlanStepState states[STEP_COUNT];
 } PlanMachine;
 
 typedef struct {
-    /* What the person has asked for; borrowed, and NULL for the default. */
+    /* The user's choices; borrowed, and NULL for the default. */
     const char *wanted_cluster, *wanted_bridge, *wanted_links[PLAN_LINKS];
     GPtrArray *machines; /* of PlanMachine; at least one */
     /* From plan_make(): */
-    char *cluster;           /* NULL: the machine stays alone */
+    char *cluster;           /* NULL: the machine stays standalone */
     char *links[PLAN_LINKS]; /* the first machine's addresses in it */
 } Plan;
 
@@ -59,10 +56,11 @@ PlanMachine *plan_add(Plan *plan, const char *host);
 
 void plan_obstacle(PlanMachine *machine, const char *format, ...) G_GNUC_PRINTF(2, 3);
 void plan_warn(PlanMachine *machine, const char *format, ...) G_GNUC_PRINTF(2, 3);
-/* Whether it has been probed, and runs a system on which apt can be asked for Gantry. */
+/* Returns TRUE if the machine has been probed, and its system can install Gantry through
+ * apt. */
 gboolean plan_takes_packages(const PlanMachine *machine);
 
-/* Once, when all facts are there. Machines that were not probed are passed over. */
+/* Builds the plan; call once, when all facts are in. Skips machines that were not probed. */
 void plan_make(Plan *plan);
 guint plan_count_obstacles(const Plan *plan);
 guint plan_count_steps(const Plan *plan);

@@ -1,5 +1,5 @@
-/* install/private - what the parts of `gantry install` share: the command and its waiting
- * (run.c), looking at the machines (check.c), and the steps (apply.c). */
+/* install/private - shared by the parts of `gantry install`: the command and its wait loop
+ * (run.c), probing the machines (check.c), and the steps (apply.c). */
 #pragma once
 
 #include "tui/command/act.h"
@@ -11,10 +11,10 @@
 typedef struct {
     PlanMachine *plan; /* borrowed */
     Shell *shell;
-    Packages *packages; /* to carry over; NULL: from its package sources */
+    Packages *packages; /* to copy; NULL: use its package sources */
     Connection *agent;  /* the client's; NULL until it is needed */
     gint64 asked;       /* g_get_real_time() before it was probed */
-    char *progress;     /* of what its shell does, for the person */
+    char *progress;     /* progress text of its shell */
 } Machine;
 
 typedef struct {
@@ -24,14 +24,14 @@ typedef struct {
     GPtrArray *machines; /* of Machine, in the order of the plan's */
 } Install;
 
-/* Takes the text over. */
+/* Takes ownership of text. */
 void install_set_progress(Machine *machine, char *text);
-/* Until no shell is busy, with each machine's progress on a terminal. CANCELLED after a signal.
- */
+/* Waits until no shell is busy, showing each machine's progress on a terminal. Fails with
+ * CANCELLED after a signal. */
 gboolean install_wait(const Install *install, GError **error);
 
-/* Connects to all machines and makes the plan. What is wrong with a machine is an obstacle in
- * it, not an error. Changes nothing but apt's lists. */
+/* Connects to all machines and builds the plan. A problem with a machine is an obstacle in the
+ * plan, not an error. Changes nothing but apt's lists. */
 gboolean install_check(const Install *install, GError **error);
 /* Does the plan's steps and sets their states. It stops at the first kind of step that fails.
  */

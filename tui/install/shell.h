@@ -1,10 +1,10 @@
-/* install/shell - an SSH session to a machine that may have no agent, in which the functions of
- * machine.sh run as root: directly, or by sudo.
+/* install/shell - an SSH session that runs the functions of machine.sh as root, directly or
+ * through sudo, on a machine that may have no agent.
  *
- * One thing runs at a time: connecting, or one function. The owner runs the main loop while
- * shell_is_busy(), so that many machines work side by side, and then asks shell_result().
- * Commands are constants; all else, sudo's password too, travels on standard input.
- */
+ * One operation runs at a time: connecting, or one function. The owner runs the main loop while
+ * shell_is_busy(), so that many machines work in parallel, and then calls shell_result().
+ * Commands are constants; all other data, including sudo's password, goes through standard
+ * input. */
 #pragma once
 
 #include "tui/command/client.h"
@@ -15,19 +15,20 @@ typedef void (*ShellLine)(const char *line, gpointer user);
 
 #define SHELL_LINE_MAX 4096
 
-/* Begins to connect and to become root, and asks the person what that takes. login: is
- * filled with the answers and the way to root, and must outlive the shell. sudo_password: the
- * only one to try; NULL: the login's password, and then the person is asked. */
+/* Starts connecting and becoming root, prompting the user as needed. login receives the answers
+ * and the method of becoming root, and must outlive the shell. sudo_password: the only one to
+ * try; if NULL, tries the login password and then prompts. */
 Shell *shell_new(const Target *target, const char *ssh_config, ClientLogin *login,
                  const char *sudo_password);
 void shell_free(Shell *shell);
 
-/* Begins a function, once shell_result() has been good. input: its arguments; taken over. */
+/* Starts a function, after shell_result() has succeeded. Takes ownership of input, its
+ * arguments. */
 void shell_start(Shell *shell, const char *function, GString *input, ShellLine heard,
                  gpointer user);
 gboolean shell_is_busy(const Shell *shell);
 /* The share of the input that has been sent, from 0 to 100. */
 int shell_percent_sent(const Shell *shell);
-/* Of what was begun last. UNREACHABLE and AUTH as from SSH, NOT_ALLOWED without a way to root,
- * FAILED with a function's complaint. */
+/* Returns the result of the last operation. Errors: UNREACHABLE and AUTH from SSH, NOT_ALLOWED
+ * if it cannot become root, FAILED with a function's error message. */
 gboolean shell_result(const Shell *shell, GError **error);

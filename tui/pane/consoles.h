@@ -1,27 +1,27 @@
-/* pane/consoles - the programs of guests and nodes, in tabs of one pane.
+/* pane/consoles - guest and node terminals, in the tabs of one pane.
  *
- * A tab is a VM's serial console, a container's console, a shell in a container,
- * a shell on a node, or gantry itself with a command, run on this machine. What a
- * command has said stays when it has ended, until a key. Tabs stay open, and their
- * programs run on, while the person looks at another view; the view shows one of them.
+ * A tab is a VM's serial console, a container's console, a shell in a container or on a node,
+ * or a gantry command that runs locally. A finished command's output stays until a key is
+ * pressed. Tabs stay open, and their programs keep running, while the user is in another view;
+ * the view shows one tab at a time.
  *
- * Every key goes to the program but Ctrl-]. It leaves to the view behind, at once. Pressed
- * there it comes back with the menu (consoles_menu()), in which keys do not go to the program:
- *   Enter Esc  on with the program       Ctrl-]  leave
- *   f       full screen, and back        n p 1-9  next, previous, that tab
- *   s [     scroll and search            c  copy the selection, or the screen
- *   k       close the tab (asks when its program still runs)
- *   r       open again what has ended    ]  send a Ctrl-] to the program
- * Scrolling: arrows, PgUp, PgDn, g, G move; / and ? search, n and N again;
- * Space or v begins a selection, c or Enter copies it (OSC 52), Esc ends.
+ * Every key except Ctrl-] goes to the program. Ctrl-] returns to the previous view at once.
+ * Pressed there, it comes back with the menu (consoles_menu()), where keys do not go to the
+ * program:
+ *    Enter Esc  back to the program       Ctrl-]  leave
+ *    f       toggle full screen           n p 1-9  next, previous, that tab
+ *    s [     scroll and search            c  copy the selection, or the screen
+ *    k       close the tab (asks if its program is still running)
+ *    r       reopen an ended tab          ]  send a Ctrl-] to the program
+ * Scrolling: arrows, PgUp, PgDn, g, G move; / and ? search, n and N repeat; Space or v begins a
+ * selection, c or Enter copies it (OSC 52), Esc ends.
  *
- * Output is read with a low priority and a bounded piece at a time, so that a
- * flood never delays a key; and drawn at most every CONSOLES_FRAME ms.
+ * Output is read at low priority and in bounded chunks, so that a flood never delays a key, and
+ * is drawn at most every CONSOLES_FRAME ms.
  *
- * How programs are reached is behind ConsolesOpener (consoles_open.h has
- * the real one, over connections); what the view needs of the screen around it is
- * behind ConsolesHost. All in one thread, in its main context.
- */
+ * ConsolesOpener abstracts how programs are reached (consoles_open.h implements it over
+ * connections), and ConsolesHost the surrounding screen. Everything runs in one thread, in its
+ * main context. */
 #pragma once
 
 #include "tui/screen/draw.h"
@@ -41,28 +41,28 @@ typedef struct {
     ConsoleWhat what;
     const char *node;  /* name of the node, as the model knows it; NULL for a command */
     const char *guest; /* vm/100; NULL for a node's shell and a command */
-    const char *name;  /* for people: "db"; may be NULL; not for a command */
-    char *const *argv; /* of a command: gantry's words; else NULL */
+    const char *name;  /* display name: "db"; may be NULL; not for a command */
+    char *const *argv; /* gantry's arguments, for a command; else NULL */
 } ConsoleTarget;
 
-/* The far end of a tab's stream, the opener's own. */
+/* The remote end of a tab's stream; private to the opener. */
 typedef struct ConsoleStream ConsoleStream;
 
-/* The answer to open(): a descriptor (non-blocking, owned by the tab from now
- * on), or -1 and an error. WIRE_ERROR_BUSY offers the person to take over. */
+/* The result of open(): a non-blocking descriptor, now owned by the tab, or -1 and an error. On
+ * WIRE_ERROR_BUSY the user is offered to take over. */
 typedef void (*ConsoleOpened)(int descriptor, const GError *error, gpointer tab);
 
-/* How a program ended, for people; NULL when there is nothing to say. */
+/* Receives a message on how a program ended, or NULL if there is none. */
 typedef void (*ConsoleEnded)(const char *reason, gpointer tab);
 
 typedef struct {
-    /* Starts to open. Answers exactly once, never from inside this call, unless
-     * closed before. */
+    /* Starts opening. Calls `opened` exactly once, never from inside this call, unless the
+     * stream is closed first. */
     ConsoleStream *(*open)(const ConsoleTarget *target, guint rows, guint columns,
                            gboolean take, ConsoleOpened opened, gpointer tab, gpointer user);
     void (*resize)(ConsoleStream *stream, guint rows, guint columns, gpointer user);
-    /* The end of its bytes was read: asks how it ended. Answers at most once, maybe
-     * from inside this call, and not after close(). */
+    /* Queries how the program ended, after EOF. Calls `ended` at most once, possibly from
+     * inside this call, and not after close(). */
     void (*ended)(ConsoleStream *stream, ConsoleEnded ended, gpointer tab, gpointer user);
     /* Ends it, opened or not, and frees it. The descriptor has been closed. */
     void (*close)(ConsoleStream *stream, gpointer user);
@@ -71,12 +71,12 @@ typedef struct {
 typedef struct {
     /* Something is to be drawn: call consoles_draw() soon. */
     void (*changed)(gpointer user);
-    /* The person leaves to the view behind. */
+    /* The user returns to the previous view. */
     void (*leave)(gpointer user);
     /* Writes the line of running tasks ("" for none). */
     void (*tasks)(char *buffer, size_t size, gpointer user);
-    /* Writes how the target stands ("v1 is stopped"), "" when it runs or nothing is
-     * known: the reason behind many an ended tab. */
+    /* Writes the target's state ("v1 is stopped"), or "" if it is running or unknown. This
+     * often explains why a tab has ended. */
     void (*standing)(const ConsoleTarget *target, char *buffer, size_t size, gpointer user);
     Screen *screen;      /* clipboard and bell go there */
     const char *cluster; /* first word of the title; copied */
@@ -90,25 +90,25 @@ Consoles *consoles_new(const ConsolesOpener *opener, gpointer opener_user,
 void consoles_free(Consoles *consoles);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(Consoles, consoles_free)
 
-/* Opens a tab, or goes to the one that is open for the same thing. FALSE with
- * WIRE_ERROR_LIMIT when there are CONSOLES_MAX. */
+/* Opens a tab, or switches to an open one with the same target. Fails with WIRE_ERROR_LIMIT if
+ * there are CONSOLES_MAX. */
 gboolean consoles_open(Consoles *consoles, const ConsoleTarget *target, GError **error);
 /* The two that views call; console is TRUE for the console, FALSE for a shell. */
 gboolean consoles_open_guest(Consoles *consoles, const char *node, const char *guest,
                              const char *name, gboolean console, GError **error);
 gboolean consoles_open_node(Consoles *consoles, const char *node, GError **error);
-/* Runs gantry with these words (the first is its name); title is for people. */
+/* Runs gantry with argv (the first element is its name); title is displayed. */
 gboolean consoles_open_command(Consoles *consoles, const char *title, char *const *argv,
                                GError **error);
 
 guint consoles_count(const Consoles *consoles);
-/* Without those that have ended, or never began. */
+/* Counts the tabs, except those that have ended or never started. */
 guint consoles_count_running(const Consoles *consoles);
 /* A tab as a list shows it: "ct/201 shell", "cache", "has ended" ("" while it runs). Valid
  * until the main loop goes on. */
 typedef struct {
     const char *title, *name, *node, *state;
-    gboolean fresh; /* output came that the person has not seen */
+    gboolean fresh; /* has output that the user has not seen */
 } ConsolesTab;
 ConsolesTab consoles_tab(const Consoles *consoles, guint index);
 /* The tab that was shown last. */
@@ -120,12 +120,11 @@ void consoles_menu(Consoles *consoles);
 /* TRUE when the pane wants the whole screen, without status line and tree. */
 gboolean consoles_fullscreen(const Consoles *consoles);
 
-/* A key of the person's; not K_MOUSE, K_PASTE_BEGIN, K_PASTE_END. */
+/* Handles a key; not for K_MOUSE, K_PASTE_BEGIN, K_PASTE_END. */
 void consoles_key(Consoles *consoles, Key key);
-/* What came between the brackets of a paste. */
+/* Handles the text of a bracketed paste. */
 void consoles_paste(Consoles *consoles, const char *text, size_t length);
 
-/* Draws between screen_begin() and screen_end(): title and keys, tabs, the pane,
- * the tasks; in full screen the pane alone. The pane's size is passed on to the
- * programs when it is another. */
+/* Draws, between screen_begin() and screen_end(), the title and keys, tabs, pane and tasks; in
+ * full screen only the pane. A changed pane size is passed on to the programs. */
 void consoles_draw(Consoles *consoles, Box box);

@@ -1,10 +1,9 @@
-/* pane/consoles_open - opens what consoles show over connections.
+/* pane/consoles_open - opens the streams of console tabs over connections.
  *
- * A command is this very program on a pty of this machine; how it ended is known
- * when it was reaped. A guest's console or shell is asked of the agent (guest.console,
- * guest.shell) and its stream joined over a channel of its own; a node's shell is a login shell
- * of the person's over SSH, or on this machine. The size goes to stream.resize or to the shell.
- */
+ * A command runs this same program on a local pty; its exit status is known once it is reaped.
+ * A guest's console or shell is requested from the agent (guest.console, guest.shell), and its
+ * stream gets its own channel. A node's shell is the user's login shell, over SSH or local.
+ * Size changes go to stream.resize or to the shell. */
 #pragma once
 
 #include "tui/connection/connection.h"

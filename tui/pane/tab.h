@@ -1,14 +1,12 @@
-/* pane/tab - one program in the consoles view: its terminal, its stream
- * and what became of it.
+/* pane/tab - one program in the consoles view: its terminal, its stream and its state.
  *
- *   opening -> open -> ended -> (reopen) opening
- *          \-> busy -> (take over) opening
- *          \-> failed -> (reopen) opening
+ *    opening -> open -> ended -> (reopen) opening
+ *           \-> busy -> (take over) opening
+ *           \-> failed -> (reopen) opening
  *
- * The descriptor is read with a low priority, in pieces that take the emulator
- * about CONSOLE_TAB_SLICE to digest. What the program does not take is queued
- * up to CONSOLE_TAB_QUEUE_MAX bytes; beyond that keys are dropped.
- */
+ * The descriptor is read at low priority, in chunks that the emulator processes in about
+ * CONSOLE_TAB_SLICE. Input that the program does not read is queued up to CONSOLE_TAB_QUEUE_MAX
+ * bytes; beyond that, keys are dropped. */
 #pragma once
 
 #include "tui/pane/consoles.h"
@@ -22,7 +20,7 @@ typedef enum { TAB_OPENING, TAB_OPEN, TAB_BUSY, TAB_FAILED, TAB_ENDED } ConsoleT
 typedef struct {
     ConsolesOpener opener;
     gpointer opener_user;
-    /* The tab has something new to show; its state is another. */
+    /* The tab has new output, or its state has changed. */
     void (*changed)(gpointer user);
     void (*bell)(gpointer user);
     gpointer user;
@@ -35,8 +33,8 @@ typedef struct {
     Terminal *terminal;
     ConsoleTabState state;
     char *message;  /* why it failed, is busy or ended; else NULL */
-    gboolean fresh; /* output came that the person has not seen */
-    gboolean heard; /* any output came since it was opened */
+    gboolean fresh; /* has output that the user has not seen */
+    gboolean heard; /* has had output since it was opened */
 
     ConsoleStream *stream;
     int descriptor;
@@ -50,8 +48,8 @@ ConsoleTab *console_tab_new(const ConsoleTabContext *context, const ConsoleTarge
                             guint rows, guint columns);
 void console_tab_free(ConsoleTab *tab);
 
-/* Opens again what is busy (taking it over), has failed or ended. */
+/* Reopens a tab that is busy (taking it over), has failed or has ended. */
 void console_tab_reopen(ConsoleTab *tab, gboolean take);
-/* A command that has ended: what it said stays to be read. */
+/* Returns TRUE for an ended command, whose output stays visible for reading. */
 gboolean console_tab_is_read(const ConsoleTab *tab);
 void console_tab_resize(ConsoleTab *tab, guint rows, guint columns);

@@ -1,24 +1,20 @@
-/* pane/terminal - a terminal inside the screen: bytes in, cells out.
+/* pane/terminal - an embedded terminal emulator: bytes in, cells out.
  *
- * It emulates an xterm with 256 and true colours, alternate screen, wide and
- * combining characters, and keeps the lines that scroll away. The emulation is
- * libvterm's, which no other file knows of; what a guest sends passes
- * widget/terminal_filter first, so that no byte sequence reaches the emulator,
- * or anything around it, that could do harm.
+ * It emulates an xterm with 256 and true colours, alternate screen, wide and combining
+ * characters, and scrollback. It uses libvterm, which no other file depends on. Guest output
+ * first passes pane/terminal_filter, so that no harmful byte sequence reaches the emulator or
+ * anything around it.
  *
- * What a guest may cause: cells, the cursor, the bell flag, and answers to its
- * own questions (what are you, where is the cursor), at most
- * TERMINAL_ANSWERS_MAX bytes a second. What it may not: a title, the clipboard,
- * keys, a size.
+ * A guest can affect the cells, the cursor and the bell flag, and gets replies to its queries
+ * (terminal type, cursor position), at most TERMINAL_ANSWERS_MAX bytes a second. It cannot
+ * affect the title, the clipboard, keys or the size.
  *
- * Lines are numbered from 0, the first that ever was; the numbers of a line
- * does not change while it exists. Lines from terminal_first_line() up to
- * terminal_screen_line() have scrolled away, the rest is the screen. While the
- * alternate screen is on, nothing scrolls away.
+ * Lines are numbered from 0, the first ever written, and a line keeps its number while it
+ * exists. Lines from terminal_first_line() up to terminal_screen_line() are scrollback; the
+ * rest are the screen. The alternate screen adds nothing to the scrollback.
  *
- * Pure but for the clock that the limit on answers needs, which the caller
- * passes in; no file descriptors, no ncurses.
- */
+ * Pure: the caller passes the time for the reply rate limit; no file descriptors, no
+ * ncurses. */
 #pragma once
 
 #include "tui/pane/terminal_lines.h"
@@ -60,7 +56,7 @@ typedef struct {
 /* Bytes for the guest: keys, pastes, answers. */
 typedef void (*TerminalOutput)(const char *bytes, size_t length, gpointer user);
 
-/* Sizes are held to the limits above. */
+/* Sizes are clamped to the limits above. */
 Terminal *terminal_new(guint rows, guint columns, guint history, TerminalOutput output,
                        gpointer user);
 void terminal_free(Terminal *terminal);
@@ -73,17 +69,17 @@ guint terminal_rows(const Terminal *terminal);
 guint terminal_columns(const Terminal *terminal);
 
 void terminal_key(Terminal *terminal, TerminalKey key);
-/* As bracketed paste if the guest asked for it. Control characters but tab and
- * newline are left out: pasted text can't end the bracket. */
+/* Sends text, as a bracketed paste if the guest has enabled that. Control characters other than
+ * tab and newline are removed, so that pasted text cannot end the bracket. */
 void terminal_paste(Terminal *terminal, const char *text, size_t length);
 
 /* FALSE when the guest hides the cursor. */
 gboolean terminal_cursor(const Terminal *terminal, guint *row, guint *column);
 gboolean terminal_alternate(const Terminal *terminal);
-/* TRUE once after the guest rang. */
+/* Returns TRUE once after the guest has rung the bell. */
 gboolean terminal_take_bell(Terminal *terminal);
 
-/* A row of the screen changed since the last call; forgets it. */
+/* Returns TRUE if the screen row has changed since the last call, and clears the flag. */
 gboolean terminal_take_damage(Terminal *terminal, guint row);
 gboolean terminal_damaged(const Terminal *terminal);
 void terminal_damage_all(Terminal *terminal);
@@ -99,8 +95,8 @@ typedef struct {
     guint column;
 } TerminalPlace;
 
-/* Finds text, without regard to case, from a place (not included) down or up.
- * FALSE, and *place as it was, when there is none. */
+/* Searches for text, ignoring case, down or up from *place (exclusive). Returns FALSE, leaving
+ * *place unchanged, if there is no match. */
 gboolean terminal_search(const Terminal *terminal, const char *text, gboolean up,
                          TerminalPlace *place);
 

@@ -1,27 +1,23 @@
-/* pane/terminal_filter - what of a guest's output may reach the emulator.
+/* pane/terminal_filter - sanitizes a guest's output before it reaches the emulator.
  *
- * A guest's output is hostile until shown otherwise, and libvterm is pre-1.0.
- * The filter stands before it and makes sure of these, whatever comes in and
- * wherever the pieces are cut:
+ * Guest output is untrusted, and libvterm is pre-1.0. The filter guarantees the following for
+ * any input, however it is split into chunks:
  *
- * - The output is valid UTF-8; what was not is U+FFFD. C1 controls, surrogates,
- *   bidirectional overrides and noncharacters are U+FFFD too.
- * - OSC, DCS, APC, PM and SOS strings are dropped whole: titles, the clipboard
- *   (OSC 52), colours, status requests. Nothing of them is kept in memory.
- * - In a control sequence no number is over FILTER_NUMBER_MAX. One with more
- *   than FILTER_PARAMETERS_MAX parameters is cut if it sets colours, else
- *   dropped: libvterm 0.1.4 writes past its array of them.
- * - "Repeat the character" (REP) is written out, up to FILTER_REPEAT_MAX times:
- *   libvterm 0.1.4 loops for ever over one without width.
- * - Lines of double size and left and right margins are dropped, and a cursor
- *   that is restored is brought back into the screen: libvterm 0.1.4 reaches
- *   beyond its cells otherwise.
- * - At most FILTER_COMBINING_MAX combining characters follow a character; those
- *   that libvterm takes for wide are dropped.
+ * - The output is valid UTF-8; invalid bytes become U+FFFD, as do C1 controls, surrogates,
+ *   bidirectional overrides and noncharacters.
+ * - OSC, DCS, APC, PM and SOS strings are dropped without being buffered: titles, the
+ *   clipboard (OSC 52), colours, status requests.
+ * - No number in a control sequence exceeds FILTER_NUMBER_MAX. A sequence with more than
+ *   FILTER_PARAMETERS_MAX parameters is truncated if it sets colours, else dropped:
+ *   libvterm 0.1.4 overflows its parameter array.
+ * - "Repeat the character" (REP) is expanded, up to FILTER_REPEAT_MAX times: libvterm 0.1.4
+ *   loops forever on a zero-width character.
+ * - Double-size lines and left and right margins are dropped, and a restored cursor is clamped
+ *   to the screen: libvterm 0.1.4 would access cells out of bounds.
+ * - At most FILTER_COMBINING_MAX combining characters follow a character; those that libvterm
+ *   treats as wide are dropped.
  *
- * Apart from repetition, output is at most three times as long as input, and a few
- * bytes.
- */
+ * Apart from REP, the output is at most three times as long as the input, plus a few bytes. */
 #pragma once
 
 #include <glib.h>
@@ -42,23 +38,23 @@ typedef enum {
     FILTER_STRING_ESCAPE, /* after ESC in it: perhaps its end */
 } FilterState;
 
-/* All zero is a fresh one. */
+/* Initialize to zero. */
 typedef struct {
     FilterState state;
-    char pending[FILTER_SEQUENCE_MAX + 4]; /* a begun escape or control sequence */
+    char pending[FILTER_SEQUENCE_MAX + 4]; /* an incomplete escape or control sequence */
     guint pending_length;
     guint number;       /* the number being read in a control sequence */
     guint separators;   /* between its parameters */
-    gunichar character; /* a begun UTF-8 character, and bytes that it still needs */
+    gunichar character; /* an incomplete UTF-8 character; needed: its missing bytes */
     guint needed;
     gunichar least;  /* a smaller one would be an overlong form */
-    guint combining; /* so many since the last that does not */
-    gunichar last;   /* that one, for repetition; 0 for none */
+    guint combining; /* combining characters since the last base character */
+    gunichar last;   /* that base character, for REP; 0 for none */
 } TerminalFilter;
 
 /* Appends what may pass to out. */
 void terminal_filter_feed(TerminalFilter *filter, const char *bytes, size_t length,
                           GString *out);
 
-/* Does this character stand in the cell of the one before it? */
+/* Returns TRUE if the character combines with the previous cell. */
 gboolean terminal_is_combining(gunichar character);

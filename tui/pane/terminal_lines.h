@@ -1,10 +1,8 @@
-/* pane/terminal_lines - cells, and the lines that have scrolled away.
+/* pane/terminal_lines - cells, and the scrollback buffer.
  *
- * A line is kept as its text in UTF-8 and its runs of cells that look alike,
- * without the blanks at its end: a line of 80 plain characters takes about 110
- * bytes. The store is a ring of at most a given number of lines and
- * TERMINAL_LINES_BYTES bytes; the oldest goes first.
- */
+ * A line is stored as UTF-8 text plus runs of cells with the same style, without trailing
+ * blanks: 80 plain characters take about 110 bytes. The buffer is a ring limited to a given
+ * number of lines and to TERMINAL_LINES_BYTES bytes; the oldest line is dropped first. */
 #pragma once
 
 #include <glib.h>

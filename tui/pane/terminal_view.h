@@ -1,13 +1,11 @@
-/* pane/terminal_view - a terminal's lines on the screen.
+/* pane/terminal_view - draws a terminal's lines on the screen.
  *
- * The pane is a curses window of its own that keeps what it showed, so only
- * rows that changed are drawn again. Colours are brought down to what the screen
- * has: 256, 16, 8, or none. Colour pairs are taken with alloc_pair(), which
- * reuses the oldest and leaves those of init_pair() alone. What the outer
- * terminal would show in another width than the guest meant is replaced, so that
- * a guest can't shift what stands beside the pane; where the screen is ASCII,
- * line drawing becomes + - | and everything else beyond ASCII '?'.
- */
+ * The pane is a separate curses window that keeps its content, so only changed rows are
+ * redrawn. Colours are reduced to the screen's: 256, 16, 8, or none. Colour pairs come from
+ * alloc_pair(), which reuses the oldest and leaves those of init_pair() alone. Characters that
+ * the outer terminal would show at a different width are replaced, so that a guest cannot shift
+ * what is next to the pane. On an ASCII screen, line drawing becomes + - | and all other
+ * non-ASCII characters '?'. */
 #pragma once
 
 #include "tui/pane/terminal.h"
@@ -25,9 +23,8 @@ TerminalView *terminal_view_new(void);
 void terminal_view_free(TerminalView *view);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(TerminalView, terminal_view_free)
 
-/* Puts the terminal on the picture. Rows are drawn again where the terminal was
- * damaged (the damage is taken) and all when the frame or the box differ from
- * the last time or all is TRUE. */
+/* Draws the terminal. Redraws the damaged rows and clears their damage; redraws all rows if the
+ * frame or the box has changed, or all is TRUE. */
 void terminal_view_draw(TerminalView *view, Screen *screen, Box box, Terminal *terminal,
                         const TerminalFrame *frame, gboolean all);
 

@@ -1,35 +1,34 @@
-/* change/change - leads a change of corosync.conf through the cluster.
+/* change/change - coordinates a cluster-wide change of corosync.conf.
  *
- * The leader of backend/corosync/change_message.h, in the process of a task: when that dies
- * at any point, all agents put the old file back. Blocks. Steps are reported to the job.
+ * This is the leader side of backend/corosync/change_message.h. It runs in a task's process; if
+ * that dies at any point, all agents restore the old file. Blocks, and reports its steps to the
+ * job.
  *
- * The change stays when corosync on all members has read it and the cluster is quorate with
- * it, and what it is for holds (a node that joins is a member, a link is connected, a quorum
- * device votes); else it is taken back everywhere.
- */
+ * The change is kept if corosync has loaded it on all members, the cluster is quorate, and its
+ * goal is met (a joining node is a member, a link is connected, a quorum device votes).
+ * Otherwise it is rolled back everywhere. */
 #pragma once
 
 #include "backend/base/job.h"
 #include "backend/corosync/change_files.h"
 #include "backend/corosync/membership.h"
 
-#define CLUSTER_CHANGE_SETTLE 60 /* seconds to be quorate with it */
-#define CLUSTER_CHANGE_AWAIT  60 /* seconds for what it is for */
+#define CLUSTER_CHANGE_SETTLE 60 /* seconds to reach quorum with the new file */
+#define CLUSTER_CHANGE_AWAIT  60 /* seconds to meet the goal */
 
 typedef struct {
-    const CorosyncText *base;   /* the file in force */
+    const CorosyncText *base;   /* the current file */
     const CorosyncText *target; /* the next version */
-    /* What it is for, seen by this node; NULL: nothing but the new file. */
+    /* Checks the goal in this node's view; NULL if loading the new file is enough. */
     gboolean (*holds)(const MembershipView *view, gconstpointer user);
     gconstpointer user;
     const char *waiting; /* for progress: "waiting for the node to join" */
     const char *missing; /* "node9 did not become a member" */
     guint without;       /* a member that leaves, or 0: see backend/corosync/change_message.h */
     gboolean dry_run;    /* all members check the target, and nothing changes */
-    gboolean
-        restores; /* it brings back a link: addresses are not checked, nor is it cancelled */
+    gboolean restores;   /* restores a link: no address check, no cancelling */
 } ClusterChange;
 
-/* TRUE: it is in force and stays (with `without`: it will be read once that node is gone).
- * FALSE: the old file is in force, everywhere. */
+/* Returns TRUE if the change is committed (with `without`, it is loaded once that node is
+ * gone), or FALSE if all nodes have the old file. */
 gboolean cluster_change_lead(const ClusterChange *change, const Job *job, GError **error);

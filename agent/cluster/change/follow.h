@@ -1,12 +1,10 @@
-/* change/follow - this node's part in changes of corosync.conf
+/* change/follow - the follower side of changes to corosync.conf
  * (backend/corosync/change_message.h).
  *
- * The agent follows: it checks what a leader proposes, writes it, says so, and puts the old
- * file back when the leader goes away before its end. Files are worked on one step after
- * the other in a worker. When corosync itself goes away, which ends the group, a change
- * under way is undone too: those who agreed on it have a higher version, and bring this
- * node up to date when it is back.
- */
+ * The agent validates the leader's proposal, writes it and acknowledges it, and restores the
+ * old file if the leader disappears before finishing. File operations run sequentially in a
+ * worker. If corosync itself exits, which ends the group, a pending change is also undone;
+ * nodes that committed it have a higher version, and update this node when it returns. */
 #pragma once
 
 #include "agent/agent.h"
@@ -14,8 +12,8 @@
 
 typedef struct ClusterFollow ClusterFollow;
 
-/* changed: files are others now. membership must outlive it; events of the group
- * CLUSTER_GROUP_CONFIG are to be passed on. */
+/* changed is called when the files have changed. membership must outlive the result. Pass on
+ * the events of the group CLUSTER_GROUP_CONFIG. */
 ClusterFollow *cluster_follow_new(Agent *agent, Membership *membership,
                                   void (*changed)(gpointer user), gpointer user);
 void cluster_follow_free(ClusterFollow *follow);
@@ -23,14 +21,14 @@ void cluster_follow_free(ClusterFollow *follow);
 void cluster_follow_members(ClusterFollow *follow, const MembershipPeer *peers, guint count);
 void cluster_follow_message(ClusterFollow *follow, const MembershipPeer *from, const void *data,
                             size_t size);
-/* A new view of the cluster. */
+/* Call when the cluster view changes. */
 void cluster_follow_view(ClusterFollow *follow);
-/* The file as it was read last, or NULL: told to the others when it is another. */
+/* Sets the file as last read, or NULL. A changed file is announced to the other nodes. */
 void cluster_follow_file(ClusterFollow *follow, const char *text, guint64 version);
-/* Is it at work on the file? Then what was read of it last may be over. */
+/* Returns TRUE while the file is being modified, so that the last read may be stale. */
 gboolean cluster_follow_writes(const ClusterFollow *follow);
-/* Whether that node's file, as it said last, is another than the one here, though of the same
- * version: somebody changed one by hand. */
+/* Returns TRUE if the node's last announced file differs from the local one but has the same
+ * version, which means that one was edited by hand. */
 gboolean cluster_follow_is_stray(const ClusterFollow *follow, guint node);
 /* The change under way, or NULL. */
 const char *cluster_follow_busy(const ClusterFollow *follow);

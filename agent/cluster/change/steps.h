@@ -1,10 +1,9 @@
-/* change/steps - the steps of a change of corosync.conf on this node's disk
- * (backend/corosync/change_files.h), one after the other, each in a worker.
+/* change/steps - runs the local file operations of a corosync.conf change
+ * (backend/corosync/change_files.h) sequentially, each in a worker.
  *
- * When the file has a quorum device no more, its daemon is ended within the step, before
- * corosync reads the file: one that ends later can't take its registration back, nor can one
- * that was killed, and corosync would wait for its vote at every change of members
- * (membership_forget_quorum_device). */
+ * If the new file has no quorum device, the step stops the device's daemon before corosync
+ * reloads. A daemon that exits later, or is killed, cannot unregister, and corosync would wait
+ * for its vote at every membership change (membership_forget_quorum_device). */
 #pragma once
 
 #include "agent/core/worker.h"
@@ -25,22 +24,22 @@ typedef void (*ClusterStepDone)(ClusterStepKind kind, const char *change, const 
                                 gpointer user);
 
 ClusterSteps *cluster_steps_new(WorkerPool *workers, ClusterStepDone done, gpointer user);
-/* The step at work is left behind; the main loop must not run any more. */
+/* Abandons the running step; the main loop must not run afterwards. */
 void cluster_steps_free(ClusterSteps *steps);
 
 typedef struct {
     ClusterStepKind kind;
-    const char *change;             /* told to done */
-    const char *node;               /* this one's name */
+    const char *change;             /* passed to done */
+    const char *node;               /* this node's name */
     const char *text;               /* of prepare and adopt */
-    const char *base;               /* of prepare: the hash of what is replaced */
+    const char *base;               /* for prepare: hash of the replaced file */
     gboolean restores;              /* of prepare: see change_message.h */
     guint64 version;                /* of undo */
-    const char *const *device_stop; /* the command that ends corosync-qdevice, or empty */
+    const char *const *device_stop; /* the command that stops corosync-qdevice, or empty */
 } ClusterStep;
 
-/* Is a step at work, or waiting? */
+/* Returns TRUE if a step is running or queued. */
 gboolean cluster_steps_busy(const ClusterSteps *steps);
 
-/* Copies. */
+/* Queues a copy of step. */
 void cluster_steps_add(ClusterSteps *steps, const ClusterStep *step);

@@ -1,7 +1,6 @@
-/* settings/console_settings - what the cluster says for the consoles of all its people, in the
- * store's document console/settings: YAML, checked before it is written (conf_shared_parse()),
- * and once more by each console. Consoles learn of it by its revision in the node's object.
- */
+/* settings/console_settings - cluster-wide console settings for all users, in the store
+ * document console/settings. It is YAML, validated before it is written (conf_shared_parse())
+ * and again by each console. Consoles detect changes by its revision in the node's object. */
 #pragma once
 
 #include "agent/agent.h"
@@ -10,6 +9,6 @@
 
 typedef struct ConsoleSettings ConsoleSettings;
 
-/* Tells of the document in the inventory; the store must be loaded. */
+/* Publishes the document's revision in the inventory. The store must be loaded. */
 ConsoleSettings *console_settings_new(Agent *agent);
 void console_settings_free(ConsoleSettings *settings);

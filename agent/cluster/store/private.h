@@ -1,16 +1,13 @@
-/* store/private - what the parts of store.h share.
+/* store/private - shared by the files that implement store.h.
  *
- *   store.c        what corosync.conf says, put in force: joining a store, parting
- *                          with it, leaving, and who its members are to be
- *   views.c  who is in the group, what they say of themselves (hellos), and the
- *                          views of the store that come of it
- *   carry.c  the store's messages, there and back
- *   recover.c      going on without what is lost
+ *    store.c    applies corosync.conf: joining and detaching from a store, leaving, membership
+ *    views.c    the group's processes, their hellos, and the resulting store views
+ *    carry.c    sends and receives the store's messages
+ *    recover.c  continuing without lost members
  *
- * All of it runs in the main loop. The group's processes come and go by events; a view of
- * the store begins with the first hello after that, which gives it its number
- * (backend/store/stream.h). Between the two nothing is carried.
- */
+ * Everything runs in the main loop. Events report processes that join or leave the group. A
+ * store view begins with the first hello after such an event, which assigns its number
+ * (backend/store/stream.h). No messages are transported in between. */
 #pragma once
 
 #include "agent/cluster/store/store.h"
@@ -20,11 +17,11 @@
 typedef struct {
     MembershipPeer peer;
     StoreUnpacker *unpacker;
-    gboolean known; /* it has said hello: */
+    gboolean known; /* it has sent the hello below */
     StoreHello hello;
-    guint astray; /* so many of them in a row were out of another view */
+    guint astray; /* consecutive hellos from a different view */
     ClusterStorePeer line;
-    guint other_version; /* of the stream, if it has spoken another; else 0 */
+    guint other_version; /* its stream version if that differs; else 0 */
 } ClusterStoreProcess;
 
 struct ClusterStore {
@@ -35,40 +32,39 @@ struct ClusterStore {
     void (*changed)(gpointer user);
     gpointer user;
 
-    CorosyncText *conf; /* as last told, or NULL */
+    CorosyncText *conf; /* as last set, or NULL */
     guint64 left;
     gboolean told, grouped;
     guint32 own; /* this node's number in the group */
 
     GPtrArray *peers; /* of ClusterStoreProcess */
-    gboolean counted; /* the view has its number: */
+    gboolean counted; /* the view number below is assigned */
     guint64 view;
     gint64 since;      /* monotonic */
-    guint renewals;    /* of views, as a node was astray, since the members changed */
-    gboolean renewing; /* a view with other votes was asked for */
+    guint renewals;    /* views renewed for a stray node since the last member change */
+    gboolean renewing; /* a view with different votes was requested */
     guint electorate;
-    gboolean outlives; /* those who are not here lose their votes in the log, see reconcile.h */
-    gboolean recovers; /* by a person's word, until the store works with a majority again */
+    gboolean outlives; /* offline members lose their votes in the log: reconcile.h */
+    gboolean recovers; /* forced recovery, until the store has a majority again */
     StorePacker *packer;
     guint pump, hello_timer, quiet;
     guint64 said;    /* the revision in the last hello */
     guint receiving; /* from which node a chunk is being unpacked */
 
     gboolean changing, leaving;
-    gboolean adopts;    /* the cluster's documents, whatever it has */
-    gboolean worked;    /* the store has, with a majority of its own: */
-    guint losses, lost; /* of quorum, and of the group's members with their nodes, until then */
+    gboolean adopts;    /* take the cluster's documents in place of the local ones */
+    gboolean worked;    /* the store has worked with its own majority */
+    guint losses, lost; /* counts of quorum losses and lost members at that time */
     gint64 leaving_since;
-    struct Request *recovering; /* recover.h: it is answered when the store works */
+    struct Request *recovering; /* recover.h: answered once the store works */
     guint recover_timer;
 };
 
 /* ---- store.c ---- */
 
-/* Puts in force what corosync.conf says, once the store is there. */
+/* Applies corosync.conf, once the store is available. */
 void cluster_store_settle(ClusterStore *part);
-/* On the node that leads: begins the next step towards the members that corosync.conf says,
- * if there is one. */
+/* On the leader: starts the next membership change towards corosync.conf, if one is needed. */
 void cluster_store_reconcile(ClusterStore *part);
 
 /* ---- views.c ---- */
@@ -77,19 +73,20 @@ void cluster_store_process_free(gpointer process);
 /* The process of a node, or NULL. */
 ClusterStoreProcess *cluster_store_find(const ClusterStore *part, guint node);
 
-/* To all, now; flags: StoreHello's. */
+/* Broadcasts a hello now; flags are StoreHello's. */
 void cluster_store_say_hello(ClusterStore *part, guint8 flags);
-/* From now on, now and then. */
+/* Starts sending periodic hellos. */
 void cluster_store_begin_hellos(ClusterStore *part);
 void cluster_store_take_hello(ClusterStore *part, ClusterStoreProcess *peer,
                               const StoreHello *hello);
-/* The member's agent is here, with the file that the log knows. */
+/* Returns TRUE if the member's agent is online, with the file that the log records. */
 gboolean cluster_store_has(const ClusterStore *part, const ReplicaMember *member);
-/* The votes of such members, and of all. */
+/* Returns the votes of those members; *total gets the votes of all. */
 guint cluster_store_count_here(const ClusterStore *part, guint *total);
-/* Asks for a view that counts votes as they are to be counted now. FALSE: it is this one. */
+/* Requests a new view with the current vote counts. Returns FALSE if the present view already
+ * has them. */
 gboolean cluster_store_renew(ClusterStore *part);
-/* Keeps in mind that the store works with a majority of its own, if it does. */
+/* Records that the store works with its own majority, if it does. */
 void cluster_store_note_work(ClusterStore *part);
 
 /* ---- carry.c ---- */

@@ -1,23 +1,22 @@
-/* store/store - this node's part in the store that the cluster's agents share.
+/* store/store - this node's connection to the store that the cluster's agents replicate.
  *
- * Joins the store (backend/store/store.h) to the agents' group (CLUSTER_GROUP_AGENTS):
- * tells it who is there, carries its messages, and, on the node that leads, keeps the
- * store's members what corosync.conf says:
+ * Connects the store (backend/store/store.h) to the agents' group (CLUSTER_GROUP_AGENTS):
+ * reports who is online, transports its messages and, on the leader, keeps the store's members
+ * in line with corosync.conf:
  *
- *   - Which store is the cluster's stands in corosync.conf as gantry.store, a number that
- *     the founder wrote. A node that was alone until then begins anew and is taken in.
- *   - Who of corosync.conf's nodes is a member, and with how many votes: reconcile.h.
- *   - A node is alone again when somebody let it leave: corosync.conf is gone and lies
- *     beside as COROSYNC_CONF_LEFT. A file that is only missing changes nothing.
+ *    - gantry.store in corosync.conf, a number written by the founding node, identifies the
+ *      cluster's store. A previously standalone node starts afresh and is added.
+ *    - reconcile.h decides which of corosync.conf's nodes are members, and their votes.
+ *    - A node becomes standalone only after an explicit leave, which renames corosync.conf to
+ *      COROSYNC_CONF_LEFT. A file that is merely missing changes nothing.
  *
- * A node that took another hello than the rest for the beginning of the view
- * (backend/store/stream.h), and so is alone in it, is noticed by its hellos; the one with the
- * lowest number then has all begin anew.
+ * If a node started the view (backend/store/stream.h) with a different hello than the rest, and
+ * so is alone in it, its hellos reveal that; the node with the lowest number then has all start
+ * a new view.
  *
- * Which votes are expected: those of the log's members; or fewer, when a person has told
- * corosync so (cluster.expected) or the store (recover.h), or when this node outlives one half
- * of the cluster: see backend/store/PROTOCOL.md, "Fewer votes".
- */
+ * The expected votes are those of the log's members. They are fewer if an administrator has
+ * lowered them in corosync (cluster.expected) or the store (recover.h), or if this node
+ * survives the loss of half the cluster: see backend/store/PROTOCOL.md, "Fewer votes". */
 #pragma once
 
 #include "agent/agent.h"
@@ -27,46 +26,45 @@
 
 typedef struct ClusterStore ClusterStore;
 
-/* changed: the state of the store, or a peer's line, is another. */
+/* changed is called when the store's state, or a peer's reported status, changes. */
 ClusterStore *cluster_store_new(Agent *agent, Membership *membership, guint group,
                                 void (*changed)(gpointer user), gpointer user);
 void cluster_store_free(ClusterStore *part);
-/* Called when the store has parted with the cluster's. */
+/* Sets the callback for when the store has detached from the cluster's. */
 void cluster_store_on_left(ClusterStore *part, void (*left)(Agent *agent));
 
-/* corosync.conf as it is now (NULL: there is none), and the number of the store that this
- * node was let out of (0: none). */
+/* Sets the current corosync.conf (NULL: none), and the number of the store that this node has
+ * left (0: none). */
 void cluster_store_conf(ClusterStore *part, const CorosyncText *conf, guint64 left);
 /* Events of the group. */
 void cluster_store_members(ClusterStore *part, const MembershipPeer *peers, guint count);
 void cluster_store_message(ClusterStore *part, const MembershipPeer *from, const void *data,
                            size_t size);
-/* A new view of corosync's: expected votes may be others. */
+/* Call on a new corosync view, since the expected votes may have changed. */
 void cluster_store_view(ClusterStore *part);
 /* The store's own state changed, or it was loaded. */
 void cluster_store_changed(ClusterStore *part);
 
-/* What a node said of its store last; NULL: nothing since it came. */
+/* A node's last reported store status; NULL if it has sent none since it came online. */
 typedef struct {
     StoreState state;
     guint64 revision, applied;
 } ClusterStorePeer;
 const ClusterStorePeer *cluster_store_peer(const ClusterStore *part, guint node);
 
-/* The version of the store's protocol that the node's agent speaks, if it is not this one's:
- * then nothing of it is understood. Else 0. */
+/* Returns the node's store protocol version if it differs from ours, so that none of its
+ * messages are understood; otherwise 0. */
 guint cluster_store_other_version(const ClusterStore *part, guint node);
 
-/* This node leads the store, or is alone in it. */
+/* Returns TRUE if this node is the store's leader or its only member. */
 gboolean cluster_store_leads(const ClusterStore *part);
 
-/* Takes this node out of the store's members, so that those who stay are a majority
- * without it. done may get an error, and then it stays a member. */
+/* Removes this node from the store's members, so that the rest form a majority without it. If
+ * done gets an error, the node remains a member. */
 void cluster_store_leave(ClusterStore *part, StoreDone done, gpointer user);
-/* This node has joined a cluster by somebody's wish: should its store be of another, or of this
- * one under an earlier number, it gives it up for the cluster's. Its documents are kept aside.
- */
+/* Call after an explicit join. If the local store belongs to another cluster, or to this one
+ * under an earlier number, it is replaced by the cluster's. Its documents are set aside. */
 void cluster_store_adopt(ClusterStore *part);
-/* Nothing leads out of the cluster at present: a node that was to leave some time ago, and
- * is still here, is taken in again. */
+/* Call when no leave is in progress: a node that began to leave some time ago, but is still
+ * here, is added again. */
 void cluster_store_stay(ClusterStore *part);

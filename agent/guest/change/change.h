@@ -1,29 +1,29 @@
-/* change/change - the one task that changes a guest's spec, whichever method asked for it.
+/* change/change - the task that changes a guest's spec, shared by all methods that do so.
  *
- * The method's edit() turns a copy of the saved spec into the wanted one. Then:
+ * The method's edit() turns a copy of the saved spec into the desired one. Then:
  *
- *   1. The spec is checked, and its new volumes are created; a new seed too, if cloud-init
- * would be told something else. A failure or a kill up to here removes them again.
- *   2. The journal gets the wanted spec and the old definition. From here on a killed task is
- *      finished.
- *   3. The driver writes the definition, in one step. If it refuses, the new volumes go.
- *   4. A running guest gets what it takes now; the rest is pending. Detached volumes are
- * recorded as unused, the old seed goes unless a snapshot needs it, and the guest is renamed.
+ *    1. The spec is validated and its new volumes are created, including a new seed if the
+ *       cloud-init data changes. A failure or kill up to here removes them again.
+ *    2. The desired spec and the old definition go into the journal. From here on, recovery
+ *       completes a killed task.
+ *    3. The driver writes the definition atomically. If it fails, the new volumes are removed.
+ *    4. A running guest gets the changes that apply live; the rest are pending. Detached
+ *       volumes are recorded as unused, the old seed is removed unless a snapshot needs it,
+ *       and the guest is renamed.
  *
- * Tags, notes, pool and protection are set in step 4; the rest of inventory/marks.h when the
- * task has ended.
- */
+ * Tags, notes, pool and protection are set in step 4; the rest of inventory/marks.h after the
+ * task has ended. */
 #pragma once
 
 #include "agent/guest/create/creation.h"
 
 typedef struct {
     GuestCreation task;
-    GuestSpec *old, *running; /* as saved and as it runs; the same when it is off */
-    GuestSpec *spec;          /* what edit() changes or replaces */
-    json_t *asked; /* edit() may set it: the flat fields that were named, changed or not */
-    const GuestDiskSpec *added;          /* edit() may set it: the result names this disk */
-    const GuestDeviceSpec *added_device; /* the same */
+    GuestSpec *old, *running;   /* saved and live spec; identical if the guest is off */
+    GuestSpec *spec;            /* what edit() changes or replaces */
+    json_t *asked;              /* edit() may set it: the flat fields given, changed or not */
+    const GuestDiskSpec *added; /* edit() may set it: the result names this disk */
+    const GuestDeviceSpec *added_device; /* likewise for a device */
     const char *detached; /* edit() may set it: a volume that only the running guest had */
     json_t *result;       /* edit() may set it; else it is {"pending": [field, ...]} */
 } GuestChange;
@@ -31,15 +31,15 @@ typedef struct {
 /* TaskKind.variant */
 typedef struct {
     gboolean (*edit)(GuestChange *change, GError **error);
-    gboolean adds_seed;  /* a VM without one gets it when cloud-init is told something */
-    gboolean keeps_seed; /* one that is detached becomes unused, as a disk does */
+    gboolean adds_seed;  /* create a missing seed when cloud-init data is set */
+    gboolean keeps_seed; /* a detached seed becomes unused, like a disk */
 } GuestChangeVariant;
 
 /* What the kinds' checks add to a task's parameters. */
 #define GUEST_CHANGE_LIMITS(X)                                                                 \
     X(BOOLEAN, by_operator)  /* only media, onboot and `remembered` may change */              \
     X(BOOLEAN, transient)    /* it has no saved definition, so nothing can be pending */       \
-    X(BOOLEAN, protection)   /* it may lose no disk */                                         \
+    X(BOOLEAN, protection)   /* no disk may be removed */                                      \
     X(BOOLEAN, any_drives)   /* a template: CDs and the seed may change, and disks may come */ \
     X(INTEGER, named_nics)   /* guest_firewall_nics(): these may not change their numbers */   \
     X(STRING, disks_refusal) /* why no disk may come or go in its state */

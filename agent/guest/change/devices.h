@@ -1,5 +1,6 @@
-/* change/devices - guest.device_add, device_set and device_remove, as edits for change.h. What
- * a source is decides whether it becomes a device or a passed-through disk of the spec. */
+/* change/devices - guest.device_add, device_set and device_remove, as edits for change.h. The
+ * type of the source determines whether it becomes a device or a passthrough disk in the
+ * spec. */
 #pragma once
 
 #include "agent/guest/change/change.h"

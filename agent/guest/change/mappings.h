@@ -1,11 +1,10 @@
 /* change/mappings - cluster-wide names for devices and directories
  * (backend/guest/passthrough.h). Each is a document mapping/NAME:
  *
- *   {"kind": "pci", "comment": "...", "nodes": {"node1": {"source": "0000:01:00.0", "id":
- * "..."}}}
+ *    {"kind": "pci", "comment": "...",
+ *     "nodes": {"node1": {"source": "0000:01:00.0", "id": "..."}}}
  *
- * A node adds its own source, having looked at it.
- */
+ * Each node adds its own source, after inspecting it. */
 #pragma once
 
 #include "agent/agent.h"
@@ -14,5 +13,5 @@
 
 /* GuestSettings.mappings of this node: a new object. */
 json_t *mappings_here(const Agent *agent);
-/* Tells the task engine of each change, for as long as the store is open. */
+/* Passes each change on to the task engine, until the store is closed. */
 void mappings_follow(Agent *agent);

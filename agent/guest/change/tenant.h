@@ -1,9 +1,8 @@
-/* change/tenant - the limits of a task whose caller is not an admin of the whole cluster.
+/* change/tenant - restrictions on a task whose caller is not a cluster-wide admin.
  *
- * session/pool_roles.h judges a call's parameters. What a name stands for, and what a snapshot
- * holds, only the task finds out. The checks pass every task that has no such limits, and fail
- * with WIRE_ERROR_NOT_ALLOWED.
- */
+ * session/pool_roles.h checks a call's parameters, but only the task can resolve names and
+ * inspect snapshots. These checks pass for an unrestricted task, and fail with
+ * WIRE_ERROR_NOT_ALLOWED. */
 #pragma once
 
 #include "agent/task/kind.h"
@@ -12,21 +11,21 @@
 #include "backend/storage/driver.h"
 #include "backend/wire/struct.h"
 
-/* What is added to the task's parameters. tenant_bridges: the pool's networks. fixed_nics: the
- * guest's firewall names NICs, so it may get no other. */
+/* Fields added to the task's parameters. tenant_bridges: the pool's networks. fixed_nics: the
+ * guest's firewall refers to NICs, so it may get no other. */
 #define GUEST_TENANT(X) X(STRING, tenant_pool) X(STRINGS, tenant_bridges) X(BOOLEAN, fixed_nics)
 WIRE_STRUCT(GuestTenant, guest_tenant, GUEST_TENANT)
 
-/* That the volume which was found for the parameter `field` is for everybody, and so is no
- * guest's disk and no backup. */
+/* Checks that the volume resolved from the parameter `field` is public, that is, neither a
+ * guest's disk nor a backup. */
 gboolean guest_tenant_check_medium(const TaskRequest *request, const json_t *catalog,
                                    const StorageAddress *address, StorageContent content,
                                    const char *field, GError **error);
-/* That the guest which results from a change has gained nothing that only an admin of the
- * cluster may give it, whichever parameters led to it. */
+/* Checks that a change, through whichever parameters, gives the guest nothing that only a
+ * cluster admin may grant. */
 gboolean guest_tenant_check_change(const TaskRequest *request, const GuestSpec *old,
                                    const GuestSpec *spec, GError **error);
-/* That a rollback gives the guest nothing back which it has lost since, and which only an admin
- * of the cluster could give it. Blocks. */
+/* Checks that a rollback restores nothing that the guest has since lost and that only a cluster
+ * admin may grant. Blocks. */
 gboolean guest_tenant_check_rollback(const TaskRequest *request, const GuestDriver *driver,
                                      const GuestSettings *settings, GError **error);

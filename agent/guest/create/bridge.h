@@ -3,8 +3,8 @@
 
 #include "backend/base/job.h"
 
-/* WIRE_ERROR_NOT_FOUND, with the remedy, if it is none of this node's. NULL and "none" pass.
- * Does not block. */
+/* Fails with WIRE_ERROR_NOT_FOUND, and a remedy, if this node has no such bridge. NULL and
+ * "none" pass. Does not block. */
 gboolean guest_bridge_check(const char *name, GError **error);
 /* The same for a guest's NIC, but any name passes where COMPAT_MISSING_BRIDGE applies. */
 gboolean guest_bridge_accept(const char *name, GError **error);

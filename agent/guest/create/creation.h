@@ -19,7 +19,8 @@ typedef struct {
 
 gboolean guest_creation_begin(GuestCreation *creation, const TaskRequest *request,
                               const Job *job, GError **error);
-/* The same for a recovery, which may go by the guest's definition afterwards. */
+/* Like guest_creation_begin(), for a recovery, which may then rely on the guest's
+ * definition. */
 gboolean guest_creation_resume(GuestCreation *creation, const TaskRequest *request,
                                const Job *job, GError **error);
 void guest_creation_clear(GuestCreation *creation);
@@ -27,17 +28,17 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(GuestCreation, guest_creation_clear)
 
 /* Borrows from creation. */
 GuestOwner guest_creation_owner(const GuestCreation *creation);
-/* Records a volume that the guest has just lost as unused, and says so in a warning. */
+/* Records a just-detached volume as unused, and issues a warning. */
 void guest_creation_keep_unused(const GuestCreation *creation, const char *volume);
-/* guest_spec_check(), and that this node has the bridges which old (may be NULL) has not. Does
- * not block. */
+/* Runs guest_spec_check(), and checks that this node has the bridges that are new compared to
+ * old (may be NULL). Does not block. */
 gboolean guest_creation_check(const GuestSpec *spec, const GuestSpec *old, GError **error);
 gboolean guest_creation_autostart(const GuestCreation *creation, gboolean enable,
                                   GError **error);
-/* The driver has written a new guest's definition: nothing is to be undone any more. Starts it
- * if that was asked for. */
+/* Completes the creation after the driver has written the definition; nothing is rolled back
+ * after this. Starts the guest if requested. */
 gboolean guest_creation_end(const GuestCreation *creation, json_t **result, GError **error);
-/* That this node would run a new hookscript. Warns of what is new and has no effect. old may be
- * NULL. */
+/* Checks that this node can run a newly set hookscript, and warns about new settings that have
+ * no effect. old may be NULL. */
 gboolean guest_creation_check_node(const GuestCreation *creation, const GuestSpec *spec,
                                    const GuestSpec *old, GError **error);

@@ -1,4 +1,4 @@
-/* create/login - tells the person how to get into a guest that has just been created. Pure. */
+/* create/login - tells the user how to log in to a newly created guest. Pure. */
 #pragma once
 
 #include "backend/guest/driver.h"

@@ -1,27 +1,26 @@
-/* create/provide - the volumes that a spec asks for, in the process of a task.
+/* create/provide - finds or creates the volumes of a spec, in a task's process.
  *
- * A new volume is in the task's journal before it is created (volumes.h). A path on the node is
- * taken only from root, and only as an image, a template, a CD, or a disk that
- * says `passthrough`.
- */
+ * A new volume is recorded in the task's journal before it is created (volumes.h). A host path
+ * is accepted only from root, and only for an image, a template, a CD, or a `passthrough`
+ * disk. */
 #pragma once
 
 #include "agent/guest/create/creation.h"
 #include "agent/guest/disks/unused.h"
 
-/* Sets `volume` of each disk that has an address to STORAGE:VOLUME, or to its path where no
- * storage has it. Asks no storage. */
+/* Sets `volume` of each disk that has an address to STORAGE:VOLUME, or to its path if it is in
+ * no storage. Does not access any storage. */
 void guest_spec_name_volumes(GuestSpec *spec, const json_t *catalog);
 /* Sets `size` of the guest's disks, where it can be found out. Blocks. */
 void guest_spec_measure(GuestSpec *spec, const GuestOwner *guest);
 
-/* Gives the disk its address: finds its volume or medium and makes sure that nobody else uses
- * it, or creates it. old is NULL for a new guest, whose images are downloaded if a list has
- * them. */
+/* Sets the disk's address: finds its volume or medium and checks that it is not in use
+ * elsewhere, or creates it. old is NULL for a new guest, for which listed images are
+ * downloaded. */
 gboolean guest_provide_volume(GuestCreation *task, GuestSpec *spec, GuestDiskSpec *disk,
                               const GuestSpec *old, GError **error);
-/* The same for all that need one; the existing volumes first, as that is quick. */
+/* Does so for all disks that need it; existing volumes first, since that is quick. */
 gboolean guest_provide_volumes(GuestCreation *task, GuestSpec *spec, const GuestSpec *old,
                                GError **error);
-/* Removes the temporary files of a seed whose task was cut off. */
+/* Removes the temporary seed files of an interrupted task. */
 void guest_provide_tidy(const json_t *journal);

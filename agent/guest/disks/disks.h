@@ -1,19 +1,18 @@
-/* disks/disks - resizing and moving the disks of a guest. They come and go by change/change.h.
+/* disks/disks - resizes and moves a guest's disks. To add or remove them, see change/change.h.
  *
- * The note of a task is
+ * A task's journal is
  *
- *   {"volumes": [{"storage": S, "volume": S}], "disk": NAME}
+ *    {"volumes": [{"storage": S, "volume": S}], "disk": NAME}
  *
- * Of a move it has both the new volume and the old one: when the task ends, whichever the
- * guest does not use any more goes.
- */
+ * For a move it lists both the new and the old volume; when the task ends, the one that the
+ * guest does not use is removed. */
 #pragma once
 
 #include "agent/core/worker.h"
 #include "agent/guest/inventory/guests.h"
 #include "agent/rpc/request.h"
 
-/* guest.disks, a RequestHandler: what disks it has, and what could be given to it. */
+/* The RequestHandler of guest.disks: the guest's disks, and what could be attached to it. */
 void guest_disks_serve(Request *request);
 /* guest.unused, likewise. */
 void guest_unused_serve(Request *request);

@@ -1,27 +1,26 @@
-/* disks/needs - who in the whole cluster needs a path: see backend/guest/needs.h.
+/* disks/needs - finds the users of a path in the whole cluster: see backend/guest/needs.h.
  *
- * Each node that is seen is asked by its agent, which knows its own links, mounts and images.
- * For one that is off the cluster's store speaks: its definitions are as they were last, since
- * nobody can change them there. While a node is neither asked nor known to be off (its agent is
- * silent, this side of a cut has no majority), the answer is an error, and nothing may be
- * removed.
+ * Each online node is queried through its agent, which knows its own links, mounts and images.
+ * For an offline node, the definitions in the store are used; they are current, since they
+ * cannot be changed there. If a node can neither be queried nor is known to be offline (its
+ * agent is unresponsive, or this partition has no quorum), the result is an error, and nothing
+ * may be removed.
  *
- * Whether a path of this node is the same file on another one is proved, not guessed: a file
- * with a random name is made beside it, and the other node looks where it has that.
+ * To prove that a local path is the same file on another node, a probe file with a random name
+ * is created next to it, and the other node looks for that.
  *
- * The question is put together in the main loop, and answered in a worker.
- */
+ * The query is prepared in the main loop and executed in a worker. */
 #pragma once
 
 #include "agent/agent.h"
 #include "backend/guest/driver.h"
 
-#define GUEST_NEEDS_DEADLINE 120000 /* ms, for a worker that asks */
+#define GUEST_NEEDS_DEADLINE 120000 /* ms, for the querying worker */
 
 typedef struct ClusterNeeds ClusterNeeds;
 
-/* person: for whom the other agents are asked. */
+/* person: the user on whose behalf the other agents are queried. */
 ClusterNeeds *cluster_needs_new(const Agent *agent, const char *person);
 void cluster_needs_free(ClusterNeeds *needs);
-/* Drivers with these settings ask the whole cluster. They live as long as needs. */
+/* Returns settings that make drivers query the whole cluster. Valid as long as needs. */
 const GuestSettings *cluster_needs_settings(const ClusterNeeds *needs);

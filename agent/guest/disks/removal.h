@@ -1,12 +1,11 @@
-/* disks/removal - what goes with a guest when it is deleted, and what stays.
+/* disks/removal - plans what is deleted with a guest, and what is kept.
  *
- * guest.removal shows this plan and guest.delete carries it out, so both have the same list.
- * The guest's driver plans for files; this adds the volumes that their storages remove.
+ * guest.removal shows this plan and guest.delete executes it, so both have the same list. The
+ * guest's driver plans the files; this adds the volumes that their storages remove.
  *
- * A disk that is named goes. all_disks takes the guest's own volumes, and a VM's files that no
- * guest owns (unless owned_only); never a volume with another guest's number in its name.
- * `unused` takes its unused volumes (unused.h).
- */
+ * A disk that is named explicitly is deleted. all_disks selects the guest's own volumes, and a
+ * VM's files that no guest owns (unless owned_only), but never a volume with another guest's
+ * number in its name. `unused` selects its unused volumes (unused.h). */
 #pragma once
 
 #include "agent/guest/disks/unused.h"

@@ -1,9 +1,9 @@
-/* disks/task_needs - how the process of a task asks who needs a path: its own agent knows the
- * cluster (method cluster.needs). An agent that is just being started anew is waited for. */
+/* disks/task_needs - lets a task's process find the users of a path, through its agent's method
+ * cluster.needs. Waits for an agent that is restarting. */
 #pragma once
 
 #include "agent/task/kind.h"
 #include "backend/guest/needs.h"
 
-/* Both must outlive the door. */
+/* request must outlive the result. */
 GuestNeedsDoor task_needs_door(const TaskRequest *request);

@@ -1,17 +1,16 @@
-/* disks/unused - the volumes that a guest owns and does not use.
+/* disks/unused - the volumes that a guest owns but does not use.
  *
- * A guest owns the volumes that have its number in their name, or lie in its folder. One that
- * was detached from it is also on record with the guest (GuestDisks.read_unused), under a name
- * that stays the same as long as the volume is unused: unused0, unused1. One without such a
- * record has no name: an earlier guest with the same number may have left it.
+ * A guest owns the volumes that have its number in their name or are in its directory. A
+ * detached volume is also recorded with the guest (GuestDisks.read_unused), under a name that
+ * is stable while it stays unused: unused0, unused1. A volume without such a record has no
+ * name; an earlier guest with the same number may have left it.
  *
- * All functions block.
- */
+ * All functions block. */
 #pragma once
 
 #include "backend/guest/driver.h"
 
-/* A guest, for whoever looks at its volumes. Everything is borrowed. */
+/* The guest whose volumes are inspected. All fields are borrowed. */
 typedef struct {
     const GuestDriver *driver;
     const GuestSettings *settings;
@@ -24,14 +23,15 @@ typedef struct {
  * and "owned". A new array. */
 json_t *guest_disks_attached(const GuestOwner *guest, GError **error);
 
-/* Its unused volumes in the same form, of the kind "unused", with "disk" null where there is no
- * record: a new array. disks: its attached ones. Volumes that another guest of this node uses
- * are left out, as are storages that do not answer. */
+/* Returns a new array of the unused volumes in the same format, with kind "unused", and with
+ * "disk" null if there is no record. disks: the attached disks. Skips volumes that another
+ * local guest uses, and unresponsive storages. */
 json_t *guest_unused_list(const GuestOwner *guest, const json_t *disks);
-/* Those on record, {"unused0": "STORAGE:VOLUME"}. No storage is asked when there are none. */
+/* Returns the recorded unused volumes, {"unused0": "STORAGE:VOLUME"}. Accesses no storage if
+ * there are none. */
 json_t *guest_unused_recorded(const GuestOwner *guest, GError **error);
 
-/* Records a volume that the guest has just lost, if it is the guest's own. */
+/* Records a just-detached volume as unused, if the guest owns it. */
 gboolean guest_unused_record(const GuestOwner *guest, const char *volume, GError **error);
 
 /* Whether one of these disks is that volume, or is based on it. */

@@ -1,14 +1,13 @@
-/* inventory/copies - guests that are here and on another node at once.
+/* inventory/copies - detects guests that exist on this node and on another at once.
  *
- * A guest that was started elsewhere while its node was off is there twice when that node is
- * back; so is one that somebody defined on two nodes. Two that run write to the same disks.
- * Whoever has such a guest says so at once, as an alarm, and starts none that runs elsewhere.
+ * This happens when a guest was started elsewhere while its node was offline and that node
+ * returns, or when a user defines it on two nodes. If both run, they write to the same disks. A
+ * node with such a guest raises an alarm at once, and does not start it while it runs
+ * elsewhere.
  *
- * A VM is the same as one of another node when both have the same UUID. Containers have none:
- * one is the same as another node's when that node has taken it from here (guest/left.h), and
- * both definitions are one. What is on the way between two nodes is no copy, nor what is under
- * high availability, which takes care of that itself.
- */
+ * Two VMs are the same if they have the same UUID. Containers have no UUID: two are the same if
+ * the other node took the container over from this one (guest/left.h) and their definitions
+ * match. Migrating guests are not duplicates, nor are HA guests, which HA handles itself. */
 #pragma once
 
 #include "agent/guest/inventory/guests.h"
@@ -18,7 +17,7 @@ typedef struct GuestCopies GuestCopies;
 GuestCopies *guest_copies_new(GuestTable *table);
 void guest_copies_free(GuestCopies *copies);
 
-/* A guest of this node came, changed or went. */
+/* Call when a local guest is added, changed or removed. */
 void guest_copies_note(GuestCopies *copies, const char *native);
-/* Whether it may start here: it runs nowhere else; or WIRE_ERROR_STATE. */
+/* Fails with WIRE_ERROR_STATE if the guest is running on another node. */
 gboolean guest_copies_permit(const GuestCopies *copies, const Guest *guest, GError **error);

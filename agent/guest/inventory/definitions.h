@@ -1,10 +1,9 @@
-/* inventory/definitions - keeps the store's copies of this node's definitions what they are.
+/* inventory/definitions - keeps the store's copies of the local guest definitions up to date.
  *
- * A driver tells the hash of a guest's saved definition with its summary. Where it is not
- * that of the store's copy, the definition is read in a worker and put into the store,
- * verbatim; that it was changed, and by whom as far as Gantry knows, is an event. Where the
- * store takes nothing now, it is tried again with guest_definitions_settle().
- */
+ * A driver's summary includes the hash of the guest's saved definition. If it differs from that
+ * of the store's copy, a worker reads the definition, and it is stored verbatim. An event
+ * records the change and, if known, who made it. If the store is not writable,
+ * guest_definitions_settle() retries. */
 #pragma once
 
 #include "agent/agent.h"
@@ -16,7 +15,7 @@ typedef struct GuestDefinitions GuestDefinitions;
 GuestDefinitions *guest_definitions_new(Agent *agent, GuestDocuments *documents);
 void guest_definitions_free(GuestDefinitions *definitions);
 
-/* actor: whose task is at work on it, or NULL. */
+/* actor: the owner of the task that is working on the guest, or NULL. */
 void guest_definitions_note(GuestDefinitions *definitions, const GuestDriver *driver,
                             const GuestSummary *summary, int number, const char *actor);
 void guest_definitions_forget(GuestDefinitions *definitions, const char *native);

@@ -1,8 +1,7 @@
-/* inventory/documents_private - what the parts of guest_documents share: the table of this
- * node's guests and their numbers (owners.c), the paths and documents in the store
- * (documents_store.c), what was said of a guest while this node was alone
- * (documents_alone.c).
- */
+/* inventory/documents_private - shared by the parts of guest_documents: the table of local
+ * guests and their numbers (owners.c), the paths and documents in the store
+ * (documents_store.c), and guest metadata from when this node was standalone
+ * (documents_alone.c). */
 #pragma once
 
 #include "agent/guest/inventory/documents.h"
@@ -15,13 +14,13 @@ typedef struct {
     /* Native identifiers from before a rename, which the store may still hold or echo. Emptied
      * once the current one is written. */
     GPtrArray *former_natives;
-    gboolean seen;                 /* a guest has asked for it, not only the store told of it */
-    gboolean written;              /* as it is here */
+    gboolean seen;                 /* requested by a local guest, not just in the store */
+    gboolean written;              /* the store has the current values */
     gboolean writing;              /* a write is under way */
-    gboolean visiting;             /* it moves here: the number is still the other node's */
-    gboolean guessed;              /* the store could not be read when it got its number */
-    gboolean taking;               /* it has moved here: the number is to be taken over */
-    GuestDocumentsClaimed claimed; /* waits for the claim; or NULL */
+    gboolean visiting;             /* migrating here: the source still owns the number */
+    gboolean guessed;              /* numbered while the store was unreadable */
+    gboolean taking;               /* has migrated here: the number must be taken over */
+    GuestDocumentsClaimed claimed; /* called when the claim completes; or NULL */
     gpointer claimed_user;
 } GuestOwner;
 
@@ -29,22 +28,22 @@ struct GuestDocuments {
     Store *store;
     char *node;
     guint watch, settle;
-    int hint;                /* no lower number is free */
-    guint writes;            /* of owners, under way */
-    gboolean backlog;        /* there are more to be written */
-    const GArray *alone;     /* what the words below were read from */
-    GHashTable *words_alone; /* native -> StoreContent: /gantry of when this node was alone */
-    GHashTable *alone_definitions; /* the same of /definition */
-    GHashTable *doomed;            /* numbers whose documents are to go and have not yet */
+    int hint;                      /* no lower number is free */
+    guint writes;                  /* GuestOwner writes in progress */
+    gboolean backlog;              /* there are more to be written */
+    const GArray *alone;           /* the source of the two tables below */
+    GHashTable *words_alone;       /* native -> StoreContent: /gantry from standalone time */
+    GHashTable *alone_definitions; /* likewise for /definition */
+    GHashTable *doomed;            /* numbers whose documents await deletion */
     GHashTable *by_number;         /* number -> GuestOwner */
-    GHashTable *by_native; /* native -> GuestOwner (borrowed); natives of kinds differ */
+    GHashTable *by_native;         /* native -> GuestOwner (borrowed); unique across kinds */
     GuestDocumentsEvents events;
     gpointer user;
 };
 
-/* owners.c: who has which number here, and the writing of that. */
+/* owners.c: the local number assignments, and writing them to the store. */
 void guest_owner_free(gpointer owner);
-/* NULL when the number is none of this node's guests'. */
+/* Returns NULL if no local guest has the number. */
 GuestOwner *guest_owner_find(const GuestDocuments *documents, int number);
 GuestOwner *guest_owner_add(GuestDocuments *documents, int number, GuestKind kind,
                             const char *native, const char *name);
@@ -54,35 +53,36 @@ void guest_owner_rename(GuestDocuments *documents, GuestOwner *owner, const char
                         const char *name);
 /* Whether native is one of the owner's former_natives. */
 gboolean guest_owner_was(const GuestOwner *owner, const char *native);
-/* One that nobody has: the lowest, or, while it is not known who has which, from the top. */
+/* Returns an unused number: the lowest, or one from the top while the assignments are
+ * unknown. */
 int guest_owner_free_number(GuestDocuments *documents);
-/* Now it is known: the guest gets a number like all others. */
+/* Replaces a temporary number with a regular one, once the assignments are known. */
 void guest_owner_renumber(GuestDocuments *documents, GuestOwner *owner);
-/* Whether its document says that the guest was given to another node, while this one was off or
- * has it no more: its number is that node's now. Unless this one is just taking it back. */
+/* Returns TRUE if the document shows that the guest and its number passed to another node,
+ * while this node was offline or after it gave the guest up. Returns FALSE while this node is
+ * taking the guest back. */
 gboolean guest_owner_is_elsewhere(const GuestDocuments *documents, const GuestOwner *owner,
                                   const json_t *object);
-/* Claims the number, or writes how the guest is; unless that is under way. */
+/* Claims the number, or writes the guest's state, unless a write is in progress. */
 void guest_owner_write(GuestDocuments *documents, GuestOwner *owner);
 
 /* documents_store.c: rest is "", "/gantry" or "/definition". */
 char *guest_path(int number, const char *rest);
 const StoreDocument *guest_document_find(const GuestDocuments *documents, int number,
                                          const char *rest);
-/* A document without a node is from before there were clusters. */
+/* Returns TRUE for a local guest's document. One without a node predates cluster support. */
 gboolean guest_document_is_here(const GuestDocuments *documents, const json_t *object);
-/* Deletes what of the forgotten guests is still there. */
+/* Deletes the remaining documents of forgotten guests. */
 void guest_documents_delete_doomed(GuestDocuments *documents);
 
-/* documents_alone.c: whether the guest is the very one that the cluster knows under its number:
- * a VM with its UUID is, and a container that is defined as it was there. */
+/* documents_alone.c: returns TRUE if the cluster's guest with this number is the same guest: a
+ * VM with the same UUID, or a container with the same definition. */
 gboolean guest_documents_alone_knows(GuestDocuments *documents, const GuestOwner *owner);
-/* Whether something was said of the guest when this node was alone, and is
- * not merged yet. */
+/* Returns TRUE if the guest has standalone metadata that is not merged yet. */
 gboolean guest_documents_alone_has(GuestDocuments *documents, const GuestOwner *owner);
-/* Adds it to a claim, where the cluster says nothing of the guest or what it says is older.
- * What does not hold any more goes to the cluster's audit. */
+/* Adds the standalone metadata to a claim, if the cluster has none for the guest or only older.
+ * Superseded values go to the cluster's audit log. */
 void guest_documents_alone_add(GuestDocuments *documents, const GuestOwner *owner,
                                StoreTransaction *transaction);
-/* That claim is made. */
+/* Drops the standalone metadata once that claim is committed. */
 void guest_documents_alone_forget(GuestDocuments *documents, const char *native);

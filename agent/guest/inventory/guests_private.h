@@ -1,7 +1,6 @@
-/* inventory/guests_private - what the parts of guests.h share: the table itself (guests.c),
- * what the drivers say (reports.c), what is shown of it (show.c), and what the store says and
- * is told (stored.c).
- */
+/* inventory/guests_private - shared by the files that implement guests.h: the table (guests.c),
+ * driver reports (reports.c), publishing to the inventory (show.c), and store access
+ * (stored.c). */
 #pragma once
 
 #include "agent/guest/inventory/copies.h"
@@ -15,8 +14,8 @@ typedef struct {
     GuestTable *table;
     const GuestDriver *driver;
     GuestObserver *observer;
-    GPtrArray *measured; /* of Guest: the last figures' ones, each at its place; or NULL */
-    gint64 hours;        /* when its guests' last hour was told, monotonic */
+    GPtrArray *measured; /* of Guest, indexed like the last metrics sample; or NULL */
+    gint64 hours;        /* when its guests' hourly load was last published, monotonic */
     GuestDriverHealth health;
     gboolean known; /* it has reported its health at least once */
     gint64 since;
@@ -34,7 +33,7 @@ struct GuestTable {
     GPtrArray *drivers;    /* of GuestTableDriver */
     ObservationWaits *waits;
     json_t *versions;
-    GHashTable *departed; /* ids of guests that went while the agent ran */
+    GHashTable *departed; /* ids of guests that disappeared during this agent run */
     GHashTable *works;    /* id -> GuestWork: also of guests that are not seen yet */
 };
 
@@ -46,8 +45,8 @@ typedef struct {
 
 /* guests.c */
 gboolean guest_was_just_acted_on(const Guest *guest);
-/* Who causes what happens to a guest now, or NULL. Some news come a moment after the
- * task that made them. */
+/* Returns the user who is causing the guest's current changes, or NULL. Some events arrive
+ * shortly after the task that caused them. */
 const char *guest_actor(const GuestTable *table, const char *id);
 
 /* reports.c */

@@ -1,10 +1,8 @@
-/* inventory/lost - the guests of nodes that are not seen, as the cluster's store knew them
- * last.
+/* inventory/lost - the guests of unreachable nodes, as last recorded in the store.
  *
- * Whoever watches gets them as objects of the kind lost_guest, so that a console which starts
- * while a node is off shows what is there. They go when the node is seen again, and then
- * speaks for itself, or when the guest is another node's.
- */
+ * They are published as objects of kind lost_guest, so that a console started while a node is
+ * offline still shows its guests. They are removed when the node returns and reports them
+ * itself, or when the guest moves to another node. */
 #pragma once
 
 #include "agent/core/inventory.h"
@@ -12,9 +10,9 @@
 
 typedef struct GuestsLost GuestsLost;
 
-/* What is given must outlive it. */
+/* The arguments must outlive the result. */
 GuestsLost *guests_lost_new(Inventory *inventory, Store *store, GuestDocuments *documents);
 void guests_lost_free(GuestsLost *self);
 
-/* The names (keys) of the nodes that are not seen now. */
+/* Sets the unreachable nodes; the keys are their names. */
 void guests_lost_nodes(GuestsLost *self, GHashTable *nodes);

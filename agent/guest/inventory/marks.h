@@ -1,16 +1,15 @@
-/* inventory/marks - what Gantry itself keeps of a guest beside its native definition: tags,
- * notes, its pool, that it is a template, and its place in the start order. It stands in the
- * guest's own document (documents.h), so all nodes know it:
+/* inventory/marks - Gantry's metadata on a guest, outside its native definition: tags, notes,
+ * pool, template flag and start order. It is in the guest's own document (documents.h), so all
+ * nodes have it:
  *
- *   {"template": true, "protection": true, "startup": {"order": N, "delay": SECONDS}}
+ *    {"template": true, "protection": true, "startup": {"order": N, "delay": SECONDS}}
  *
- * A template never starts, so that clones may stand on its disks (guest.clone with `linked`).
- * It is one before its task begins, and one until the task has ended that makes it a guest
- * again.
+ * A template never starts, so clones can use its disks as backing images (guest.clone with
+ * `linked`). The flag is set before the converting task begins, and cleared only after the task
+ * that converts it back has ended.
  *
- * A guest with a turn is started by Gantry, and neither by libvirt nor by LXC, which know no
- * order between VMs and containers: see boot.h.
- */
+ * A guest with a start order is started by Gantry, since libvirt and LXC cannot order VMs and
+ * containers relative to each other: see boot.h. */
 #pragma once
 
 #include "agent/guest/create/creation.h"
@@ -19,24 +18,24 @@
 /* A RequestHandler: guest.set. */
 void guest_set_serve(Request *request);
 
-/* What the guest's document says, as fields of a spec's JSON form: a new object. */
+/* Returns the guest's metadata as a new object, with the fields of a spec's JSON form. */
 json_t *guest_marks_show(const Agent *agent, const Guest *guest);
-/* The way back, for a kind's check: takes these fields out of the spec, checks them, and leaves
- * in the task's parameters what is to change. guest is NULL for a new one. */
+/* The reverse, for a kind's check: removes these fields from the spec, validates them, and
+ * stores the changes in the task's parameters. guest is NULL for a new guest. */
 gboolean guest_marks_take(const Agent *agent, const Guest *guest, GuestSpec *spec,
                           json_t *params, GError **error);
-/* What it has left there: members for the document, or NULL. */
+/* Returns the changes stored in params, as members for the document, or NULL. */
 const json_t *guest_marks_changes(const json_t *params);
-/* Leaves there that the guest goes into that pool. */
+/* Stores in params that the guest joins the pool. */
 void guest_marks_put_pool(json_t *params, const char *pool);
-/* Whether the task with these parameters makes the guest a template; and the part of that which
- * is for its process, if so. */
+/* The first returns TRUE if a task with these parameters makes the guest a template; in that
+ * case, the second does the task process's part of the conversion. */
 gboolean guest_marks_make_template(const json_t *params);
 gboolean guest_marks_seal_template(const GuestCreation *task, GError **error);
-/* Takes the right to write from the files of a template's disks. */
+/* Makes the files of a template's disks read-only. */
 gboolean guest_marks_seal(const GuestCreation *task, GError **error);
-/* For the kind's ended(): writes them if the task is done, or if the guest shows that its
- * recovery has finished it. */
+/* For the kind's ended(): writes the metadata if the task succeeded, or if the guest shows that
+ * its recovery completed it. */
 void guest_marks_ended(Agent *agent, const TaskInfo *info);
 
 /* The kind guest.template. */

@@ -1,30 +1,28 @@
-/* inventory/observation - who waits until a guest was looked at.
+/* inventory/observation - callbacks that wait for the next poll of a guest.
  *
- * What a task did to a guest is known a moment after the task's end: the driver
- * hears of it by an event, or waits when asked. Whoever would rather tell the end
- * when everybody can see it waits here for that look. The wait always ends,
- * also when the driver is silent.
+ * A task's effect on a guest becomes known shortly after the task ends, through a driver event
+ * or a requested poll. To report the end only once the effect is visible, wait here for that
+ * poll. The wait always ends, even if the driver is unresponsive.
  *
- * Owned by the table of guests; all in the main context.
- */
+ * Owned by the guest table; main context only. */
 #pragma once
 
 #include <glib.h>
 
-/* For a driver that answers, which may take seconds on a busy node; and for one that does not.
- */
+/* Timeouts for a responsive driver, which may take seconds on a busy node, and for an
+ * unresponsive one. */
 enum { LOOK_PATIENCE_MS = 10000, LOOK_SILENT_MS = 1000 };
 
 typedef struct ObservationWaits ObservationWaits;
 
 ObservationWaits *observation_waits_new(void);
-/* Nobody is called any more. Accepts NULL. */
+/* Pending callbacks are not called. Accepts NULL. */
 void observation_waits_free(ObservationWaits *waits);
 
 typedef void (*ObservationDone)(gpointer user);
-/* done is called once, never from within, after patience (ms) at the latest; user is then let
- * go with release. */
+/* done is called once, never from within this call, after patience (ms) at the latest; then
+ * user is freed with release. */
 void observation_waits_add(ObservationWaits *waits, const char *native, guint patience,
                            ObservationDone done, gpointer user, GDestroyNotify release);
-/* It was looked at, or is gone: calls those who wait for it. */
+/* Calls the waiters of a guest that was polled or is gone. */
 void observation_waits_end(ObservationWaits *waits, const char *native);

@@ -1,5 +1,5 @@
-/* manager/private - what the parts of the manager share: its turn (manager.c), and the files
- * that are named below. guests.c has what people and tasks ask of it. */
+/* manager/private - shared by the parts of the HA manager: its periodic pass (manager.c) and
+ * the files named below. guests.c handles requests from users and tasks. */
 #pragma once
 
 #include "agent/ha/alone.h"
@@ -11,62 +11,62 @@
 #include "backend/ha/keeper_client.h"
 #include "backend/ha/plan.h"
 
-#define HA_PATIENCE        10 /* s, for a lease */
+#define HA_PATIENCE        10 /* seconds to wait for a lease */
 #define HA_NODES_LEAST     3
 #define HA_STATUS_FOLDER   "ha/status"
 #define HA_FIRMWARE_FOLDER "ha/firmware"
-/* A guest without a memory limit counts as this much, and what it uses beyond in such steps, so
- * that the store is seldom written. */
+/* The memory assumed for a guest without a limit. Usage above it is counted in steps of this
+ * size, to limit store writes. */
 #define HA_MEMORY_STEP (G_GINT64_CONSTANT(256) << 20)
 
-/* A guest under high availability, or one that is to be. */
+/* An HA guest, or one that is being added. */
 typedef struct {
     HaManager *manager;
     HaGuestDocument *document;
     gint64 known; /* when it was read */
     gboolean busy;
-    Request *adding;  /* it waits for the lease; revision is 0 */
-    char *warning;    /* that is told who adds it; or NULL */
-    Request *leaving; /* a move waits for the other node's lease, */
-    char *target;     /* that one's */
-    gint64 deadline;  /* of either */
-    /* What somebody's task is about, until the store and the guest are like that. */
+    Request *adding;  /* an add that waits for the lease; revision is 0 */
+    char *warning;    /* for the reply to the add; or NULL */
+    Request *leaving; /* a migration that waits for the target's lease */
+    char *target;     /* the target node of that migration */
+    gint64 deadline;  /* of adding or leaving */
+    /* The state that a user's task requests, until the store and the guest reflect it. */
     enum { WISH_NONE, WISH_RUN, WISH_STOP } wish;
-    gboolean says_wanted; /* this node is writing such a wish */
-    gboolean must_stop;   /* by ha.set, and no task is at it yet */
+    gboolean says_wanted; /* this node is writing that desired state */
+    gboolean must_stop;   /* requested by ha.set; no task started yet */
     struct {
-        guint failures;      /* to start it here, in a row */
+        guint failures;      /* consecutive failed starts on this node */
         char *error;         /* of the last one, or NULL */
-        guint crashes;       /* soon after its start, in a row */
-        gint64 since;        /* it runs; 0: it does not */
+        guint crashes;       /* consecutive crashes soon after a start */
+        gint64 since;        /* running since; 0: not running */
         gint64 retry;        /* no start before then */
-        gint64 failed;       /* when it was given up, */
-        guint32 options;     /* and the nodes that would have taken it ever since */
-        gboolean is_defined; /* by ha.start, with its state files, since it came here */
+        gint64 failed;       /* when retrying was given up */
+        guint32 options;     /* nodes that have been eligible ever since */
+        gboolean is_defined; /* ha.start defined it, with state files, since it arrived */
     } starts;
     struct {
         json_t *paths;    /* of its state files; NULL: not known */
-        guint64 revision; /* of the definition that they were read from, */
-        gboolean ran;     /* and whether it ran then */
+        guint64 revision; /* of the definition that paths came from */
+        gboolean ran;     /* whether it was running at that time */
         char *stamp;      /* of what this node has saved, or NULL */
-        char *error;      /* why they can't be saved, or NULL */
+        char *error;      /* why the files cannot be saved, or NULL */
     } firmware;
     struct {
-        gboolean is_held;     /* what this node has under its native identifier is this guest */
-        gboolean is_leftover; /* and is to be removed, */
-        gint64 removal;       /* not before then */
-        gint64 astray;  /* since then it runs here, and is another node's; 0: it does not */
-        gint64 stopped; /* when it was stopped for that, last; 0: it was not */
+        gboolean is_held;     /* the local guest with its native identifier is this one */
+        gboolean is_leftover; /* that local copy must be removed */
+        gint64 removal;       /* earliest time for the removal */
+        gint64 astray;        /* since when it runs here but belongs elsewhere; or 0 */
+        gint64 stopped;       /* when it was last stopped as a stray; 0: never */
     } copy;
     struct {
-        gint64 until; /* it is held back for its last run; 0: it needs none */
+        gint64 until; /* deadline of its final replication run; 0: none needed */
         gboolean is_asked, has_begun;
     } last_run;
-    const char *state; /* as ha_manager_state(); NULL: not judged yet */
-    gint64 down;       /* since then it is recovering; 0: it is not */
+    const char *state; /* as ha_manager_state(); NULL: not evaluated yet */
+    gint64 down;       /* recovering since; 0: not recovering */
 } HaEntry;
 
-/* What the store says of a guest of any node, under high availability or not. */
+/* The store's data on a guest of any node, HA or not. */
 typedef struct {
     int number;
     GuestKind kind;
@@ -86,22 +86,22 @@ struct HaManager {
     HaAlone *alone;
     guint watches[4], timer, ticks, turns, soon;
     json_t *members;      /* for the keeper; NULL: not known yet */
-    guint64 version;      /* of corosync.conf, that they were asked for */
-    gboolean is_stale;    /* something changed after the keeper was asked */
-    gboolean is_other;    /* there are other guests than before */
-    gboolean was_current; /* the store has been up to date since the agent began */
+    guint64 version;      /* corosync.conf version that members were requested for */
+    gboolean is_stale;    /* something changed since the last keeper request */
+    gboolean is_other;    /* the set of guests has changed */
+    gboolean was_current; /* the store has been up to date at some time since startup */
     gboolean is_held, is_calm;
-    gint64 asked;       /* the keeper */
-    gint64 reached;     /* when the other nodes are asked next what they reach */
-    gint64 reach_pause; /* between such questions while a node lacks something; it grows */
-    GSList *rounds;     /* of such questions, that are open: placement/reach.c */
+    gint64 asked;       /* time of the last keeper request */
+    gint64 reached;     /* time of the next resource query to the other nodes */
+    gint64 reach_pause; /* query interval while a node lacks something; backs off */
+    GSList *rounds;     /* pending resource queries: placement/reach.c */
     guint session;
-    json_t *answer;        /* the keeper's last; NULL: it does not run */
-    gboolean has_answered; /* or was found not to run */
-    json_t *paths;         /* for the keeper; NULL: to be made anew */
+    json_t *answer;        /* the keeper's last reply; NULL: it is not running */
+    gboolean has_answered; /* the keeper replied, or was found not running */
+    json_t *paths;         /* for the keeper; NULL: must be rebuilt */
     json_t *statuses;      /* node -> its document; a PlacementCluster borrows from them */
-    guint32 present;       /* bits of the nodes that were seen at the last review */
-    gboolean is_reaching, is_saving, is_publishing; /* under way */
+    guint32 present;       /* bit mask of the nodes seen at the last review */
+    gboolean is_reaching, is_saving, is_publishing; /* in progress */
     HaRules *rules;
     HaMending *mending;
     struct {
@@ -111,85 +111,87 @@ struct HaManager {
     } freezing;
 };
 
-/* As the keeper's. */
+/* Returns the time on the keeper's clock. */
 gint64 ha_clock_now(void);
 gboolean ha_guest_is_active(const Guest *guest);
 
-/* Whose it is: this node's, */
+/* Returns TRUE if the guest is assigned to this node. */
 gboolean ha_entry_is_here(const HaEntry *entry);
-/* or this node has something of it, or is about to. */
+/* Returns TRUE if the guest is assigned to this node, is migrating here, or is being added
+ * here. */
 gboolean ha_entry_is_ours(const HaEntry *entry);
-/* As this node sees it, or NULL. */
+/* Returns the guest as this node sees it, or NULL. */
 const Guest *ha_entry_guest(const HaEntry *entry);
 
 HaEntry *ha_manager_entry(const HaManager *manager, int number);
-/* The one that this node's guest of that native identifier is, or NULL. */
+/* Returns the entry of the local guest with this native identifier, or NULL. */
 HaEntry *ha_manager_find(const HaManager *manager, const char *native);
-/* That node has a guest under high availability. */
+/* Returns TRUE if the node has an HA guest. */
 gboolean ha_manager_counts_on(const HaManager *manager, const char *node);
-/* The store is up to date, and can be written. */
+/* Returns TRUE if the store is up to date and writable. */
 gboolean ha_manager_is_current(const HaManager *manager);
-/* Writes its document, which is a changed copy of the entry's. */
+/* Writes document, a modified copy of the entry's own. */
 void ha_entry_write(HaEntry *entry, const HaGuestDocument *document);
-/* By a task, which stops it if it takes too long. */
+/* Starts a shutdown task, which forces the guest off after a timeout. */
 void ha_entry_shut_down(const HaEntry *entry, RequestDone done, gpointer user);
-/* By the keeper's last word it has processes here, although it is not seen to run. */
+/* Returns TRUE if the keeper last reported local processes for a guest that appears stopped. */
 gboolean ha_entry_lingers(const HaEntry *entry);
-/* Under which this node has claimed it. */
+/* Returns the lease session under which this node claimed the guest. */
 guint ha_entry_session(const HaEntry *entry);
-/* Why this node can't run guests under high availability, or NULL. */
+/* Returns why this node cannot run HA guests, or NULL. */
 const char *ha_manager_trouble(const HaManager *manager);
-/* What the store says of a guest, from now on; steals the document. */
+/* Updates a guest's entry from the store. Takes ownership of document. */
 void ha_manager_take(HaManager *manager, int number, HaGuestDocument *document);
-/* The keeper is told what changed. */
+/* Schedules a keeper request that reports the changes. */
 void ha_manager_ask_soon(HaManager *manager);
-/* The same at once (both in keeper.c); the members must be known. */
+/* Sends the keeper request now (both are in keeper.c). The members must be known. */
 void ha_manager_ask(HaManager *manager);
-/* The other nodes that have guests, as a new array. *need is set if this one needs a lease. */
+/* Returns a new array of the other nodes that have guests. Sets *need if this node needs a
+ * lease. */
 json_t *ha_nodes_to_watch(const HaManager *manager, gboolean *need);
 
-/* ---- identity.c: which of this node's guests are the cluster's ---- */
+/* ---- identity.c: matching local guests to the cluster's guests ---- */
 
 void ha_owners_init(HaManager *manager);
 void ha_owners_clear(HaManager *manager);
-/* The document guest/NUMBER is another. */
+/* Rereads the document guest/NUMBER after a change. */
 void ha_owners_read(HaManager *manager, int number);
 const HaOwner *ha_entry_owner(const HaEntry *entry);
 /* Another guest of that node with the same native identifier, or NULL. */
 const HaOwner *ha_entry_namesake(const HaEntry *entry, const char *node);
 const HaOwner *ha_owner_namesake(const HaManager *manager, const HaOwner *owner,
                                  const char *node);
-/* What this node has under its native identifier is another guest. */
+/* Returns TRUE if a different local guest has the same native identifier. */
 gboolean ha_entry_is_shadowed(const HaEntry *entry);
-/* It runs here, and is another node's. */
+/* Returns TRUE if the guest runs here but is assigned to another node. */
 gboolean ha_entry_is_stray(const HaEntry *entry);
-/* Of a new entry: what the roll remembers. */
+/* Initializes a new entry from the roll (ha/roll.h). */
 void ha_identity_recall(HaEntry *entry);
-/* Gives numbers to what came, removes leftovers, stops strays, and writes the roll. */
+/* Assigns numbers to arrived guests, removes stale copies, stops strays, and writes the
+ * roll. */
 void ha_identity_review(HaManager *manager);
 
 /* ---- view.c: the cluster as the planner sees it ---- */
 
-/* LEASE_NODES_MAX: it is no voter. */
+/* Returns the node's index, or LEASE_NODES_MAX if it is not a voter. */
 guint ha_manager_place(const HaManager *manager, const char *name);
-/* "" past the last one. */
+/* Returns the name of the node at an index, or "" past the last one. */
 const char *ha_manager_name(const HaManager *manager, guint place);
-/* All but the guests. */
+/* Fills in everything except the guests. */
 void ha_view_fill(const HaManager *manager, HaView *view);
 HaGuest ha_view_guest(const HaEntry *entry);
 
-/* ---- placement/placement.c: the facts of every placement, valid until the main context runs
- * again ----
- */
+/* ---- placement/placement.c: placement inputs, valid until the main context runs again ---- */
 
 void ha_placement_cluster(const HaManager *manager, PlacementCluster *cluster);
-/* Its gaps are known only if it is under high availability; else see placement/reach.h. */
+/* The result includes missing resources (gaps) only for an HA guest; for others, see
+ * placement/reach.h. */
 PlacementGuest ha_placement_guest(const HaManager *manager, int number,
                                   PlacementPurpose purpose);
 /* Whether the agent knows its cluster's members, which every placement needs. */
 gboolean ha_placement_is_ready(const Agent *agent, GError **error);
-/* With the answers of ha_reach_ask(): which nodes are silent, and what they lack for a guest
- * that is not under high availability. */
+/* Apply the replies from ha_reach_ask(): which nodes did not respond, and what they lack for a
+ * non-HA guest. */
 void ha_placement_cluster_as_asked(const HaManager *manager, const json_t *answers,
                                    PlacementCluster *cluster);
 void ha_placement_add_looks(const HaManager *manager, const json_t *answers, const char *id,
@@ -197,41 +199,41 @@ void ha_placement_add_looks(const HaManager *manager, const json_t *answers, con
 /* A node that is migrating guests, or is between two migrations of a plan; or NULL. own_plans:
  * this node's tasks of cluster.moves count. */
 const char *ha_placement_mover(const HaManager *manager, gboolean own_plans);
-/* Tells the other nodes the facts that only this one has. */
+/* Publishes this node's status to the other nodes. */
 void ha_status_publish(HaManager *manager);
 
-/* ---- starts.c: starts, the pauses between them, and giving up ---- */
+/* ---- starts.c: starting guests, retry delays, and giving up ---- */
 
 void ha_starts_begin(HaEntry *entry);
-/* Notices that one of this node's has begun or ended. */
+/* Detects that a local guest has started or stopped. */
 void ha_starts_observe(HaEntry *entry);
-/* Writes what the others are to know of one of this node's. */
+/* Writes a local guest's status to the store, for the other nodes. */
 void ha_starts_report(HaEntry *entry, const HaView *view);
-/* Its document is about to be that one. */
+/* Call before the entry's document is replaced by next. */
 void ha_starts_follow(HaEntry *entry, const HaGuestDocument *next);
 
 /* ---- firmware.c: UEFI variables and TPM state follow a VM through the store ---- */
 
-/* Saves what has changed of this node's guests. */
+/* Saves the changed state files of this node's guests. */
 void ha_firmware_save(HaManager *manager);
-/* Puts the saved files in their places, unless this node's are the newer ones. done is called
- * once, maybe from within. */
+/* Restores the saved files, unless the local ones are newer. done is called once, possibly
+ * before the function returns. */
 typedef void (*HaFirmwareDone)(const GError *error, gpointer user);
 void ha_firmware_restore(const HaEntry *entry, HaFirmwareDone done, gpointer user);
 void ha_firmware_forget(HaEntry *entry);
 
 /* ---- away.c ---- */
 
-/* A replicated guest that has stopped, as its node shuts down, gets a last run. TRUE: it is not
- * to be given to another node yet. */
+/* Gives a replicated guest that was stopped for its node's shutdown a final replication run.
+ * Returns TRUE while the guest must not be reassigned yet. */
 gboolean ha_away_awaits_run(HaEntry *entry);
 
 /* ---- freeze_methods.c ---- */
 
-/* Answers ha.freeze when its time has come, and sets the alarm. */
+/* Replies to a pending ha.freeze when due, and updates the alarm. */
 void ha_freeze_review(HaManager *manager);
 
-/* ---- health.c: each guest's state in words ---- */
+/* ---- health.c: each guest's HA state as text ---- */
 
 typedef struct {
     const char *state; /* as ha_manager_state() */
@@ -242,5 +244,5 @@ typedef struct {
 HaHealth ha_health_judge(const HaEntry *entry, const HaView *view);
 /* Sets the states of the entries, and the alarms. */
 void ha_health_review(HaManager *manager, const HaView *view);
-/* It is not under high availability any more. */
+/* Call when the guest is no longer under HA. */
 void ha_health_forget(const HaEntry *entry);

@@ -1,18 +1,17 @@
-/* placement/reach - asks the nodes what they have, for a placement.
+/* placement/reach - queries the nodes for their resources, for guest placement.
  *
- * Each node says what it lacks for a guest, from the guest's definition and from what it sees
- * itself (recovery.look). A failover can't wait for that, so for guests under high availability
- * the answers are kept in their documents (guest.h), and asked for again when a guest or the
- * cluster changes, and from time to time, as storages and bridges come and go.
- */
+ * Each node reports what it lacks for a guest, by comparing the guest's definition with its
+ * local state (recovery.look). A failover cannot wait for that, so the replies for HA guests
+ * are cached in their documents (guest.h). They are refreshed when a guest or the cluster
+ * changes, and periodically, since storages and bridges come and go. */
 #pragma once
 
 #include "agent/ha/guest.h"
 #include "agent/ha/manager/manager.h"
 #include "backend/wire/struct.h"
 
-/* What recovery.look says of one guest. shared: the disks on shared storage that the
- * node's replica needs, and does not reach. Version 0.1.0 tells of disks only. */
+/* The result of recovery.look for one guest. shared: disks on shared storage that the node's
+ * replica needs but cannot access. Version 0.1.0 reports only disks. */
 #define HA_LOOK(X) X(STRING, obstacle) X(STRING, unreached) X(STRING, shared) X(STRING, lacks)
 WIRE_STRUCT(HaLook, ha_look, HA_LOOK)
 
@@ -20,26 +19,27 @@ WIRE_STRUCT(HaLook, ha_look, HA_LOOK)
 
 typedef struct {
     json_t *calls;       /* method -> parameters; stolen */
-    const char *except;  /* a node that is not asked, as those that are lost; may be NULL */
+    const char *except;  /* a node to skip, like the offline ones; may be NULL */
     const char *awaited; /* the id of a guest whose definition may not have arrived; or NULL */
     guint seconds;
-    /* Called once, maybe from within. answers (borrowed): node -> {method: result} without the
-     * calls that it refused; or a string, why it does not answer. */
+    /* Called once, possibly before ha_reach_ask() returns. answers (borrowed) maps each node to
+     * {method: result}, omitting refused calls, or to a string that says why it did not
+     * respond. */
     void (*done)(const json_t *answers, gpointer user);
-    GDestroyNotify drop; /* of user, in place of done when the agent stops; may be NULL */
+    GDestroyNotify drop; /* frees user instead of done if the agent stops; may be NULL */
     gpointer user;
 } HaQuery;
 
-/* All nodes at once. */
+/* Queries all nodes concurrently. */
 void ha_reach_ask(HaManager *manager, const HaQuery *query);
 /* A `drop` for a user that is a Request. */
 void ha_reach_drop_request(gpointer request);
-/* The agent stops, and no worker answers any more: drops all questions that are open. */
+/* Drops all pending queries. Call at shutdown, when no worker replies any more. */
 void ha_reach_stop(HaManager *manager);
-/* The calls that ask about the guests of a node: one (its id), or all (NULL). */
+/* Returns the calls that query a node's guests: one (its id), or all (NULL). */
 json_t *ha_reach_calls(const char *node, const char *guest, gboolean managed);
-/* What a node's answer says of that guest, as a HaLook; NULL: nothing. Borrowed. */
+/* Returns the guest's HaLook in a node's reply, borrowed, or NULL. */
 const json_t *ha_reach_find(const json_t *answer, const char *guest);
-/* The next `lacks` of the document, a new object: a node that said nothing stays as it was.
- * NULL: no node said anything. */
+/* Returns the document's updated `lacks` as a new object; nodes without a reply keep their old
+ * entry. Returns NULL if no node replied. */
 json_t *ha_reach_merge(const json_t *answers, const HaGuestDocument *before);

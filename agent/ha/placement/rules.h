@@ -1,15 +1,14 @@
-/* placement/rules - the cluster's rules for where guests go (backend/placement/rules.h).
+/* placement/rules - the cluster's placement rules (backend/placement/rules.h).
  *
- *   ha/rules  {"rules":{NAME:{"kind","guests":["vm/100"],"nodes":["node2:10"],"failback"}}}
+ *    ha/rules  {"rules":{NAME:{"kind","guests":["vm/100"],"nodes":["node2:10"],"failback"}}}
  *
- * They are one document, so that a change is checked against all others and no two people can
- * add rules that contradict each other. A rule of an unknown kind is passed over and kept. A
- * guest that is deleted and a node that is removed are taken out of their rules, and a rule
- * that is left with nothing to say is removed.
+ * All rules are in one document, so each change is checked against all rules, and concurrent
+ * changes cannot add contradictory ones. A rule of an unknown kind is ignored but preserved.
+ * Deleted guests and removed nodes are dropped from their rules, and a rule left without effect
+ * is removed.
  *
- * The node that leads the store watches them (rule_mending.c): when one is broken or a guest
- * should fail back, and no node has been migrating guests for a while, it starts rule.mend.
- */
+ * The store's leader monitors the rules (rule_mending.c). It starts rule.mend when a rule is
+ * violated or a guest should fail back, and no node has migrated guests for a while. */
 #pragma once
 
 #include "agent/ha/manager/manager.h"
@@ -18,7 +17,7 @@
 
 #define HA_RULES_PATH "ha/rules"
 
-/* standing: it was added without guests, so it stays when its last one is deleted. */
+/* standing: the rule was added without guests, so it is kept when its last guest is deleted. */
 #define HA_RULE(X)                                                                             \
     X(STRING, kind)                                                                            \
     X(STRINGS, guests)                                                                         \
@@ -30,13 +29,14 @@ typedef struct HaRules HaRules;
 HaRules *ha_rules_new(void);
 void ha_rules_free(HaRules *rules);
 
-/* The rules of such a document, which the caller frees; NULL: it has too many guests. */
+/* Builds the rules from a document; the caller frees them. Returns NULL if it has too many
+ * guests. */
 PlacementRules *ha_rules_build(const HaManager *manager, const json_t *document);
-/* Gives the cluster these rules, and says where their guests are. NULL: the store's, which are
- * valid until the main context runs again. */
+/* Sets the cluster's rules and the locations of their guests. If rules is NULL, uses those in
+ * the store, which are valid until the main context runs again. */
 void ha_rules_apply(const HaManager *manager, const PlacementRules *rules,
                     PlacementCluster *cluster);
-/* Takes out the guests and nodes that are gone. */
+/* Drops deleted guests and removed nodes from the rules. */
 void ha_rules_sweep(const HaManager *manager);
 
 /* ---- rule_methods.c ---- */
@@ -52,5 +52,5 @@ typedef struct HaMending HaMending;
 
 HaMending *ha_mending_new(void);
 void ha_mending_free(HaMending *mending);
-/* About once a second. */
+/* Call about once a second. */
 void ha_mending_review(HaManager *manager);

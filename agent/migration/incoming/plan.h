@@ -1,21 +1,20 @@
-/* incoming/plan - the target's verdict on an offer: where each disk goes, and all that
- * stands in the way. It makes nothing.
+/* incoming/plan - the target's verdict on an offer: each disk's destination, and all obstacles.
+ * Creates nothing.
  *
- * A disk that both nodes reach stays where it is. Any other goes
+ * A disk that both nodes can access stays in place. Any other goes
  *
- *   to the storage that was asked for, under its own name or the next free one;
- *   else to the same path, as a volume if a storage here would have it there;
- *   else to the storage here that is named as its own.
+ *    to the requested storage, under its own name or the next free one;
+ *    else to the same path, as a volume if that path belongs to a storage here;
+ *    else to the local storage with the same name as its source storage.
  *
- * It keeps its format where the storage has that. It becomes qcow2 where only that can hold its
- * snapshots.
- */
+ * It keeps its format if the storage supports that, and is converted to qcow2 if only that can
+ * hold its snapshots. */
 #pragma once
 
 #include "backend/guest/driver.h"
 #include "backend/guest/migration/migration.h"
 
-/* Blocks. Storages are asked in a process apart (agent/storage/ask.h), so a worker may call it.
- */
+/* Blocks. Storages are queried in a separate process (agent/storage/ask.h), so a worker may
+ * call this. */
 MigrationVerdict *incoming_plan(const GuestSettings *settings, const MigrationOffer *offer,
                                 GError **error);

@@ -1,13 +1,14 @@
-/* incoming/private - an incoming migration while it is at work, shared by its files. */
+/* incoming/private - the state of a running incoming migration, shared by this folder's
+ * files. */
 #pragma once
 
 #include "agent/migration/protocol.h"
 #include "agent/migration/route.h"
 #include "backend/guest/migration/migration.h"
 
-/* All that is made stands here before it is. step: "begun" or "committed". offer: as text, a
- * secret that no other record of the task has. files: of JournalVolume (volume.h). directory
- * and its inode: a container's own. */
+/* Everything is recorded here before it is created. step: "begun" or "committed". offer: as
+ * text; it is secret, and in no other record of the task. files: of JournalVolume (volume.h).
+ * directory, inode: a container's own directory. */
 /* clang-format off */
 #define INCOMING_JOURNAL(X)                                                                    \
     X(STRING, step) X(BOOLEAN, run) X(STRING, offer) X(JSON, files) X(STRING, directory)       \
@@ -21,14 +22,14 @@ typedef struct {
     const GuestSettings *settings;
     const GuestDriver *driver;
     MigrationOffer *offer;
-    MigrationVerdict *verdict; /* NULL until it was asked for */
-    uid_t uid;                 /* who QEMU runs as */
+    MigrationVerdict *verdict; /* NULL until requested */
+    uid_t uid;                 /* the user that QEMU runs as */
     gid_t gid;
     int listening, control; /* -1: none */
-    GString *input;         /* of control, not yet taken as lines */
+    GString *input;         /* unparsed input from control */
     IncomingJournal journal;
     json_t *volumes; /* the journal's files */
-    json_t *replica; /* the document of its replication, once a run has come; or NULL */
+    json_t *replica; /* its replication document, once a run has arrived; or NULL */
 } Incoming;
 
 gboolean incoming_write_journal(const Incoming *incoming, GError **error);
@@ -37,29 +38,31 @@ gboolean incoming_write_journal(const Incoming *incoming, GError **error);
 
 gboolean incoming_is_replicated(const Incoming *incoming);
 gboolean incoming_receive_run(Incoming *incoming, int stream, GError **error);
-/* The guest may start on it. */
+/* Allows the guest to start on the replica. */
 gboolean incoming_open_replica(const Incoming *incoming, GError **error);
-/* The migration is over: the guest stays here, or the replica stays one. For any guest. */
+/* Ends the migration: either the guest stays here, or the replica remains a replica. May be
+ * called for any guest. */
 void incoming_end_replica(const Incoming *incoming, gboolean stays);
 
-/* ---- volumes.c: the copies, made and released by their storages ---- */
+/* ---- volumes.c: creating and releasing the disk copies on their storages ---- */
 
-/* Each makes the copy of a disk that the verdict has planned, and gives its destination the
- * address. job gets the warnings.
+/* Each of these creates the copy of a disk as planned in the verdict, and sets its
+ * destination's address. Warnings go to job.
  *
- * An empty one, for QEMU or rsync to fill; no error when this migration has made it already. */
+ * This one allocates an empty volume for QEMU or rsync to fill; it succeeds if this migration
+ * has already done so. */
 gboolean incoming_allocate(Incoming *incoming, const MigrationDisk *disk, GError **error);
-/* From storage_send(). */
+/* Receives the copy from storage_send(). */
 gboolean incoming_receive_volume(Incoming *incoming, const MigrationDisk *disk, int stream,
                                  const Job *job, GError **error);
-/* From move_file_send(). */
+/* Receives the copy from move_file_send(). */
 gboolean incoming_receive_file(Incoming *incoming, const MigrationDisk *disk, int stream,
                                GError **error);
-/* Gives a tree that is whole its size limit, or warns the job. */
+/* Sets the size limit of a completely received directory tree, or warns the job. */
 void incoming_limit_tree(const Incoming *incoming, const MigrationDisk *disk, guint64 limit,
                          const Job *job);
 
-/* A container's own directory, unless it is made already. */
+/* Creates a container's own directory, unless that is already done. */
 gboolean incoming_make_directory(Incoming *incoming, GError **error);
-/* Releases all that the journal has, unless another guest has come to use it. */
+/* Releases everything in the journal, except what another guest now uses. */
 gboolean incoming_release(const Incoming *incoming, GError **error);

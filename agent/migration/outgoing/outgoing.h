@@ -1,26 +1,25 @@
 /* outgoing/outgoing - the source's side of a migration: the tasks guest.migrate and guest.plan.
  *
- *   offer     what there is of the guest, and what stands in the way here
- *   check     migration.check there: all other obstacles; guest.plan ends with that
- *   receive   migration.receive there starts the incoming migration (incoming/incoming.h)
- *   transfer  live: libvirt's migration over relays; else the guest is stopped (restart)
- *             and its volumes are sent and it is defined there
- *   give up   it is not this node's any more: its definition is removed or put aside
- *   commit    the target lets it run
- *   release   the originals of what was copied go back to their storages; the task ends after
- *             the target's, so that the guest is free for the next one
+ *    offer     describes the guest and finds local obstacles
+ *    check     migration.check on the target finds all other obstacles; guest.plan ends here
+ *    receive   migration.receive starts the incoming migration there (incoming/incoming.h)
+ *    transfer  live: libvirt's migration over relays; otherwise (restart) the guest is
+ *              stopped, its volumes are sent, and it is defined on the target
+ *    give up   this node releases the guest: its definition is removed or set aside
+ *    commit    the target runs the guest
+ *    release   the originals of the copied volumes are freed; the task ends after the
+ *              target's, so that the guest is unlocked for the next task
  *
- * Before "give up" whatever fails leaves the guest here, after it the guest is the other
- * node's. A run that fails, is cancelled or killed is recovered from its journal: whether the
- * guest is still defined here says which of the two it is, running or not. It is then let go on
- * (started again, if the migration had stopped it) and that is recorded (withdrawn.h), or the
- * commit is made, as often as it takes.
- */
+ * A failure before "give up" leaves the guest here; afterwards it belongs to the target. A
+ * failed, cancelled or killed run is recovered from its journal, according to whether the guest
+ * is still defined here, running or not. If it is, it is resumed (or restarted, if the
+ * migration stopped it) and the withdrawal is recorded (withdrawn.h). Otherwise the commit is
+ * retried until it succeeds. */
 #pragma once
 
 #include "agent/task/kind.h"
 
-/* What these tasks do: see tasks.c. */
+/* The tasks' entry points: see tasks.c. */
 gboolean outgoing_run(const TaskRequest *request, const Job *job, json_t **result,
                       GError **error);
 gboolean outgoing_recover(const TaskRequest *request, const json_t *note, const Job *job,

@@ -1,4 +1,5 @@
-/* outgoing/private - an outgoing migration while it is at work, shared by its files. */
+/* outgoing/private - the state of a running outgoing migration, shared by this folder's
+ * files. */
 #pragma once
 
 #include "agent/migration/protocol.h"
@@ -40,7 +41,7 @@ typedef struct {
 gboolean outgoing_write_journal(const Outgoing *outgoing, GError **error);
 /* One command to the target (incoming/incoming.h); see move_command(). */
 json_t *outgoing_command(const Outgoing *outgoing, MigrationCommand command, GError **error);
-/* Has the target judge again, or make the disks: its destinations hold from then on. */
+/* Has the target repeat its check or create the disks; its destinations apply from then on. */
 gboolean outgoing_ask_verdict(Outgoing *outgoing, const char *command, GError **error);
 gboolean outgoing_stop_guest(Outgoing *outgoing, GError **error);
 
@@ -51,37 +52,40 @@ void outgoing_remove_probes(const json_t *probes);
 
 /* ---- volumes.c: the disks as volumes ---- */
 
-/* Finds each disk's volume, and tells the offer of it. */
+/* Finds each disk's volume and adds it to the offer. */
 gboolean outgoing_find_volumes(Outgoing *outgoing, GError **error);
-/* Adds an obstacle for each that cannot go where the verdict says with all that it has. */
+/* Adds an obstacle for each volume that cannot be copied completely to the verdict's
+ * destination. */
 void outgoing_check_volumes(const Outgoing *outgoing);
 /* Sends the disk with that index to the stream, by storage_send(). */
 gboolean outgoing_send_volume(Outgoing *outgoing, guint index, StorageChannel *channel,
                               GError **error);
-/* Puts those that are copied into the journal, which is not written. */
+/* Adds the volumes to be copied to the journal, without writing the journal. */
 void outgoing_list_volumes(Outgoing *outgoing);
 /* Removes what a storage_send() that was killed has left on the journal's volumes. */
 void outgoing_sweep(const Outgoing *outgoing);
-/* Warns of the guest's unused volumes, which stay. */
+/* Warns that the guest's unused volumes stay on this node. */
 void outgoing_warn_unused(const Outgoing *outgoing);
-/* What of the journal's volumes and the guest's directory must stay here, since others need it
- * or that is not known: a new array of MigrationKept. */
+/* Returns a new array of MigrationKept: those of the journal's volumes and the guest's
+ * directory that must stay, because others use them or that cannot be checked. */
 json_t *outgoing_kept(const Outgoing *outgoing);
-/* Releases the others. Returns outgoing_kept(). */
+/* Releases everything that need not stay. Returns outgoing_kept(). */
 json_t *outgoing_release(const Outgoing *outgoing);
 
 /* ---- replica.c: only for a target that has a replica ---- */
 
-/* Marks the disks of the offer that it has, and adds obstacles. Any target will do. */
+/* Marks the offered disks that the replica has, and adds obstacles. May be called for any
+ * target. */
 gboolean outgoing_check_replica(Outgoing *outgoing, GError **error);
-/* runs: the guest does, so that a long run is followed by another. */
+/* Updates the replica. runs: the guest is running, so a long run is followed by another. */
 gboolean outgoing_update_replica(Outgoing *outgoing, gboolean runs, GError **error);
-/* Its volumes are as the last run left them, and the guest may start on them. */
+/* Allows the guest to start on the replica's volumes, as the last run left them. */
 gboolean outgoing_open_replica(Outgoing *outgoing, GError **error);
-/* A SwitchoverStep: sends what the VM has written since. */
+/* A SwitchoverStep: sends the VM's writes since the last run. */
 gboolean outgoing_finish_replica(gpointer user, GError **error);
 
 /* ---- transfer.c ---- */
 
-/* Sends its memory and disks; on success it is defined there (live: paused there). */
+/* Sends the guest's memory and disks. On success it is defined on the target (live: and
+ * paused). */
 gboolean outgoing_transfer(Outgoing *outgoing, GError **error);

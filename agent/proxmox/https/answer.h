@@ -1,26 +1,26 @@
-/* https/answer - a request over HTTPS, from what was read to what is sent; without the network.
- * Blocks: for a worker. */
+/* https/answer - turns a parsed HTTPS request into a reply, without network I/O to the client.
+ * Blocks; call in a worker. */
 #pragma once
 
 #include "agent/proxmox/https/pool.h"
 #include "agent/proxmox/routes/guest/console.h"
 
 typedef struct {
-    char *verb, *path; /* the path from behind /api2/json */
+    char *verb, *path; /* the path after /api2/json */
     json_t *params;
-    GError *refusal; /* why there are no params */
+    GError *refusal; /* why params could not be parsed */
     ApiCredentials credentials;
     char *csrf;       /* CSRFPreventionToken, or NULL */
     char *address;    /* of the client */
-    gboolean unpacks; /* it takes answers that are packed by gzip */
-    /* All that the answer depends on, of a request that only reads; NULL: it may change
-     * something, and is like no other. */
+    gboolean unpacks; /* the client accepts gzip */
+    /* For a read-only request, a key with everything that the reply depends on. NULL if the
+     * request may change something, and so is never merged with another. */
     char *question;
-    /* Of an upload, else NULL. Its body is read from a descriptor while it comes. */
+    /* Set only for an upload, whose body is streamed from a descriptor. */
     char *boundary;
     int body; /* borrowed */
     guint64 length;
-    char *upgrade; /* the answer that makes it a WebSocket, if it asks for one; or NULL */
+    char *upgrade; /* the WebSocket upgrade response, if requested; or NULL */
 } ApiRequest;
 
 /* A console that is open at its node. */
@@ -34,16 +34,17 @@ typedef struct {
     char *reason;
     GBytes *body; /* JSON */
     gboolean packed;
-    ApiStream *stream; /* or NULL; else the answer is the request's upgrade */
+    ApiStream *stream; /* if set, the reply is the request's upgrade */
 } ApiReply;
 
 void api_request_free(ApiRequest *request);
 void api_stream_free(ApiStream *stream);
 void api_reply_clear(ApiReply *reply);
-/* What its client has shown, or NULL. Borrowed. */
+/* Returns the credentials that the client presented, borrowed, or NULL. */
 const char *api_request_person(const ApiRequest *request);
 
-/* TRUE: the answer was kept (kept.h), and a new one should be made for the next. */
+/* Returns TRUE if the reply came from the cache (kept.h) and should be refreshed for the next
+ * request. */
 gboolean api_answer(ApiPool *pool, const char *socket, const ApiRequest *request,
                     ApiReply *reply);
 void api_answer_anew(ApiPool *pool, const char *socket, const ApiRequest *request,

@@ -1,10 +1,9 @@
-/* https/certificate - the certificate that HTTPS clients see.
+/* https/certificate - the HTTPS server certificate.
  *
- * api.pem in the server's directory has the certificate (and its chain) and api.key the key; an
- * administrator may put others there. Where there are none the server makes its own, signed by
- * itself, with all names and addresses of the node, good for ten years: clients that remember a
- * fingerprint keep it.
- */
+ * In the server's directory, api.pem has the certificate and its chain, and api.key the key; an
+ * administrator may replace them. If they are missing, the server creates a self-signed
+ * certificate for all of the node's names and addresses. It is valid for ten years, so that
+ * pinned fingerprints keep working. */
 #pragma once
 
 #include <glib.h>

@@ -1,11 +1,10 @@
-/* https/connection - one client's connection: its requests, one after the other, and the
- * answers.
+/* https/connection - one client connection: reads its requests in sequence and sends the
+ * replies.
  *
- * Everything that is refused here, before anybody is known, is refused in the form that clients
- * read. A refused request ends the connection: what still comes of it is thrown away for a
- * while, so that the client gets to read why. In the event loop's thread, but for
- * api_connection_is_open().
- */
+ * Errors at this stage, before authentication, use the format that clients expect. A refused
+ * request ends the connection; further input is discarded for a while first, so that the client
+ * can read the error. Call only in the event loop's thread, except for
+ * api_connection_is_open(). */
 #pragma once
 
 #include "agent/proxmox/https/answer.h"
@@ -15,23 +14,25 @@
 
 typedef struct ApiConnection ApiConnection;
 
-/* A request that is read whole, to be answered by api_connection_answer() once, also when the
- * client has gone. head is borrowed until then; body has a zero behind it. */
+/* Receives a complete request. Answer it exactly once with api_connection_answer(), even if the
+ * client has disconnected. head is borrowed until then; body is NUL-terminated. */
 typedef void (*ApiConnectionRequest)(ApiConnection *connection, const ApiHead *head,
                                      const char *body, gsize length, gpointer user);
 
-/* Takes the channel; frees itself when the client has gone. address: the client's. */
+/* Takes ownership of channel. The connection frees itself when the client disconnects. address:
+ * the client's. */
 void api_connection_start(struct bufferevent *channel, const char *address,
                           ApiConnectionRequest request, gpointer user);
-/* The next request may come from within this call. */
+/* Sends the reply. The next request's callback may run during this call. */
 void api_connection_answer(ApiConnection *connection, const ApiReply *reply);
 /* Two other ways to answer. The second frees the connection and returns its channel, whose
- * callbacks the caller must replace at once; NULL: the client has gone. */
+ * callbacks the caller must replace at once; or NULL if the client has disconnected. */
 void api_connection_refuse(ApiConnection *connection, guint status, const char *why);
 struct bufferevent *api_connection_release(ApiConnection *connection);
-/* An upload is handed over with an empty body, as soon as its head is there. This descriptor
- * has the body then, until the answer is given; else it is -1. */
+/* An upload is passed to the callback with an empty body as soon as its header is read. Returns
+ * the descriptor to read the body from, valid until the reply; -1 for other requests. */
 int api_connection_upload(const ApiConnection *connection);
 const char *api_connection_address(const ApiConnection *connection);
-/* Whether somebody still waits for the answer. From any thread, until it is given. */
+/* Returns TRUE if the client is still waiting. May be called from any thread until the
+ * reply. */
 gboolean api_connection_is_open(const ApiConnection *connection);

@@ -1,13 +1,12 @@
-/* https/console - a guest's console behind a WebSocket: joins the client to the agent's stream.
+/* https/console - connects a WebSocket client to the agent's stream for a guest console.
  *
- * Neither side is read faster than the other takes it, so a console holds a few times
- * API_CONSOLE_BUFFER at most. Every API_CONSOLE_LOOK_SECONDS the client gets a ping, and its
- * credentials are shown to the agent anew: the console ends when its account is locked, its
- * token removed or its role taken away. A login ticket is renewed by that, so it does not end
- * the console after two hours.
+ * Both directions have backpressure, so a console buffers at most a few times
+ * API_CONSOLE_BUFFER. Every API_CONSOLE_LOOK_SECONDS the client is pinged and its credentials
+ * are revalidated with the agent: the console closes if the account is locked, the token
+ * removed or the role revoked. This also renews a login ticket, so the console does not close
+ * after two hours.
  *
- * In the event loop's thread; the agent is asked by the queue's workers.
- */
+ * Runs in the event loop's thread; the queue's workers call the agent. */
 #pragma once
 
 #include "agent/proxmox/https/queue.h"

@@ -1,8 +1,7 @@
-/* https/head - the head of a request in HTTP/1.1: its first line and its fields. Pure.
+/* https/head - parses an HTTP/1.1 request line and header fields. Pure.
  *
- * It is read before anybody is known, and strictly: what two readers could understand in two
- * ways is refused. Like the original it takes no chunked bodies.
- */
+ * This runs before authentication and is strict: ambiguous input is refused. Like Proxmox VE,
+ * it does not accept chunked bodies. */
 #pragma once
 
 #include <glib.h>
@@ -13,12 +12,12 @@ typedef struct {
     char *verb, *target; /* "GET", "/api2/json/nodes?type=x" */
     GHashTable *fields;  /* by name in lower case */
     guint64 length;      /* of the body */
-    gboolean keep;       /* the connection, behind the answer */
-    gboolean waits;      /* with the body, until it is asked for: 100 Continue */
+    gboolean keep;       /* keep the connection open after the reply */
+    gboolean waits;      /* the client expects 100 Continue before the body */
 } ApiHead;
 
-/* text: up to the empty line, without it. 0, or the status of a refusal, and then *why is a
- * sentence (static) and the verb may be there all the same. */
+/* Parses text, which ends before the empty line. Returns 0, or an HTTP error status with a
+ * static message in *why; the verb may be set even then. */
 guint api_head_read(const char *text, gsize length, ApiHead *head, const char **why);
 /* name: in lower case. Borrowed, or NULL. */
 const char *api_head_field(const ApiHead *head, const char *name);

@@ -1,22 +1,21 @@
-/* https/http - what requests of Proxmox's clients mean, before anybody is known. Pure.
+/* https/http - parses the requests of Proxmox clients, before authentication. Pure.
  *
- * Everything comes from the network: what is too large, no UTF-8 or of another form is refused.
- */
+ * All input is untrusted: anything oversized, malformed or not UTF-8 is refused. */
 #pragma once
 
 #include <glib.h>
 #include <jansson.h>
 
-#define API_BODY_MAX   (512u << 10) /* bytes, as Proxmox takes them */
+#define API_BODY_MAX   (512u << 10) /* bytes, as in Proxmox */
 #define API_PARAMS_MAX 1024
 
-/* The parameters of a request: those of the body, then those of the query, which win. A key
- * that is repeated in a form is an array. type: Content-Type, or NULL, which is a form. NULL:
- * WIRE_ERROR_PARAMS. */
+/* Returns a request's parameters from the body and the query string; the query takes
+ * precedence. A repeated form key becomes an array. type: the Content-Type, or NULL for a form.
+ * Returns NULL with WIRE_ERROR_PARAMS on error. */
 json_t *api_http_params(const char *query, const char *type, const char *body, gsize length,
                         GError **error);
 
-/* What a client shows. One of both, or none. */
+/* A client's credentials. At most one is set. */
 typedef struct {
     char *ticket, *token;
 } ApiCredentials;
@@ -27,8 +26,8 @@ void api_http_credentials(const char *authorization, const char *cookie,
 void api_credentials_clear(ApiCredentials *credentials);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(ApiCredentials, api_credentials_clear)
 
-/* What CSRFPreventionToken must be for a ticket: who can't read the ticket can't make it.
- * Caller frees. */
+/* Returns the CSRFPreventionToken for a ticket, which cannot be computed without the ticket.
+ * The caller frees it. */
 char *api_http_csrf(const char *ticket);
 
 /* The first line of a message as a reason phrase: clients read only that one. Caller frees. */

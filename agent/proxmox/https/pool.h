@@ -1,9 +1,8 @@
-/* https/pool - the sessions of those who use the API over HTTPS, kept between their requests.
+/* https/pool - a pool of agent sessions for HTTPS clients, reused between requests.
  *
- * A way to the agents belongs to what was shown for it (a ticket, a token) and is used by one
- * request at a time; it is closed after POOL_AGE seconds, so that the agent sees the
- * credentials again and a locked account loses its sessions. For any thread.
- */
+ * Each ApiAgents belongs to one credential (a ticket or token) and serves one request at a
+ * time. It is closed after POOL_AGE seconds, so that the agent revalidates the credentials and
+ * a locked account loses its sessions. Thread-safe. */
 #pragma once
 
 #include "agent/proxmox/agents.h"
@@ -15,12 +14,12 @@
 typedef struct ApiPool ApiPool;
 
 ApiPool *api_pool_new(const char *socket);
-/* A way of its own, which shows the credentials anew. */
+/* Returns an unpooled ApiAgents, which authenticates again. */
 ApiAgents *api_pool_log_in(const char *socket, const ApiCredentials *credentials);
 /* Blocks while all are in use. Give it back with api_pool_give(). */
 ApiAgents *api_pool_take(ApiPool *pool, const ApiCredentials *credentials);
-/* keep FALSE: it is closed, as after a login that failed. */
+/* Returns agents to the pool, or closes it if keep is FALSE, as after a failed login. */
 void api_pool_give(ApiPool *pool, const ApiCredentials *credentials, ApiAgents *agents,
                    gboolean keep);
-/* Closes what is too old. To be called now and then. */
+/* Closes expired sessions. Call periodically. */
 void api_pool_tidy(ApiPool *pool);

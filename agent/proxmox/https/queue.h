@@ -1,11 +1,10 @@
-/* https/queue - requests on their way to the workers, and the answers back.
+/* https/queue - passes requests to the workers, and their replies back.
  *
- * Dashboards ask the same again and again, many at once. So while somebody's question is being
- * answered, the same question of the same person waits for its end, and all who wait then get
- * one answer: a hundred clients cost two, and none hears what was true before it asked.
+ * Dashboards send many identical requests at once. While a request is being served, identical
+ * ones from the same user wait for it to finish, and then share one new reply. So a hundred
+ * clients cost two computations, and none gets data from before its request.
  *
- * In the event loop's thread; the work itself is done in others.
- */
+ * Runs in the event loop's thread; the work is done in other threads. */
 #pragma once
 
 #include "agent/proxmox/https/connection.h"
@@ -16,19 +15,19 @@
 
 typedef struct ApiQueue ApiQueue;
 
-/* Answers a request that has opened a stream. Takes the stream, and may take from the request.
- */
+/* Answers a request that has opened a stream. Takes ownership of stream, and may steal fields
+ * from request. */
 typedef void (*ApiQueueUpgrade)(ApiQueue *queue, ApiConnection *connection, ApiRequest *request,
                                 ApiStream *stream);
 
-/* Borrows all; ends with the process. */
+/* Borrows all arguments. The queue lives until the process exits. */
 ApiQueue *api_queue_new(struct event_base *base, ApiPool *pool, const char *socket,
                         ApiQueueUpgrade upgrade);
-/* Other work that blocks: run is called in a worker, with the agent's socket; then done, here.
- */
+/* Runs other blocking work: run in a worker, with the agent's socket, then done in this
+ * thread. */
 void api_queue_run(ApiQueue *queue, void (*run)(const char *socket, gpointer data),
                    void (*done)(gpointer data), gpointer data);
-/* Takes the request, and answers the connection when that is done. */
+/* Takes ownership of request, and replies on connection when it has been served. */
 void api_queue_add(ApiQueue *queue, ApiConnection *connection, ApiRequest *request);
 /* How many requests there were so far. */
 guint64 api_queue_count(const ApiQueue *queue);

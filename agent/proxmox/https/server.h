@@ -1,20 +1,18 @@
 /* https/server - Proxmox VE's API over HTTPS: the process gantry-api.
  *
- * It has no rights of its own: it runs as a user that has no role, and what a client shows (a
- * password, a ticket, a token) becomes the session of that person with the agent
- * (agent/session/login.h). So whoever takes this process over gains what passes through it, and
- * no more.
+ * It is unprivileged and runs as a user without a role. A client's credentials (password,
+ * ticket or token) open that user's session with the agent (agent/session/login.h). So an
+ * attacker who compromises this process gains only what passes through it.
  *
- * One thread speaks with the network, by libevent; a request that is read whole is answered by
- * one of others (queue.h). HTTP/1.1 only, since clients read the status line's phrase.
- */
+ * One thread does network I/O with libevent; worker threads serve the complete requests
+ * (queue.h). HTTP/1.1 only, since clients read the reason phrase of the status line. */
 #pragma once
 
 #include "agent/proxmox/https/certificate.h"
 
 typedef struct {
     const char *socket;  /* the agent's */
-    const char *address; /* NULL: all of the node */
+    const char *address; /* NULL: all of the node's addresses */
     guint16 port;
     const char *directory; /* of the certificate */
     const ApiCertificate *certificate;

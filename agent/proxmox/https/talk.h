@@ -1,15 +1,14 @@
-/* https/talk - what Proxmox's clients say inside of a console's WebSocket. Pure.
+/* https/talk - the protocols of Proxmox clients inside a console's WebSocket. Pure.
  *
- * A terminal (xterm.js): the client's first line is "USER:TICKET", and is answered "OK". From
- * then on it gets the guest's bytes as they are, and sends "0:LENGTH:BYTES" for keys,
- * "1:COLUMNS:ROWS:" for its size and "2" to show that it is there.
+ * Terminal (xterm.js): the client's first line is "USER:TICKET", and the reply is "OK". It then
+ * receives the guest's raw bytes, and sends "0:LENGTH:BYTES" for keys, "1:COLUMNS:ROWS:" for
+ * its size and "2" as a keepalive.
  *
- * A screen (RFB, RFC 6143): QEMU asks nothing of whoever comes through libvirt, but clients
- * expect to be asked for the ticket's password. So each side gets a handshake of its own, and
- * all that follows passes unchanged.
+ * Screen (RFB, RFC 6143): QEMU requires no authentication on connections through libvirt, but
+ * clients expect to be asked for the ticket's password. So each side gets its own handshake,
+ * and everything after that is relayed unchanged.
  *
- * No byte passes either way before the client has shown the secret.
- */
+ * Nothing is relayed in either direction before the client has presented the secret. */
 #pragma once
 
 #include <event2/buffer.h>
@@ -18,21 +17,21 @@
 #define API_TALK_SIZE_MAX 1000 /* rows or columns: larger terminals count as this */
 
 typedef struct {
-    /* Borrowed. What is not whole yet stays in the first two. */
+    /* Borrowed. Incomplete messages stay in the first two. */
     struct evbuffer *from_client, *from_guest, *to_client, *to_guest;
     gboolean screen;
     const char *secret;   /* see ProxmoxConsole; borrowed */
     guint8 challenge[16]; /* for VNC: random */
 
     /* Results. */
-    gboolean is_open;  /* the client has shown the secret */
-    int rows, columns; /* as it last said; 0: it has not */
+    gboolean is_open;  /* the client has presented the secret */
+    int rows, columns; /* as last reported; 0: not yet */
 
-    /* Its own, and 0 at first. */
+    /* Private; initially 0. */
     int stage, version;
-    size_t keys; /* bytes that the present message still has */
+    size_t keys; /* bytes remaining in the current message */
 } ApiTalk;
 
-/* Handles what has come. FALSE: WIRE_ERROR_AUTH or WIRE_ERROR_PARSE, and the talk is over once
- * to_client is sent. */
+/* Processes the received data. On error, returns FALSE with WIRE_ERROR_AUTH or
+ * WIRE_ERROR_PARSE; close the connection once to_client is sent. */
 gboolean api_talk_step(ApiTalk *talk, GError **error);

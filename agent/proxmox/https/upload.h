@@ -1,10 +1,9 @@
-/* https/upload - a file that comes as multipart/form-data (RFC 7578), and goes on to its node
- * while it comes: nothing of it is kept here.
+/* https/upload - streams a multipart/form-data (RFC 7578) file upload to its node, without
+ * storing it here.
  *
- * As in the original, the file is the last part. So its size follows from that of the body. Its
- * last bytes go on only when the body has ended as it must, so the node never takes a cut file
- * for a whole one.
- */
+ * As in Proxmox VE, the file is the last part, so its size follows from the body's. Its last
+ * bytes are forwarded only after the body has ended correctly, so the node never mistakes a
+ * truncated file for a complete one. */
 #pragma once
 
 #include "agent/proxmox/agents.h"
@@ -14,16 +13,16 @@
 typedef struct {
     ProxmoxFile file;
     ApiAgents *agents;
-    int body; /* a descriptor that has the rest of it */
+    int body; /* descriptor for the rest of the body */
     const char *boundary;
 } ApiUpload;
 
-/* Of a Content-Type, which may be NULL; NULL: the body is of another type. The caller frees it.
- */
+/* Returns the multipart boundary of a Content-Type (may be NULL), or NULL for any other type.
+ * The caller frees it. */
 char *api_upload_boundary(const char *type);
 
-/* Pure: whether text is all that stands in front of the file. Then params have the fields, and
- * `filename`. */
+/* Returns TRUE if text is the complete part of the body before the file; params then gets the
+ * fields and `filename`. Pure. */
 gboolean api_upload_parse(const char *text, const char *boundary, json_t *params);
 
 /* Reads a body of that length up to its file, and fills upload->file in. Blocks. */

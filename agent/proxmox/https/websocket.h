@@ -1,8 +1,7 @@
-/* https/websocket - the server's side of a WebSocket (RFC 6455), between buffers. Pure.
+/* https/websocket - the server side of a WebSocket (RFC 6455), working on buffers. Pure.
  *
- * The frames are wslay's. Consoles are streams of bytes, so the bounds of messages mean
- * nothing: what a frame holds is handed on while it comes, and no message is ever kept whole.
- */
+ * wslay does the framing. Consoles are byte streams, so message boundaries are ignored: payload
+ * is passed on as it arrives, and no message is buffered whole. */
 #pragma once
 
 #include "agent/proxmox/https/head.h"
@@ -13,16 +12,16 @@ typedef enum { API_CLOSE_NORMAL = 1000, API_CLOSE_REFUSED = 1008 } ApiCloseCode;
 
 typedef struct ApiWebsocket ApiWebsocket;
 
-/* The head of the answer that makes the connection a WebSocket, with its empty line. NULL: the
- * request asks for none, or for one that is not spoken here. Caller frees. */
+/* Returns the header of the upgrade response, including the empty line, or NULL if the request
+ * asks for no upgrade or an unsupported one. The caller frees it. */
 char *api_websocket_accept(const ApiHead *head);
 
 /* output takes all frames for the client; borrowed. */
 ApiWebsocket *api_websocket_new(struct evbuffer *output);
 void api_websocket_free(ApiWebsocket *socket);
 
-/* Empties input, adds what its frames hold to content, and answers pings. FALSE: the client has
- * closed, or has broken the protocol; output has the last frame then. */
+/* Drains input, appends the payload to content, and answers pings. Returns FALSE if the client
+ * has closed or violated the protocol; output then has the final frame. */
 gboolean api_websocket_read(ApiWebsocket *socket, struct evbuffer *input,
                             struct evbuffer *content);
 /* Empties content into a binary frame. These three do nothing once it is closed. */

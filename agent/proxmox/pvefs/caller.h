@@ -1,7 +1,6 @@
-/* pvefs/caller - the process that uses a file of /etc/pve, as /proc shows it.
+/* pvefs/caller - the process that accesses a file in /etc/pve, as seen in /proc.
  *
- * thread: what FUSE calls the pid of a request. It is 0 when the kernel asks by itself.
- */
+ * thread is the pid of a FUSE request. It is 0 for requests from the kernel itself. */
 #pragma once
 
 #include <glib.h>
@@ -10,10 +9,10 @@
 /* The thread's process; 0 when it is not known. */
 pid_t pvefs_caller_process(pid_t thread);
 gboolean pvefs_caller_is(pid_t thread, const char *program);
-/* Whether a signal is ending it. */
+/* Returns TRUE if a signal is terminating the caller. */
 gboolean pvefs_caller_is_killed(pid_t thread);
 
-/* Says why a file can't be used: in the log, and on the caller's standard error if that is a
- * terminal or a pipe. An errno names no cause, and shells ignore that of close(). Never waits.
- */
+/* Reports why a file operation failed, to the log and to the caller's standard error if that is
+ * a terminal or a pipe. An errno gives no details, and shells ignore errors from close(). Never
+ * blocks. */
 void pvefs_caller_tell(pid_t thread, const char *message);

@@ -1,9 +1,9 @@
-/* pvefs/cluster - what the files of /etc/pve say, and how a guest's is changed.
+/* pvefs/cluster - generates the content of the /etc/pve files, and applies edits to a guest's
+ * file.
  *
- * Each function opens its own sessions with the agents and closes them, so
- * any thread may call it. It blocks, and asks nothing more after PVEFS_SECONDS. Texts and lists
- * are the caller's to free. What does not exist is WIRE_ERROR_NOT_FOUND.
- */
+ * Each function opens and closes its own agent sessions, so all are thread-safe. They block,
+ * and send no further requests after PVEFS_SECONDS. The caller frees returned texts and lists.
+ * A missing object is WIRE_ERROR_NOT_FOUND. */
 #pragma once
 
 #include "backend/wire/vocabulary.h"
@@ -26,7 +26,7 @@ gboolean pvefs_guest_equal(const PvefsGuest *one, const PvefsGuest *other);
 
 /* socket: the agent's, in all of these. */
 
-/* The cluster's nodes; this one is the first. hurry: wait API_LIST_SECONDS only. */
+/* Returns the cluster's nodes, this node first. hurry: wait only API_LIST_SECONDS. */
 GStrv pvefs_nodes(const char *socket, gboolean hurry, GError **error);
 /* "100.conf" for each guest of that node and kind. */
 GStrv pvefs_guests(const char *socket, const char *node, GuestKind kind, GError **error);
@@ -38,14 +38,14 @@ char *pvefs_vmlist(const char *socket, GError **error);
 char *pvefs_members(const char *socket, GError **error);
 char *pvefs_storages(const char *socket, GError **error);
 
-/* While the guest's node does not answer, it is the copy in the cluster's store. */
+/* Returns the guest's file; from the store's copy if its node does not respond. */
 char *pvefs_guest_read(const char *socket, const PvefsGuest *guest, GError **error);
-/* Applies the difference between two texts in one request, and returns when that is done. Keys
- * that are the same in both stay as they are by now; one that somebody else has changed too
- * is refused, and so are rules after any change by somebody else. */
+/* Applies the difference between two texts in one request, and waits for it. Keys that are
+ * equal in both keep their current values. A key that someone else has also changed is refused,
+ * as are firewall rules after any concurrent change. */
 gboolean pvefs_guest_replace(const char *socket, const PvefsGuest *guest, const char *before,
                              const char *after, GError **error);
-/* The same for lines that are added to the present text. No other writer's lines are lost. */
+/* Likewise applies lines appended to the current text. No other writer's lines are lost. */
 gboolean pvefs_guest_append(const char *socket, const PvefsGuest *guest, const char *lines,
                             GError **error);
 gboolean pvefs_rules_remove(const char *socket, const PvefsGuest *file, GError **error);

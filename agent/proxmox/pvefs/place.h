@@ -1,4 +1,4 @@
-/* pvefs/place - what a path below /etc/pve stands for. */
+/* pvefs/place - resolves a path below /etc/pve. */
 #pragma once
 
 #include "agent/proxmox/pvefs/cluster.h"
@@ -11,7 +11,7 @@
 /* Set once, before the first request. */
 extern struct timespec pvefs_mounted;
 
-/* What is at the top beside the folders: a file, or a link into this node's folder. */
+/* A top-level entry other than a directory: a file, or a link into this node's directory. */
 typedef struct {
     const char *name;
     char *(*text)(const char *socket, GError **error);
@@ -36,8 +36,9 @@ typedef enum {
 typedef struct {
     PlaceKind kind;
     const PvefsTop *top;
-    PvefsGuest guest; /* as far as the path says */
+    PvefsGuest guest; /* as far as the path identifies it */
 } Place;
 
-/* By the path alone, which may be NULL. The kernel has looked up each folder on the way. */
+/* Classifies a path, which may be NULL, by its text alone. The kernel has already looked up
+ * each parent directory. */
 Place place_of(const char *path);

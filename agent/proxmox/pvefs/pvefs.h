@@ -1,16 +1,15 @@
-/* pvefs/pvefs - /etc/pve for scripts that were written for Proxmox VE, as a FUSE file system.
+/* pvefs/pvefs - /etc/pve as a FUSE file system, for scripts written for Proxmox VE.
  *
- * It keeps no configuration: each look asks the cluster (cluster.h). Only a guest's file
- * can be changed, and each of these is one request that has ended when the call returns:
+ * It stores no configuration: every access queries the cluster (cluster.h). Only a guest's file
+ * can be changed. Each of these makes one request, which has completed when the call returns:
  *
- *   a write that appends whole lines    shells report a failed write(), but no failed close()
- *   a close by whoever opened it        not by a child, which has written only its part
- *   a rename onto it                    as sed -i and editors do
+ *    a write that appends whole lines    shells report a failed write(), but no failed close()
+ *    a close by the opening process      not by a child, which has written only its part
+ *    a rename onto the file              as sed -i and editors do
  *
- * No guest is made, moved or removed here. Names that mean nothing to Proxmox VE, at the top or
- * in a folder of guests, are plain files and folders in a directory of this node: sed's
- * temporary files, people's backups, a tool's settings.
- */
+ * Guests cannot be created, moved or removed here. Names that mean nothing to Proxmox VE, at
+ * the top level or in a guest directory, are plain files and directories stored on this node:
+ * sed's temporary files, users' backups, a tool's settings. */
 #pragma once
 
 #define FUSE_USE_VERSION 312
@@ -22,7 +21,7 @@
 /* The file system's private data. */
 typedef struct {
     const char *socket; /* the agent's */
-    const char *spare;  /* the directory of the plain files; it is made when one is */
+    const char *spare;  /* the directory of the plain files; created on demand */
 } PvefsSettings;
 
 extern const struct fuse_operations pvefs_operations;

@@ -1,5 +1,5 @@
-/* routes/firewall - what the firewall's rows share. The path says whose firewall a call means.
- */
+/* routes/firewall - shared by the firewall rows. The path selects the cluster's, a node's or a
+ * guest's firewall. */
 #pragma once
 
 #include "agent/proxmox/routes/row.h"
@@ -14,7 +14,8 @@
 
 /* The answer of firewall.list. */
 json_t *proxmox_firewall_list(const ProxmoxCall *call, GError **error);
-/* Calls a method that changes it, and returns NULL, as all such calls answer null. Steals
- * params. listed: what the change was worked out from, with its digest; may be NULL. */
+/* Calls a method that changes the firewall. Returns NULL, since all such calls answer null.
+ * Steals params. listed: the listing that the change is based on, with its digest; may be
+ * NULL. */
 json_t *proxmox_firewall_change(const ProxmoxCall *call, const char *method,
                                 const json_t *listed, json_t *params, GError **error);

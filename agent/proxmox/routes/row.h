@@ -1,11 +1,10 @@
-/* routes/row - what the files of this folder write their rows with. For them only.
+/* routes/row - helpers for defining API rows. Private to this folder.
  *
- * A row is one call of Proxmox's API. Most name a method of Gantry: the guest of the path
- * becomes its parameter "guest", the row's parameters become those they name in `gives`, and
- * the task that it starts becomes a UPID. Rows that gather or turn something have a function.
+ * A row is one call of Proxmox's API. Most rows name a Gantry method: the path's guest becomes
+ * its parameter "guest", the row's parameters map to those named in `gives`, and the resulting
+ * task becomes a UPID. Rows that aggregate or convert data have a function instead.
  *
- * Fields of objects are turned by tables of ProxmoxField.
- */
+ * Tables of ProxmoxField convert object fields. */
 #pragma once
 
 #include "agent/proxmox/routes/api.h"
@@ -17,44 +16,45 @@ typedef enum {
     PROXMOX_STRING, /* min and max are its length in bytes */
     PROXMOX_INTEGER,
     PROXMOX_BOOLEAN,
-    PROXMOX_LIST,  /* cut at commas, semicolons and blanks: an array of strings */
-    PROXMOX_ARRAY, /* the same, and only a single word is cut: as a shell would */
-    PROXMOX_TEXTS, /* an array of strings, of which none is cut */
-    PROXMOX_KEY,   /* of a guest's configuration: any value, as a text for
-                      backend/formats/pveconf/config.h */
+    PROXMOX_LIST,  /* split at commas, semicolons and blanks into an array of strings */
+    PROXMOX_ARRAY, /* likewise, but only a single value is split, as by a shell */
+    PROXMOX_TEXTS, /* an array of strings, never split */
+    PROXMOX_KEY, /* guest configuration: any value, as text for backend/formats/pveconf/config.h
+                  */
 } ProxmoxType;
 
 typedef struct {
-    const char *name; /* scsi[n]: with any number there */
+    const char *name; /* scsi[n] matches any number */
     ProxmoxType type;
     gboolean required;
     gint64 min, max;     /* both 0: the type's own limits */
-    const char *choices; /* words with | between */
-    /* In a row with a method: the method's parameter. One that names none is refused, unless it
-     * is a false boolean, or idle: Gantry has nothing that it would change. A row with a
-     * function marks all that it does not read: docs/api-parameters.md is made of the marks. */
+    const char *choices; /* separated by | */
+    /* In a row with a method: the method parameter that this maps to. An unmapped parameter is
+     * refused, unless it is a false boolean or idle (it has no effect in Gantry). A row with a
+     * function marks all parameters that it does not read; docs/api-parameters.md is generated
+     * from these marks. */
     const char *gives;
-    const char *word; /* of a boolean: given when it is true, instead of true */
+    const char *word; /* for a boolean: the value to pass instead of true */
     gboolean idle;
     gboolean refused; /* in any row: it may only be false or empty */
 } ProxmoxParameter;
 
 typedef struct {
     const struct ProxmoxRow *row;
-    json_t *params;   /* checked and typed; those of the path too */
-    const char *path; /* as it was asked for */
+    json_t *params;   /* validated and typed; includes the path's parameters */
+    const char *path; /* as requested */
     const char *node; /* NULL: none in the path */
     int number;       /* of the guest; 0: none in the path */
     char *guest;      /* vm/100, from qemu/100 */
     GuestKind kind;
     const ProxmoxAgents *agents;
     const json_t *greeting; /* see ProxmoxAgents */
-    const char *own;        /* the node that is asked first */
+    const char *own;        /* the entry node */
     gint64 *total;
     const ProxmoxFile *file;
     const char *client; /* see ProxmoxRequest */
     struct ProxmoxConsole *console;
-    gboolean *has_acted; /* a method has changed something, so the call can't begin anew */
+    gboolean *has_acted; /* a method has made a change, so the call cannot be retried */
 } ProxmoxCall;
 
 typedef struct ProxmoxRow {
@@ -63,13 +63,13 @@ typedef struct ProxmoxRow {
      * and {lxc} are only that one. */
     const char *path;
     const ProxmoxParameter *parameters; /* ended by one without a name; may be NULL */
-    /* One of these. The function returns a new reference; NULL with error set is a failure,
-     * without it null. */
+    /* Set one of these. The function returns a new reference. NULL with an error is a failure;
+     * NULL without one means null. */
     const char *method;
     json_t *(*answer)(const ProxmoxCall *call, GError **error);
     const char *help;
-    /* The call is for a guest that runs, or for one that is stopped. Clients look for Proxmox's
-     * own words when it is refused for that. */
+    /* The guest state that the call requires. Clients match Proxmox's own error text when the
+     * state is wrong. */
     enum { PROXMOX_ANY_STATE, PROXMOX_RUNNING, PROXMOX_STOPPED } needs;
 } ProxmoxRow;
 
@@ -85,7 +85,7 @@ typedef struct ProxmoxRow {
 #define PROXMOX_IDLE(name, type)    PROXMOX_ONE(name, PROXMOX_##type, .idle = TRUE)
 #define PROXMOX_REFUSED(name, type) PROXMOX_ONE(name, PROXMOX_##type, .refused = TRUE)
 
-/* What release 0.1.0 took on lists that were always empty. */
+/* A parameter that release 0.1.0 accepted on lists that were always empty. */
 #define PROXMOX_ONCE_TAKEN(name) PROXMOX_ONE(name, PROXMOX_STRING, .idle = TRUE)
 
 #define GUEST_PATH "/nodes/{node}/{kind}/{vmid}"
@@ -107,7 +107,7 @@ extern const ProxmoxRow proxmox_rows_bulk[], proxmox_rows_node_disks[];
 /* The row of a call, or NULL. params gets the parameters of the path. */
 const ProxmoxRow *proxmox_row_find(const char *verb, const char *path, json_t *params);
 
-/* The answer of a row that lists what is below its path. */
+/* A row handler that lists the entries below its path. */
 json_t *proxmox_children(const ProxmoxCall *call, GError **error);
 
 /* Checks and types the request's parameters against the row. On failure errors (an object) has
@@ -118,43 +118,43 @@ gboolean proxmox_parameters_check(const ProxmoxRow *row, const ProxmoxRequest *r
 const ProxmoxParameter *proxmox_parameter_find(const ProxmoxParameter *parameters,
                                                const char *name);
 
-/* ---- asking ---- */
+/* ---- calling methods ---- */
 
-/* A method of the call's node; steals params. */
+/* Calls a method on the call's node. Steals params. */
 json_t *proxmox_ask(const ProxmoxCall *call, const char *method, json_t *params,
                     GError **error);
-/* The list that is a member of its answer: a new reference. */
+/* Calls a method and returns the list in one member of its result, as a new reference. */
 json_t *proxmox_ask_list(const ProxmoxCall *call, const char *method, json_t *params,
                          const char *member, GError **error);
-/* A method whose only parameter is the guest of the path. */
+/* Calls a method whose only parameter is the path's guest. */
 json_t *proxmox_ask_guest(const ProxmoxCall *call, const char *method, GError **error);
 /* Whether the node says that the guest of the path is not in the state that the row needs. */
 gboolean proxmox_state_is_wrong(const ProxmoxCall *call);
-/* Calls a method with the guest of the path and what the row's parameters give; a task that it
- * starts becomes its UPID, else the answer is null. */
+/* Calls a method with the path's guest and the row's mapped parameters. Returns the UPID if it
+ * starts a task, else null. */
 json_t *proxmox_act(const ProxmoxCall *call, const char *method, GError **error);
-/* The same with other parameters (stolen), of a task that is about object. */
+/* Like proxmox_act(), with explicit params (stolen), for a task on object. */
 json_t *proxmox_start(const ProxmoxCall *call, const char *method, json_t *params,
                       const char *object, GError **error);
-/* For calls whose answer says that it is done: waits for the task, and answers its result, a
- * new object. After hours that is WIRE_ERROR_TIMEOUT, and the task goes on. Steals params. */
+/* For synchronous calls: starts the task, waits for it, and returns its result as a new object.
+ * After some hours, fails with WIRE_ERROR_TIMEOUT while the task continues. Steals params. */
 json_t *proxmox_finish(const ProxmoxCall *call, const char *method, json_t *params,
                        GError **error);
 
-/* The same for what a method has answered already, which may be NULL. */
+/* Like proxmox_finish(), given a method's result, which may be NULL. */
 json_t *proxmox_await(const ProxmoxCall *call, json_t *started, GError **error);
 
-/* ---- one call of theirs that is several of ours (steps.c) ---- */
+/* ---- one Proxmox call that maps to several Gantry calls (steps.c) ---- */
 
 /* Adds a call on that guest to steps, an array. Steals params; with NULL nothing is added. */
 void proxmox_steps_add(json_t *steps, const char *guest, const char *method, json_t *params);
-/* Starts them, and answers with one task, whose type is that of the method `as`. */
+/* Starts the steps and returns a single task, with the type of the method `as`. */
 json_t *proxmox_steps_start(const ProxmoxCall *call, const json_t *steps, const char *as,
                             GError **error);
-/* The UPID of what a method has answered, or NULL. */
+/* Returns the UPID for a method's result, or NULL. */
 json_t *proxmox_task_name(const ProxmoxCall *call, const char *method, const char *object,
                           const json_t *result);
-/* Puts a parameter of the call into params under our name, if the call has it. */
+/* Copies the call's parameter theirs, if present, into params as ours. */
 void proxmox_pass(json_t *params, const char *ours, const ProxmoxCall *call,
                   const char *theirs);
 /* Whether the call's `delete` names that parameter. */
@@ -164,30 +164,30 @@ gboolean proxmox_pass_bandwidth(json_t *params, const ProxmoxCall *call, GError 
 
 /* Whether "vm:100", or "100", names the guest with that id. */
 gboolean proxmox_guest_is(const char *id, const char *sid);
-/* That guest, of whichever node, as cluster.guests has it: a new reference. */
+/* Finds that guest on any node. Returns its cluster.guests entry as a new reference. */
 json_t *proxmox_guest_find(const ProxmoxCall *call, const char *sid, GError **error);
 
 /* ---- high availability (ha.c) ---- */
 
-/* Whether the guest of the path is under it: {"managed": 0 or 1}, and its state; a new object.
- */
+/* Returns the HA status of the path's guest as a new object: {"managed": 0 or 1}, and its
+ * state. */
 json_t *proxmox_ha_of(const ProxmoxCall *call);
 gboolean proxmox_ha_has(const ProxmoxCall *call);
-/* Takes the guest of the path out of it and of its group, if it is in. */
+/* Removes the path's guest from HA and from its group, if it is in them. */
 gboolean proxmox_ha_purge(const ProxmoxCall *call, GError **error);
-/* Their word for the state of a guest of ha.list. */
+/* Returns Proxmox's name for the state of an ha.list entry. */
 const char *proxmox_ha_state(const json_t *guest);
 
-/* ---- turning objects ---- */
+/* ---- converting objects ---- */
 
 typedef enum {
     PROXMOX_COPY,  /* as it is */
     PROXMOX_BIT,   /* true: 1, false: 0 */
     PROXMOX_FLAG,  /* true: 1, false: left out */
     PROXMOX_WHOLE, /* a number without fraction */
-    PROXMOX_PART,  /* percent: a fraction of 1 */
-    PROXMOX_SINCE, /* a time: the seconds since then */
-    PROXMOX_WORDS, /* an array of strings: one, with ; between */
+    PROXMOX_PART,  /* a percentage, converted to a fraction of 1 */
+    PROXMOX_SINCE, /* a time, converted to the seconds since then */
+    PROXMOX_WORDS, /* an array of strings, joined with ; */
 } ProxmoxForm;
 
 typedef struct {
@@ -195,11 +195,11 @@ typedef struct {
     ProxmoxForm form;
 } ProxmoxField;
 
-/* Adds to object what source has of the fields; null and absent ones are left out. */
+/* Converts the fields of source into object, omitting null and missing ones. */
 void proxmox_fields_add(json_t *object, const json_t *source, const ProxmoxField *fields);
-/* The same as a new object; NULL when source is. */
+/* Like proxmox_fields_add(), into a new object. Returns NULL if source is NULL. */
 json_t *proxmox_object(const json_t *source, const ProxmoxField *fields);
 
-/* The rows of all tables, one after another: the first after NULL, with *table 0; NULL at the
+/* Iterates over the rows of all tables. Start with row NULL and *table 0; returns NULL at the
  * end. */
 const ProxmoxRow *proxmox_row_after(const ProxmoxRow *row, size_t *table);

@@ -1,19 +1,18 @@
-/* routes/upid - Gantry's tasks as Proxmox's identifiers, and back, without a memory.
+/* routes/upid - stateless conversion between Gantry's task identifiers and Proxmox's UPIDs.
  *
- *   UPID:NODE:PID:PSTART:START:TYPE:ID:USER:
+ *    UPID:NODE:PID:PSTART:START:TYPE:ID:USER:
  *
- * A task of Gantry is known by its node and the microsecond at which it was asked for
- * (20261123T101500.123456-node1). START is the second, in hexadecimal as everything there, and
- * PID the microseconds of it: the process of the task may not be there yet, or another one
- * after a restart of the agent. PSTART is 0. TYPE, ID and USER are for people and clients to
- * read; on the way back they are looked at by nobody.
- */
+ * A Gantry task is identified by its node and its submission time in microseconds
+ * (20261123T101500.123456-node1). START holds the seconds and PID the microseconds, in
+ * hexadecimal like all UPID numbers. A real PID would not work: the process may not exist yet,
+ * or change after an agent restart. PSTART is 0. TYPE, ID and USER are informational, and
+ * ignored when converting back. */
 #pragma once
 
 #include <glib.h>
 #include <jansson.h>
 
-#define PROXMOX_REALM "pam" /* of the system's users, the only ones there are */
+#define PROXMOX_REALM "pam" /* system users, the only realm */
 
 typedef struct {
     char *task; /* Gantry's identifier */
@@ -22,8 +21,8 @@ typedef struct {
     guint pid, pstart;
 } ProxmoxTask;
 
-/* object: vm/100, or something else that it is about; owner: a user. NULL when task is no
- * identifier. */
+/* object: vm/100, or the task's other object. owner: a user. Returns NULL if task is not a
+ * valid identifier. */
 char *proxmox_upid_make(const char *task, const char *method, const char *object,
                         const char *owner);
 /* WIRE_ERROR_PARAMS */

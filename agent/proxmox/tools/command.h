@@ -16,31 +16,31 @@ typedef struct {
     gboolean terse; /* prints only the warnings of a task's log */
 } ApiCommand;
 
-/* Opens nothing yet; the socket is the one of gantryd.yaml, if that can be read. */
+/* Does not connect yet. The socket path comes from gantryd.yaml, if that is readable. */
 void api_command_init(ApiCommand *command, const char *program);
 void api_command_clear(ApiCommand *command);
 
-/* Options like -key value, --key value, --key=value and --key into params; a key that is
- * repeated becomes an array, and a password without a value is asked for. Those that are about
- * the command itself (--output-format and others) are taken out. The other arguments are added
- * to operands, borrowed. */
+/* Parses options of the forms -key value, --key value, --key=value and --key into params. A
+ * repeated key becomes an array, and a password without a value is prompted for. Options for
+ * the command itself (--output-format and others) are consumed. Other arguments are added to
+ * operands, borrowed. */
 gboolean api_command_options(ApiCommand *command, char **argv, json_t *params,
                              GPtrArray *operands, GError **error);
 
-/* From the terminal without an echo, or a line of standard input. NULL: none was entered. The
- * caller frees it. */
+/* Reads a password from the terminal without echo, or as a line of standard input. Returns NULL
+ * if none was entered. The caller frees it. */
 char *api_command_read_password(void);
 
-/* Answers it. FALSE: it failed. */
+/* Makes the call and fills answer. Returns FALSE on failure. */
 gboolean api_command_call(ApiCommand *command, const char *verb, const char *path,
                           const json_t *params, ProxmoxAnswer *answer);
-/* Says on standard error why. */
+/* Prints the answer's error to standard error. */
 void api_command_complain(const ProxmoxAnswer *answer);
 
-/* Prints what the answer is, as the format says. Of a task: its identifier in JSON, at once; in
- * the other formats what the task says, until it ends. The exit status. */
+/* Prints the result in the selected format, and returns the exit status. For a task, JSON
+ * output prints its identifier at once; the other formats follow its log until it ends. */
 int api_command_show(ApiCommand *command, const json_t *data);
-/* Shows what a task says until it ends. The exit status. */
+/* Prints a task's log until it ends. Returns the exit status. */
 int api_command_follow(ApiCommand *command, const char *upid);
-/* The same of a task by Gantry's identifier; node NULL: this one. */
+/* Like api_command_follow(), by Gantry's task identifier; node NULL means this node. */
 int api_command_follow_task(ApiCommand *command, const char *node, const char *id);

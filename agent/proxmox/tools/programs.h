@@ -1,6 +1,5 @@
-/* tools/programs - Proxmox VE's commands that scripts use. One program, which is each of them
- * by the name that it is called by. Each takes its arguments, ended by NULL, and returns the
- * exit status. */
+/* tools/programs - the Proxmox VE commands that scripts use, as one multi-call binary. Each
+ * function takes NULL-terminated arguments and returns the exit status. */
 #pragma once
 
 int api_pvesh_main(char **argv);

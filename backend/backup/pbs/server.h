@@ -12,5 +12,5 @@
 #include "backend/backup/store.h"
 #include "backend/pbs/client.h"
 
-/* Takes the client over. Nothing is asked of the server yet. */
+/* Takes ownership of client. Does not contact the server yet. */
 BackupStore *backup_server_open(PbsClient *client);

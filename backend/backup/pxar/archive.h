@@ -1,24 +1,22 @@
-/* pxar/archive - a tree of files as a pxar archive of two streams: what the files are
- * (names, owners, modes, attributes, links: the metadata) and what is in them (the payload).
+/* pxar/archive - a file tree as a split pxar archive: a metadata stream (names, owners, modes,
+ * attributes, links) and a payload stream (file content).
  *
- * Because of the two streams an unchanged file need not be read: the chunks of the last
- * backup's payload that hold it are named again, with whatever else is in them, and the
- * metadata says where in them the file is. Chunks of which less than half is still used are
- * not named again: what is left of them is read anew, so that old data does not pile up.
+ * With two streams an unchanged file need not be read: the previous backup's payload chunks
+ * that hold it are reused whole, and the metadata points to the file's offset in them. Chunks
+ * that are less than half in use are not reused; their live data is read again, so that stale
+ * data does not accumulate.
  *
- * A file counts as unchanged only if it is the same inode of the same file system, with the
- * same ctime, which no program can set. pxar has no place for these, so a third stream holds
- * them: an empty stamp, then one for each regular file, in the order of the metadata. No
- * restore needs it.
+ * A file counts as unchanged only if it has the same file system, inode and ctime, which no
+ * program can set. pxar has no fields for these, so a third stream holds them: an empty stamp,
+ * then one per regular file, in metadata order. Restores do not need it.
  *
- * A file's holes are zeros in the payload, and large ones are chunks that nobody reads.
+ * Holes are zeros in the payload; large ones become zero chunks that are never read.
  *
- * Archives of one stream, as older clients write them, can be read, too. An archive from a
- * store is not trusted: names, depths and sizes are checked, and nothing is ever made
- * outside of the directory that it is unpacked into.
+ * Single-stream archives from older clients can be read too. An archive from a store is
+ * untrusted: names, depths and sizes are validated, and nothing is ever created outside the
+ * target directory.
  *
- * Format: https://pbs.proxmox.com/docs/file-formats.html and the public crate pxar
- */
+ * Format: https://pbs.proxmox.com/docs/file-formats.html and the public crate pxar */
 #pragma once
 
 #include "backend/backup/pxar/ids.h"
@@ -38,14 +36,14 @@ typedef struct {
     char *name;       /* "": the root; one component, never "." or ".." */
     guint depth;      /* 0: the root */
     guint64 position; /* of its name in the metadata */
-    mode_t mode;      /* 0 for a further link to a file */
+    mode_t mode;      /* 0 for a hard link */
     guint64 flags;    /* pxar's: chattr(1) attributes, and whether it is a btrfs subvolume */
     uid_t uid;
     gid_t gid;
     struct timespec modified;
     guint64 size;    /* of a regular file */
     guint64 content; /* where its bytes are in the payload */
-    char *target;    /* of a symbolic link; of a further link: the path of the first */
+    char *target;    /* symlink target; for a hard link, the first link's path */
     dev_t device;
     GPtrArray *attributes; /* of GBytes: name, NUL, value */
 } ArchiveEntry;
@@ -63,12 +61,12 @@ gboolean archive_reader_next(ArchiveReader *reader, ArchiveEvent *event,
 gboolean archive_reader_content(ArchiveReader *reader, guint64 offset, void *data,
                                 size_t length, GError **error);
 
-/* How many of its `length` bytes at offset, from the first on, are known to be a hole, or (not
- * `hole`) have to be read. */
+/* Returns how many of the file's `length` bytes from offset on are a known hole or, if not
+ * `hole`, must be read. */
 guint64 archive_reader_run(ArchiveReader *reader, guint64 offset, guint64 length,
                            gboolean hole);
 
-/* A directory of the archive whose content goes to another place. */
+/* A directory of the archive that is unpacked to a different location. */
 typedef struct {
     const char *path; /* "/srv/data" */
     int directory;    /* open and empty */
@@ -78,8 +76,8 @@ typedef struct {
     int directory; /* open and empty */
     const ArchiveMount *mounts;
     guint mount_count;
-    const ArchiveIds *ids; /* of the container as which the archive sees; NULL: as the node */
-    /* Proxmox has written it: nothing is made that the container's root could not make. */
+    const ArchiveIds *ids; /* the container's map; NULL: the archive has host IDs */
+    /* Written by Proxmox: create nothing that the container's root could not create. */
     gboolean foreign;
     gboolean salvage; /* a file whose content cannot be read is left out, with a warning */
     const Job *job;
@@ -118,13 +116,13 @@ typedef struct {
 } ArchiveVolume;
 
 typedef struct {
-    /* The root first, and no path twice. The others cover what is in their places, and the
-     * directories that lead to them are made up where they are missing. */
+    /* The root first, and no duplicate paths. Other volumes hide what is at their paths, and
+     * missing parent directories are synthesized. */
     const ArchiveVolume *volumes;
     guint volume_count;
     const ArchiveIds *ids;  /* of the container; NULL: it has the node's */
     const Archive *before;  /* NULL: everything is read */
-    gboolean use_all;       /* name its chunks again however little of them is used */
+    gboolean use_all;       /* reuse its chunks however little of them is live */
     BackupSession *session; /* the packer's */
     Packer *packer;
     const Job *job;

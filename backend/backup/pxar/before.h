@@ -32,9 +32,9 @@ void before_walk_enter(BeforeWalk *walk);
 /* Past the end of the directory whose entries have that depth. */
 void before_walk_leave(BeforeWalk *walk, guint depth);
 
-/* Whether the entry that was found last is this very file, with the content that it had. */
+/* Returns whether the entry found last is the same file, with unchanged content. */
 gboolean before_walk_is_same(BeforeWalk *walk, const struct stat *status, const Stamp *stamp);
 
-/* For each chunk of the old payload whether it is worth to be named again: walks the tree
- * once. */
+/* Walks the tree once and returns, for each chunk of the old payload, whether it is worth
+ * reusing. */
 gboolean *before_survey(const ArchiveSource *source);

@@ -1,13 +1,12 @@
-/* pxar/find - goes to a file of an archive (archive.h) without reading what lies
- * before it: each directory ends with a table of its entries.
+/* pxar/find - seeks to a file in an archive (archive.h), using the table of entries at the end
+ * of each directory.
  *
- * The tables are not trusted. An entry lies inside of its directory, so no walk can go round.
- */
+ * The tables are untrusted. An entry must lie inside its directory, so a walk cannot loop. */
 #pragma once
 
 #include "backend/backup/pxar/archive.h"
 
-/* Where an entry, with all that is in it, is in the metadata. The root's is all of that. */
+/* The byte range of an entry and its descendants in the metadata. The root spans all of it. */
 typedef struct {
     guint64 start, end;
 } ArchiveSpan;
@@ -19,11 +18,10 @@ GArray *archive_find_entries(ChunkReader *metadata, ArchiveSpan directory, const
 
 /* These two are in read.c. */
 
-/* The entry that begins there, valid until the reader's next call. A further link to a file is
- * given as that file. */
+/* Returns the entry at `start`, valid until the reader's next call. A hard link is resolved to
+ * its file. */
 const ArchiveEntry *archive_reader_entry_at(ArchiveReader *reader, guint64 start,
                                             GError **error);
-/* From now on the reader gives the directory that begins there as if it were the root. path:
- * that directory's in the archive, "" or "etc/ssl". Further links to files outside of it are
- * given as files. */
+/* Makes the directory at `start` the reader's root. path is that directory's path in the
+ * archive, "" or "etc/ssl". Hard links to files outside it are returned as files. */
 void archive_reader_enter(ArchiveReader *reader, guint64 start, const char *path);

@@ -40,10 +40,11 @@ ArchiveIds archive_ids_simple(guint32 first, guint32 count);
 /* The range that begins with the container's root; all zeros if there is none. */
 ArchiveIdRange archive_ids_root(const ArchiveIds *ids);
 
-/* FALSE, and *id stays, when the container has no such one. */
+/* Maps an ID. Returns FALSE, leaving *id unchanged, if the container's map does not include
+ * it. */
 gboolean archive_id_map(const ArchiveIds *ids, ArchiveWay way, gboolean group, guint32 *id);
-/* The attribute with the users and groups of an access list, or the root of capabilities, on
- * the other side. An access list loses the entries that have no ID there, and such capabilities
- * give NULL; *whole says whether nothing was lost. A new reference. */
+/* Maps the IDs in an ACL attribute, or the root ID of a capability attribute, and returns a new
+ * reference. Unmappable ACL entries are dropped, and an unmappable capability gives NULL;
+ * *whole says whether nothing was lost. */
 GBytes *archive_attribute_map(const ArchiveIds *ids, ArchiveWay way, GBytes *attribute,
                               gboolean *whole);

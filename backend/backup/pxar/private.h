@@ -50,15 +50,16 @@ void archive_put_number(GByteArray *bytes, guint64 number);
 void archive_put_head(GByteArray *items, guint64 type, guint64 length);
 void archive_put_item(GByteArray *items, guint64 type, const void *content, size_t length);
 
-/* A file of the node. One that is made up has neither `open` nor `parent`. */
+/* A file on the node. A synthesized one has neither `open` nor `parent`. */
 typedef struct {
     const char *name; /* in parent */
     int parent, open; /* or -1 */
     struct stat status;
 } ArchiveFile;
 
-/* Appends its entry and its attributes. room: XATTR_LIST_MAX + XATTR_SIZE_MAX bytes, too many
- * for the stack of a deep tree. FALSE and errno. */
+/* Appends the file's entry and attributes. The last argument is a scratch buffer of
+ * XATTR_LIST_MAX + XATTR_SIZE_MAX bytes, too large for the stack in a deep tree. Returns FALSE
+ * and sets errno on failure. */
 gboolean archive_put_entry(GByteArray *items, const ArchiveFile *file, guint64 flags,
                            const ArchiveIds *ids, guint8 *room);
 
@@ -68,7 +69,7 @@ gboolean archive_put_entry(GByteArray *items, const ArchiveFile *file, guint64 f
 #define ARCHIVE_SUBVOLUME_READ_ONLY 0x08000000u
 /* No copy-on-write, and compression on or off: a file must have these before its content. */
 #define ARCHIVE_FLAGS_EARLY 0x010c0000u
-/* Append only, immutable, read-only subvolume: these forbid further links and the removal. */
+/* Append only, immutable, read-only subvolume: these prevent hard links and removal. */
 #define ARCHIVE_FLAGS_LOCKS (0x00410000u | ARCHIVE_SUBVOLUME_READ_ONLY)
 
 /* The chattr attributes of an open file or directory; for a subvolume's top, that it is one. */
@@ -90,7 +91,7 @@ typedef struct {
 } ArchiveAcl;
 
 void archive_acl_clear(ArchiveAcl *acl);
-/* Takes one of the ITEM_ACL items. FALSE when it is none that makes sense. */
+/* Adds one ITEM_ACL item. Returns FALSE if it is invalid. */
 gboolean archive_acl_add(ArchiveAcl *acl, guint64 type, const guint8 *content, size_t length);
-/* The attributes (name, NUL, value) that come of it and of the file's mode. */
+/* Appends the attributes (name, NUL, value) derived from the ACL and the file's mode. */
 void archive_acl_read(ArchiveAcl *acl, mode_t mode, GPtrArray *attributes);

@@ -11,7 +11,7 @@ GPtrArray *tree_names(int directory);
 /* The same for the directory at a path of the archive (-1: there is none), with the names that
  * lead to its volumes. */
 GPtrArray *tree_names_at(const ArchiveSource *source, const char *path, int directory);
-/* The volume at that path, or NULL. *leads: one is there or further down. */
+/* Returns the volume at path, or NULL. Sets *leads if there is a volume at or below path. */
 const ArchiveVolume *tree_volume_at(const ArchiveSource *source, const char *path,
                                     gboolean *leads);
 /* Not through a symbolic link; -1 when it is none or has gone. */

@@ -1,9 +1,8 @@
-/* ovf/ova_write - a VM as an OVA: its descriptor, a manifest, and its disks as
- * streamOptimized VMDKs, in the order that the standard asks for.
+/* ovf/ova_write - writes a VM as an OVA: its descriptor, a manifest, and its disks as
+ * streamOptimized VMDKs, in the order that the standard requires.
  *
- * Nothing is written twice or kept aside: the heads in front of the disks are filled in when
- * their sizes are known. Blocks.
- */
+ * Nothing is written twice or spooled: each disk's header is filled in once its size is known.
+ * Blocks. */
 #pragma once
 
 #include "backend/base/job.h"

@@ -1,9 +1,8 @@
-/* ovf/package - the files of an OVF as an origin: one that comes in chunks
- * (disk.vmdk.000000000, ...) is joined, and each is held against the manifest.
+/* ovf/package - the files of an OVF as an origin. Chunked files (disk.vmdk.000000000, ...) are
+ * joined, and each file is verified against the manifest.
  *
- * A file's checksum is taken while it is read, so one that is read from front to back is read
- * only once. Format: DMTF DSP0243, sections 5.1 and 7.1.
- */
+ * A file's checksum is computed while it is read, so a sequentially read file is read only
+ * once. Format: DMTF DSP0243, sections 5.1 and 7.1. */
 #pragma once
 
 #include "backend/base/job.h"

@@ -29,11 +29,11 @@ enum {
     OVF_VBOX_NVRAM = 32768,
 };
 
-/* What Gantry's own OVFs say besides, so that a VM comes back as it was: a section whose child
- * Spec has JSON, with the lists "disks" and "nics" in the order of the items, and the
- * text "firewall". Its child BootVariables has those of efi_boot.h, in base64. */
+/* An extra section in Gantry's own OVFs, so that a VM is re-imported unchanged. Its child Spec
+ * holds JSON, with the lists "disks" and "nics" in item order, and the string "firewall". Its
+ * child BootVariables holds the variables of efi_boot.h, in base64. */
 #define OVF_GANTRY_SECTION "GantrySection"
-/* The fields that it may have. None of them reaches into the node. Ended by NULL. */
+/* The fields allowed in that section, NULL-terminated. None gives access to the node. */
 extern const char *const ovf_gantry_guest[], *const ovf_gantry_disk[], *const ovf_gantry_nic[];
 
 /* descriptor: the file that the others lie beside. The source is finished afterwards. */

@@ -8,10 +8,10 @@
 
 #include "backend/guest/spec/spec.h"
 
-/* Puts `lxc`, an array of [key, value], and `env`, with a NUL between two variables, into a
- * guest's keys; or takes out those that it has none of. */
+/* Sets `lxc`, an array of [key, value], and the NUL-separated `env` in a guest's keys, or
+ * removes either if it would be empty. */
 void proxmox_lxc_write(const GuestSpec *spec, json_t *config);
-/* Replaces `lxc` and `env` of a request by the key `lxc` in the words of its field, which is
- * empty for no lines. A request's `lxc` has "KEY: VALUE" or "KEY = VALUE" on each line, and its
- * `env` "NAME=VALUE". An error has one of the two as its field. */
+/* Merges a request's `lxc` and `env` into the key `lxc`, in the syntax of the spec's field; it
+ * is empty if there are no lines. Each line of the request's `lxc` is "KEY: VALUE" or "KEY =
+ * VALUE", and of its `env` "NAME=VALUE". An error has one of the two as its field. */
 gboolean proxmox_lxc_read(const GuestSpec *spec, json_t *keys, GError **error);

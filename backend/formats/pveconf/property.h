@@ -14,7 +14,7 @@ gboolean proxmox_boolean_parse(const char *text, gboolean *on);
 gboolean proxmox_name_fits(const char *pattern, const char *name);
 /* "32G" and "1.5T"; without a unit it is bytes. FALSE leaves *bytes as it is. */
 gboolean proxmox_size_parse(const char *text, gint64 *bytes);
-/* In the largest unit that leaves no rest. The caller frees it. */
+/* Formats a size in the largest unit that divides it exactly. The caller frees it. */
 char *proxmox_size_print(gint64 bytes);
 
 /* The keys of an object, sorted. */
@@ -24,23 +24,23 @@ GStrv proxmox_sorted_keys(const json_t *object);
  * {"file": "local:web.qcow2", "discard": "on"}. first: the name of a part without one, or NULL.
  * WIRE_ERROR_PARAMS for a part that has no name, or one that is there already. */
 json_t *proxmox_property_parse(const char *text, const char *first, GError **error);
-/* Back: the part named first stands first, without its name, and the others sorted behind it.
- */
+/* Formats a property string: the part `first` leads, without its name, and the others follow
+ * sorted. */
 char *proxmox_property_print(const json_t *parts, const char *first);
 
-/* A volume's name without its storage in Proxmox's form, or (not theirs) in Gantry's:
+/* Converts a volume name (without storage) to Proxmox's form if `theirs`, else to Gantry's:
  *
  *   iso/x.iso                 template/iso/x.iso
  *   101/vm-101-disk-0.qcow2   images/101/vm-101-disk-0.qcow2
  *
- * images/vm-101-disk-0.qcow2 has that name of Proxmox's, too, unless COMPAT_VOLUME_IDS applies;
- * volume_name_means() finds the way back to it. A name that has no other form stays. *content
- * is set when the folder says what it is. The caller frees the text. */
+ * images/vm-101-disk-0.qcow2 maps to the same Proxmox name, unless COMPAT_VOLUME_IDS applies;
+ * volume_name_means() resolves it back. A name without another form is unchanged. *content is
+ * set if the folder implies the content type. The caller frees the result. */
 char *proxmox_volume_rename(const char *name, gboolean theirs, const char **content);
 /* The same of STORAGE:NAME. A path stays. */
 char *proxmox_volume_id(const char *id, gboolean theirs);
-/* What Gantry finds an image or a template by: it sorts them into folders by their endings, so
- * the folder is left out. */
+/* Returns the ID by which Gantry looks up an image or template. It has no folder, since Gantry
+ * derives the folder from the extension. */
 char *proxmox_medium_id(const char *id);
 /* Whether it asks for a new volume of so many GiB: "local:32", or "32". */
 gboolean proxmox_volume_is_new(const char *id, double *gib);

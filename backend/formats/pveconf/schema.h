@@ -17,7 +17,7 @@
 
 #include "backend/guest/spec/spec.h"
 
-/* What a row is about. */
+/* The objects that a row applies to. */
 typedef struct {
     GuestSpec *spec;
     GuestDiskSpec *disk;     /* for the options of a disk */
@@ -45,7 +45,7 @@ enum {
     /* Of a group: whose fields its options are, if not the guest's. */
     PROXMOX_KEY_DISK = 1 << 2,
     PROXMOX_KEY_NIC = 1 << 3,
-    PROXMOX_KEY_DEVICE = 1 << 4, /* the disk or NIC comes and goes with the key */
+    PROXMOX_KEY_DEVICE = 1 << 4, /* the key adds and removes the disk or NIC */
 
     PROXMOX_KEY_FIRST = 1 << 5,  /* the option that may go without its name */
     PROXMOX_KEY_KEEPS = 1 << 6,  /* without it the field stays as it is */
@@ -54,27 +54,27 @@ enum {
     PROXMOX_KEY_ALWAYS = 1 << 8,
     PROXMOX_KEY_NATIVE = 1 << 9, /* also for a guest that was never configured by keys */
     PROXMOX_KEY_QUIET = 1 << 10, /* never */
-    /* It tells of a volume. Only a new one takes it, and what is measured replaces it. */
+    /* Describes a volume. Applies only to a new one, and is replaced by the measured value. */
     PROXMOX_KEY_FACT = 1 << 11,
     /* Of a group: its options are those of the spec's device that has the key's name. */
     PROXMOX_KEY_HOST = 1 << 12,
-    /* It reaches into the node, so a configuration from elsewhere does without it. */
+    /* Gives access to the node, so it is skipped in a configuration from elsewhere. */
     PROXMOX_KEY_LOCAL = 1 << 13,
     PROXMOX_KEY_BASE64 = 1 << 14, /* its text is encoded if smbios1 has base64=1 */
 };
 
 typedef struct {
     const char *name; /* scsi[n]: with a number there. NULL ends a table */
-    unsigned role;    /* the first five flags, and the last */
+    unsigned role;    /* the first five flags, and PROXMOX_KEY_HOST */
     ProxmoxSyntax syntax;
     WireMember field;     /* no name: none */
     const char *fallback; /* Proxmox's default; NULL: the field is not set */
     unsigned flags;
-    /* The values that are taken, with | between; NULL: all. Each is a pattern, and may go on
-     * with >TEXT, which the field gets in its place (nothing: the field is not set).
-     * Of WORDS they are for each word, and have no >. */
+    /* Accepted values, separated by |; NULL: any. Each is a pattern, optionally followed by
+     * >TEXT, which is stored in the field instead (empty: the field is not set). For WORDS they
+     * apply to each word, and have no >. */
     const char *values;
-    /* FALSE: the rest of the guest leaves it without effect for now. */
+    /* Returns FALSE if the guest's other settings currently make the key ineffective. */
     gboolean (*when)(const ProxmoxSubject *subject);
     /* Runs after the field is set. text is NULL when the row is not given. */
     void (*read)(const ProxmoxSubject *subject, const char *text);
@@ -87,7 +87,7 @@ const ProxmoxKey *proxmox_schema(GuestKind kind);
 /* The value for the row's field, which is JSON's null when it is not to be set. NULL: the row
  * does not take the text. */
 json_t *proxmox_key_parse(const ProxmoxKey *row, const char *text);
-/* The way back: a new text, or NULL. value may be NULL. */
+/* Formats a field's value (may be NULL) as the row's text. Returns a new string or NULL. */
 char *proxmox_key_print(const ProxmoxKey *row, const json_t *value);
 
 /* For a row with PROXMOX_KEY_BASE64: the plain text, or (not plain) the text as the guest's key

@@ -13,7 +13,7 @@
 #define VMDK_SECTORS_MAX      (G_GUINT64_CONSTANT(1) << 37) /* 64 TiB */
 #define VMDK_SECTOR           G_GUINT64_CONSTANT(512)
 
-/* Places in the head. */
+/* Offsets in the header. */
 enum {
     VMDK_VERSION = 4,
     VMDK_FLAGS = 8,
@@ -34,7 +34,7 @@ enum {
     VMDK_FLAG_MARKERS = 1 << 17,
 };
 
-/* A marker has the sector of its grain and the bytes that follow. If those are 0, it has the
- * sectors that follow it in the first place, and then a type. */
+/* A marker holds its grain's sector and the number of bytes that follow. If that number is 0,
+ * the first field is instead the number of sectors that follow, and a type comes next. */
 enum { VMDK_MARKER_SIZE = 8, VMDK_MARKER_DATA = 12, VMDK_MARKER_TYPE = 12 };
 enum { VMDK_TYPE_END, VMDK_TYPE_TABLE, VMDK_TYPE_DIRECTORY, VMDK_TYPE_FOOTER };

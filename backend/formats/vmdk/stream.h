@@ -10,9 +10,9 @@
 #define VMDK_BATCH     (2u << 20) /* bytes of the disk */
 #define VMDK_GRAIN_MIN 4096
 
-/* Whether a file that begins so is one. */
+/* Returns whether the header is that of a streamOptimized VMDK. */
 gboolean vmdk_stream_is(const guint8 *head, size_t length);
-/* The bytes of its disk, by its first bytes. Refuses one that stands on another disk. */
+/* Gets the virtual size from the header. Rejects a disk that has a parent. */
 gboolean vmdk_stream_check(const char *name, const guint8 *head, size_t length, guint64 *size,
                            GError **error);
 

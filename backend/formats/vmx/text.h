@@ -14,7 +14,7 @@
 typedef struct {
     char *key; /* as it is written */
     char *value;
-    gboolean asked; /* somebody has got it */
+    gboolean asked; /* a getter has read it */
 } VmxSetting;
 
 /* All texts are valid UTF-8. */

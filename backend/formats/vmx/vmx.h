@@ -8,6 +8,6 @@
 #include "backend/formats/origin.h"
 #include "backend/guest/backup/source.h"
 
-/* Reads no data of a disk. WIRE_ERROR_STATE for a VM that VMware has locked, unless the origin
- * is its host's, which knows better whether it runs. */
+/* Opens the VM without reading disk data. Fails with WIRE_ERROR_STATE if VMware has locked it,
+ * unless the origin is its host, which can tell directly whether it runs. */
 GuestSource *vmx_source_open(ImportFile *file, const Job *job, GError **error);

@@ -31,16 +31,17 @@ typedef struct {
 gboolean proxmox_source_fill(GuestSource *source, GuestKind kind, const char *group,
                              const char *config, const ProxmoxDrive *drives, guint count,
                              GError **error);
-/* proxmox_same.c, for that function: what lets the guest find here what it had there, and the
- * sentences about what it does not. The first is called before the text is read, and returns
- * the text to read, to be freed. */
+/* proxmox_same.c, for proxmox_source_fill(): preserve what the guest saw under Proxmox VE, and
+ * add messages about the differences. Call the first before parsing; it returns the text to
+ * parse, which the caller frees. */
 char *proxmox_same_prepare(GuestSource *source, const char *config);
 void proxmox_same_finish(GuestSource *source, const char *config);
-/* Gives it the nvram or the tpm that one of those two drives has, or a warning. */
+/* Sets the source's nvram or tpm from the data of one of those two drives, or adds a
+ * warning. */
 void proxmox_source_set_state(GuestSource *source, const char *drive, const guint8 *data,
                               size_t length);
 
-/* The way back: those two drives. Each may be NULL. */
+/* For export: the content of the EFI and TPM drives. Each may be NULL. */
 typedef struct {
     GBytes *efi, *tpm;
 } ProxmoxState;

@@ -1,9 +1,8 @@
 /* vzdump/tar - the archive that Proxmox VE's vzdump makes of a container: its configuration,
- * then its files with those of its mount points, owned by users as the container sees them.
+ * then its files including those of its mount points, with container-side owners.
  *
- * GNU tar unpacks it, as the container's root and in a cell in which nothing but the new
- * volumes can be written. Errors say "it" for the archive.
- */
+ * GNU tar unpacks it as the container's root, in a sandbox where only the new volumes are
+ * writable. Errors say "it" for the archive. */
 #pragma once
 
 #include "backend/backup/pxar/archive.h"
@@ -23,9 +22,9 @@ typedef struct {
     const char *directory; /* on the node: empty, and owned by the container's root */
 } TarVolume;
 
-/* Adds the words after which a program of /usr runs in that cell, in the container's root
- * directory. A volume comes after those that it lies in. more: options of bwrap's; may be NULL.
- */
+/* Appends the argv prefix that runs a program from /usr in that sandbox, in the container's
+ * root directory. A volume must follow the volumes that contain it. more: extra bwrap options;
+ * may be NULL. */
 void tar_cell(GStrvBuilder *argv, const TarVolume *volumes, guint count, const ArchiveIds *ids,
               const char *const *more);
 /* What tar cannot set is a warning of the job. */
@@ -43,8 +42,8 @@ typedef struct {
 
 gboolean tar_write_text(const TarWriter *writer, const char *name, const char *text,
                         GError **error);
-/* All that the reader has, below that path of the container. The job is warned of what tar has
- * no place for, and of owners that the container does not have. */
+/* Writes all of the reader's entries below the given container path. Warns about what tar
+ * cannot represent, and about owners outside the container's ID map. */
 gboolean tar_write_tree(const TarWriter *writer, ArchiveReader *reader, const char *path,
                         GError **error);
 gboolean tar_write_end(const TarWriter *writer, GError **error);

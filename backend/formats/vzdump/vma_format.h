@@ -42,7 +42,8 @@ enum {
     ROW_CLUSTER = 4
 };
 
-/* Replaces the checksum at that place of a head with the right one; TRUE: it was. */
+/* Recomputes the checksum at this offset of a header. Returns TRUE if it was already
+ * correct. */
 static inline gboolean vma_sum(guint8 *head, size_t length, size_t place)
 {
     guint8 before[VMA_MD5];

@@ -26,7 +26,7 @@ typedef struct {
     guint32 uid, gid;
 } BackupFile;
 
-/* One page of a directory; of anything else, that alone. */
+/* One page of a directory listing; for a non-directory, just that file. */
 typedef struct {
     guint64 from;  /* so many entries are passed over */
     guint64 total; /* of the directory */
@@ -52,7 +52,7 @@ typedef struct {
     void (*close)(BackupFiles *files);
 } BackupFilesOps;
 
-/* Each kind has it as the first member of a struct of its own. */
+/* Base struct, the first member of each kind's own struct. */
 struct BackupFiles {
     const BackupFilesOps *ops;
 };
@@ -75,7 +75,7 @@ gboolean files_listing_is_full(const FilesListing *listing);
 void files_listing_add(FilesListing *listing, const BackupFile *file);
 /* Fails with "PATH WHAT". */
 gboolean files_fail(GError **error, int code, const char *path, const char *what);
-/* Whether get() gives what has that mode. */
+/* Checks that get() supports a file with this mode. */
 gboolean files_check_mode(const char *path, mode_t mode, const FilesOutput *output,
                           GError **error);
 /* Whether a path is the directory or lies below it. Both are absolute and have no "..". */

@@ -1,5 +1,5 @@
-/* action/action_menu - which actions stand on the first page of the menu, and under which
- * heading. Every other action of app/action/action.h is one step further, under "More". */
+/* action/action_menu - the actions on the menu's first page, and their headings. All other
+ * actions of app/action/action.h are under "More". */
 #pragma once
 
 #include "tui/app/console_private.h"

@@ -1,4 +1,4 @@
-/* action/answers - dialogs for the answers that a person must read: Action.shows. */
+/* action/answers - dialogs for method results that the user must read: Action.shows. */
 #pragma once
 
 #include <glib.h>
@@ -16,8 +16,8 @@ void answers_show_pruned(struct Console *console, const json_t *result);
 guint answers_list_pruned(const json_t *preview, GString *text);
 /* Of backup.restore_settings. */
 void answers_show_report(struct Console *console, const json_t *result);
-/* Of changes to the firewall, and of firewall.check. The first has a change to nodes confirmed
- * over a new connection. The firewall's view implements both. */
+/* For firewall changes, and for firewall.check. The first confirms a change to node rules over
+ * a new connection. The firewall view implements both. */
 void firewall_show_changed(struct Console *console, const json_t *result);
 void firewall_show_verdict(struct Console *console, const json_t *result);
 /* Of ha.preview for one node. */

@@ -1,14 +1,13 @@
-/* action/asking - an action on its way from the key to the agent. For the files that take it
- * there:
+/* action/asking - the state of an action between the key press and the agent call. Shared by:
  *
- *     call.c      which node and object it is about; the call; what came of it
- *     form/forms.c     the form, if it has one            form/offers.c    what there is to
- * choose from confirm.c   the question before a loss         background.c  steps that are a
- * command's
+ *      call.c         the target node and object, the call, and its result
+ *      form/forms.c   the form, if it has one
+ *      form/offers.c  the choices for the form's fields
+ *      confirm.c      the confirmation before data loss
+ *      background.c   steps that run as a command
  *
- * An Asking has one owner at a time: a dialog, the calls that are under way for it, or the
- * console as its draft. A function that takes one over frees it or hands it on.
- */
+ * An Asking has one owner at a time: a dialog, its pending calls, or the console as its draft.
+ * A function that takes ownership frees it or passes it on. */
 #pragma once
 
 #include "tui/app/console_private.h"
@@ -19,70 +18,71 @@ typedef struct Asking {
     Console *console;
     const Action *action;
     Cluster *cluster;
-    char *node;        /* by name: its place may be another's when the person is through */
+    char *node;        /* by name, since its index may change while the user types */
     char *about;       /* for the title: "vm/100 web", "3 guests"; NULL: only the node */
     char *name;        /* of its object, or NULL */
     char *notice;      /* why the cluster has chosen the node, or NULL */
     char *loss, *only; /* see ActionCall */
-    GArray *subjects;  /* of Subject: all its guests, where they are several; else NULL */
+    GArray *subjects;  /* of Subject: its guests, if there are several; else NULL */
     json_t *given, *preset, *facts, *now, *running, *offers, *known,
         *typed;        /* MethodFormSetup */
-    json_t *snapshots; /* of its guest, for the question before a rollback */
-    GError *problem;   /* why the form is back */
+    json_t *snapshots; /* of its guest, for confirming a rollback */
+    GError *problem;   /* why the form is shown again */
     json_t *params;    /* of the last submission, with the given ones */
     gint64 submitted;  /* monotonic */
-    GArray *held;   /* of Key, typed while a node is asked for the next dialog; NULL: none is */
+    GArray *held;      /* of Key, typed while the next dialog loads; else NULL */
     char *placed;   /* the cluster's choice, while other nodes are asked for images; or NULL */
-    guint searches; /* nodes that are left to ask */
-    guint waiting;  /* answers that the form waits for */
-    char *lacks;    /* why there can be no form, or NULL */
-    struct Asking *previous; /* of the node that Ctrl-N has left, until this form is open */
+    guint searches; /* nodes still to be queried */
+    guint waiting;  /* replies that the form is waiting for */
+    char *lacks;    /* why the form cannot open, or NULL */
+    struct Asking *previous; /* for the node before Ctrl-N, until this form opens */
 } Asking;
 
 /* call.c */
 Asking *asking_new(Console *console, const Action *action, const ModelNode *node);
 void asking_free(gpointer asking);
-/* As the user of a dialog, which may go without an answer. Its callback steals the asking. */
+/* Wraps asking as user data for a dialog, which may close without an answer. The dialog's
+ * callback steals the asking. */
 Asking **asking_box(Asking *asking);
 void asking_box_free(gpointer box);
 /* NULL: the node is gone. */
 const ModelNode *asking_node(const Asking *asking);
-/* Calls a method of the node that the action goes to; the reply must begin with
- * asking_answered(). Steals params. */
+/* Calls a method on the action's node; the reply callback must call asking_answered() first.
+ * Steals params. */
 void asking_ask(Asking *asking, const char *method, json_t *params, RpcReply reply,
                 gpointer user);
 void asking_answered(const Asking *asking);
 /* The submitted parameters that the action's method takes, as a new object. */
 json_t *asking_method_params(const Asking *asking);
-/* Keeps the keys from now on: in the list below, they would be other actions. */
+/* Starts buffering keys, which would otherwise trigger other actions in the list below. */
 void asking_hold_keys(Asking *asking);
-/* Ends that. NULL when the person has given up or the console ends; else the keys, to be
- * unreffed. */
+/* Stops buffering and returns the keys, to be unreffed; NULL if the user cancelled or the
+ * console is exiting. */
 GArray *asking_release_keys(Asking *asking);
-/* These take it over. */
-void asking_submit(Asking *asking, json_t *params); /* stolen; NULL: the person has left */
+/* These take ownership of asking. */
+void asking_submit(Asking *asking, json_t *params); /* stolen; NULL: the user cancelled */
 void asking_send(Asking *asking);
 
 /* form/forms.c */
 const WireParameter *asking_parameters(const Asking *asking);
-/* Whether the person has a field to fill in. */
+/* Returns TRUE if the form has a field for the user to fill in. */
 bool form_asks_anything(const Asking *asking);
-/* These take it over. The first two ask the node for choices, and the second first asks the
- * cluster which node it is to be. */
+/* These take ownership of asking. The first two query the node for choices; the second first
+ * lets the cluster choose the node. */
 void form_open(Asking *asking);
 void form_open_placed(Asking *asking);
 void form_show(Asking *asking);
-/* Returns to the node that Ctrl-N has left. FALSE when there is none. */
+/* Returns to the node that was selected before Ctrl-N. Returns FALSE if there is none. */
 bool form_fall_back(Asking *asking, const char *why);
 
 /* form/offers.c */
-/* From the model. */
+/* Adds the choices known from the model. */
 void offers_add_known(Asking *asking);
-/* From the node. Calls `ready` when all have answered, which may be at once; `lacks` says then
- * whether the form can't open. */
+/* Queries the node for choices. Calls `ready`, possibly at once, when all replies are in;
+ * `lacks` is then set if the form cannot open. */
 void offers_ask(Asking *asking, void (*ready)(Asking *asking));
-/* Adds what goes with the chosen values: the storage that a backup is on, a download's name. */
+/* Adds the parameters that the chosen values imply: a backup's storage, a download's name. */
 void offers_complete(const Asking *asking, json_t *params);
 
-/* confirm.c: asks, if the action needs that, and sends. Takes it over. */
+/* confirm.c: asks for confirmation if needed, and sends the call. Takes ownership of asking. */
 void confirm_and_send(Asking *asking);

@@ -1,18 +1,17 @@
-/* action/call - the one way from a page to a method: its form, the question before a loss, the
- * call, and the message that says what came of it.
+/* action/call - how a page calls a method: the form, the confirmation before data loss, the
+ * call, and the result message.
  *
- * The action's row and the method's row decide what the person is asked:
+ * The action's row and the method's row determine what the user is asked:
  *
- *   DO_FORM                          the form, without the parameters that are given
- *   the method's row has `loses`     what is lost, and the name must be typed; that also fills
- *   or `confirm`, or DANGER_NAME     the parameter `confirm`
- *   DANGER_ASK, RUN_TAKES            a question that y answers and Enter does not
- *   none of these                    nothing: it is done at once
+ *    DO_FORM                          the form, without the given parameters
+ *    the method's row has `loses`     shows what is lost and requires typing the name, which
+ *    or `confirm`, or DANGER_NAME     also fills the parameter `confirm`
+ *    DANGER_ASK, RUN_TAKES            a confirmation with y; Enter does not confirm
+ *    none of these                    nothing: the call is made at once
  *
- * A refusal (role, --readonly, a node that is not reached) is said in the status line. A page
- * learns of the outcome by asking its source again when console->pending has fallen to 0 or a
- * task has ended; Action.shows gets an answer that only the person may see.
- */
+ * A refusal (role, --readonly, an unreachable node) is shown in the status line. A page sees
+ * the result by reloading its source when console->pending drops to 0 or a task ends;
+ * Action.shows gets a result that only the user may see. */
 #pragma once
 
 #include "tui/app/action/action.h"
@@ -20,16 +19,16 @@
 
 #define CALL_ANY_NODE G_MAXUINT
 
-/* Every json_t is an object by parameter, is stolen, and may be NULL; so may the strings be,
- * which are copied. */
+/* Every json_t is an object keyed by parameter, is stolen, and may be NULL. The strings are
+ * copied, and may also be NULL. */
 typedef struct {
-    guint node;       /* that is called; CALL_ANY_NODE: a quorate one, if there is one */
-    const char *name; /* of what it is about: for the title, the message, and to be typed */
+    guint node;       /* the node to call; CALL_ANY_NODE: a quorate one, if possible */
+    const char *name; /* the object's name, for title, message and confirmation */
     json_t *given;    /* fixed values, which the form does not show; "guest" is an id */
-    json_t *now;      /* the present values: the form sends only what is changed */
-    json_t *preset;   /* what fields hold at first; sent like typed values */
-    const char *loss; /* sentences on what this very call loses; the method's own follow */
-    const char *only; /* the only fields that the form has, with blanks between */
+    json_t *now;      /* the current values: the form sends only changes */
+    json_t *preset;   /* initial field values; sent like typed ones */
+    const char *loss; /* what this call destroys; the method's own text follows */
+    const char *only; /* the form's only fields, space-separated */
 } ActionCall;
 
 void console_call(Console *console, const Action *action, const ActionCall *call);

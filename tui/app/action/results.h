@@ -1,10 +1,8 @@
-/* action/results - what came of an action, in one sentence for all its objects, and the
- * messages that were shown, to be read again. The words are those of backend/wire/phrase.h.
+/* action/results - summarizes an action's outcome for all its objects in one sentence, and
+ * keeps the message history. The wording comes from backend/wire/phrase.h.
  *
- * An action makes a Result for its objects. Each of them ends in it once: with the agent's
- * answer (result_answer()), or without one (result_end()). After the last the result frees
- * itself.
- */
+ * An action creates one Result. Each of its objects completes once, with the agent's reply
+ * (result_answer()) or without (result_end()). After the last one, the Result frees itself. */
 #pragma once
 
 #include "tui/app/console_private.h"
@@ -14,7 +12,7 @@ typedef struct Result Result;
 /* name: of the only guest or node, or NULL. params: of the call, or NULL; they are copied. */
 Result *result_begin(Console *console, const char *method, const json_t *params, guint count,
                      const char *name);
-/* Of one object, from that node: follows the task that the answer names, if it names one. */
+/* Records a node's reply for one object, and follows the task that it names, if any. */
 void result_answer(Result *result, guint node, const char *name, const json_t *answer,
                    const GError *error);
 /* A static text that follows the reason when the only object's task fails. */
@@ -22,13 +20,13 @@ void result_advise(Result *result, const char *advice);
 /* error: why it was not done, or NULL. */
 void result_end(Result *result, const char *name, const char *error);
 
-/* The id of a task that this console has begun and that the refusal names, borrowed; NULL when
- * there is none, or when that task is this very call. */
+/* Returns the id, borrowed, of the task that the refusal names, if this console started it.
+ * Returns NULL if there is none, or if that task is this same call. */
 const char *results_task_in_way(const Console *console, const char *refusal, const char *method,
                                 const json_t *params);
-/* A task is another than it was. */
+/* Call when a task has changed. */
 void results_task_changed(Console *console, const ModelTask *task);
-/* Room for what is going on; console->results. */
+/* Creates the list of running actions, console->results. */
 GPtrArray *results_new(void);
 void results_clear(Console *console);
 
@@ -37,11 +35,11 @@ typedef struct {
     gint64 when; /* seconds since 1970 */
     Role role;
     char *text;
-    gconstpointer about; /* a later message about the same replaces it; or NULL */
-    Subject task;        /* whose log tells more; its id is empty when there is none */
+    gconstpointer about; /* a later message with the same key replaces it; or NULL */
+    Subject task;        /* the task whose log has details; empty id if none */
 } Message;
 
 void message_free(gpointer message);
-/* Shows it, and keeps it. Takes the text over. */
+/* Shows a message and adds it to the history. Takes ownership of text. */
 void message_add(Console *console, Role role, char *text, gconstpointer about,
                  const Subject *task);

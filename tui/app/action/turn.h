@@ -1,16 +1,15 @@
-/* action/turn - an action that comes right behind the person's last one waits for its turn.
+/* action/turn - makes an action wait for the user's previous one.
  *
- * What a task has done shows a moment before the task ends, so quick fingers would be told that
- * the guest is busy. A call that is refused for a task of this console waits for that task, at
- * most TURN_PATIENCE seconds, and is then sent again. Somebody else's task is never waited for,
- * and the same call twice is not done twice.
- */
+ * A task's effect is visible just before the task ends, so a fast user would get a "busy"
+ * error. A call that is refused because of one of this console's tasks waits for that task, at
+ * most TURN_PATIENCE seconds, and is then retried. It never waits for someone else's task, and
+ * a duplicate call is not executed twice. */
 #pragma once
 
 #include "tui/app/console_private.h"
 
 enum { TURN_PATIENCE = 30 };
 
-/* As cluster_ask(), and steals params too. It can't be dropped. */
+/* Like cluster_ask(), and also steals params. The call cannot be dropped. */
 void turn_ask(Console *console, Cluster *cluster, guint node, const char *method,
               json_t *params, guint deadline, RpcReply reply, gpointer user);

@@ -1,5 +1,5 @@
-/* form/cluster_forms - what a person is asked before the cluster is changed, where that is not
- * what one method takes. */
+/* form/cluster_forms - forms for cluster changes whose fields differ from a single method's
+ * parameters. */
 #pragma once
 
 #include "backend/wire/method.h"
@@ -10,5 +10,5 @@ extern const WireParameter cluster_form_create[], cluster_form_join[], cluster_f
     cluster_form_link_add[], cluster_form_link_remove[], cluster_form_device[],
     cluster_form_rename[];
 
-/* Adds what the form's fields hold at first; any other form has nothing. */
+/* Adds the initial values of the form's fields; does nothing for other forms. */
 void cluster_form_preset(const WireParameter *form, const Model *model, json_t *preset);

@@ -1,9 +1,8 @@
-/* form/network_form - what a person is asked of a network: a bridge, VLAN, bond or VXLAN.
+/* form/network_form - the form for a network: a bridge, VLAN, bond or VXLAN.
  *
- * The agent takes options as interfaces(5) has them. These rows name the usual ones, for each
- * type of network, as a method's row does it for other forms; the answers become NAME=VALUE
- * words of `gantry network add` and `set`, which take all options.
- */
+ * The agent takes options in interfaces(5) format. These rows define the common ones for each
+ * network type, as a method's row does for other forms. The values become NAME=VALUE arguments
+ * of `gantry network add` and `set`, which accept all options. */
 #pragma once
 
 #include "backend/wire/method.h"
@@ -11,13 +10,13 @@
 
 extern const WireParameter network_form_add[], network_form_set[];
 
-/* The field that only chooses which of the others there are. */
+/* The field that only selects which other fields are shown. */
 #define NETWORK_FORM_TYPE "type"
 
 /* Adds the links of that node to the choices of the fields. */
 void network_form_offer(json_t *offers, const Model *model, guint node);
-/* What the fields are now, from network.list's answer, with its type; a new object. NULL: the
- * files have no such network. */
+/* Returns a network's current field values and type, from the result of network.list, as a new
+ * object. Returns NULL if the files have no such network. */
 json_t *network_form_read(const json_t *listed, const char *network);
-/* Whether it is one of these two. */
+/* Returns TRUE if form is one of the two above. */
 bool network_form_is(const WireParameter *form);

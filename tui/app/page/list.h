@@ -1,5 +1,4 @@
-/* page/list - a cursor in rows that are no objects of the model: clusters, consoles, messages.
- */
+/* page/list - a cursor for rows that are not model objects: clusters, consoles, messages. */
 #pragma once
 
 #include "tui/screen/draw.h"
@@ -9,12 +8,12 @@
 
 typedef struct {
     guint at;  /* the row of the cursor */
-    guint top; /* the first row in sight */
+    guint top; /* the first visible row */
 } List;
 
-/* Brings both in line with so many entries and rows to draw them in. */
+/* Clamps at and top for count entries shown in so many rows. */
 void list_settle(List *list, guint count, int rows);
-/* A click on that row of the screen, where each entry takes one row of the box. */
+/* Handles a click on a screen row; each entry takes one row of the box. */
 bool list_click(List *list, guint count, Box rows, int row);
 /* Arrows, j k, PgUp PgDn, g G, Home End; true when it was one of them. */
 bool list_key(List *list, guint count, Key key);

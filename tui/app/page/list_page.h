@@ -1,13 +1,12 @@
-/* page/list_page - a list with a cursor, made from a description: where its rows come from, its
- * columns, and its actions. view/guest/pools.c is a whole example.
+/* page/list_page - a list with a cursor, built from a description of its row sources, columns
+ * and actions. view/guest/pools.c is a complete example.
  *
- * A row is a JSON object. The page asks its sources every few seconds while it is shown, and at
- * once when an action has been answered or a task has ended. The cursor stays with its row.
- * Rows stay when their node stops answering; the page then says why they are old.
+ * A row is a JSON object. The page polls its sources every few seconds while it is shown, and
+ * at once after an action's reply or a task's end. The cursor follows its row. Rows remain when
+ * their node stops responding; the page then says why they are stale.
  *
- * An action is a row of app/action/action.c: that has the form, the question and the message.
- * The page only says on which key it is, and which parameters the selected row gives.
- */
+ * An action is a row of app/action/action.c, which defines its form, confirmation and message.
+ * The page only sets its key, and the parameters taken from the selected row. */
 #pragma once
 
 #include "tui/app/action/call.h"
@@ -20,15 +19,15 @@ typedef struct ListPage ListPage;
 
 typedef enum {
     LIST_TEXT,    /* a string, a flag as yes or no, a list with commas */
-    LIST_NUMBER,  /* to the right */
-    LIST_BYTES,   /* to the right */
+    LIST_NUMBER,  /* right-aligned */
+    LIST_BYTES,   /* right-aligned */
     LIST_WHEN,    /* seconds since 1970 */
     LIST_STATE,   /* a word with its glyph and colour */
-    LIST_PROBLEM, /* red, and below the list in full where there is no room for the detail */
+    LIST_PROBLEM, /* red; in full below the list if there is no room for the detail */
 } ListFormat;
 
-/* Columns that have no room are left out from the right, and so are those without any value.
- * The detail has them all. */
+/* Columns that do not fit are dropped from the right; empty columns are also hidden. The detail
+ * shows them all. */
 typedef struct {
     const char *member; /* of the row */
     const char *title;  /* "" in all columns: the list has no headings */
@@ -38,12 +37,12 @@ typedef struct {
 
 typedef enum {
     LIST_ASK_CLUSTER, /* any one node: action_member() */
-    LIST_ASK_SUBJECT, /* the node of the page's subject; a guest's present one */
-    LIST_ASK_ALL, /* every node; rows with the same identity are one, whose "node" has all */
+    LIST_ASK_SUBJECT, /* the node of the page's subject; for a guest, its current one */
+    LIST_ASK_ALL,     /* every node; rows with one identity merge, and "node" lists all */
 } ListAsk;
 
 typedef struct {
-    const char *method; /* NULL: nobody is asked, and `shape` makes rows of what is at hand */
+    const char *method; /* NULL: no call; `shape` builds the rows from local data */
     const char *member; /* the array of rows in the answer */
     ListAsk ask;
     const char *params;  /* JSON; may be NULL */
@@ -51,61 +50,59 @@ typedef struct {
     /* Appends the rows, in place of `member`. They must be new objects or copies. Without a
      * method, answer is NULL. A row's LIST_ROLE may be "dim", "warning" or "error". */
     void (*shape)(const ListPage *page, const json_t *answer, json_t *rows);
-    bool optional; /* its failure is not shown: an older agent or a lesser role refuses it */
+    bool optional; /* hide its errors: an older agent or a lower role refuses it */
 } ListSource;
 
 /* Of several actions on one key, those that fit the row are offered in a menu. Enter without an
  * action shows the row's detail. */
 typedef struct {
     const char *keys;   /* "Enter", "+ n": the first is shown; NULL: only in the menu */
-    const char *label;  /* in the last line; NULL: not there */
+    const char *label;  /* in the key bar; NULL: not shown there */
     const char *action; /* its name in app/action/action.c */
-    /* The parameters that the row gives: "storage=id name" takes storage from its "id", and
-     * name from its "name". Those that the row lacks are left out. "": none, but it needs a
-     * row. A guest that is the page's subject is given as "guest". NULL: the action is done as
+    /* The parameters taken from the row: "storage=id name" takes storage from its "id", and
+     * name from its "name". Missing members are skipped. "": none, but a row is required. If
+     * the page's subject is a guest, it is passed as "guest". NULL: the action works as
      * anywhere else, and needs no row. */
     const char *given;
-    const char
-        *when; /* only for such rows: "kind=disk|cd"; "owner" has one; "!owner" has none */
-    const char *now; /* the row's member with the present values for the form; "": the row */
+    const char *when; /* row filter: "kind=disk|cd"; "owner": is set; "!owner": unset */
+    const char *now;  /* the row's member with the present values for the form; "": the row */
     bool whole; /* the method replaces all values, so the form sends the unchanged ones too */
-    const char *only; /* the only fields that the form has, with spaces; NULL: all */
-    /* A method that answers with the present values, and takes the given parameters. */
+    const char *only; /* the form's only fields, space-separated; NULL: all */
+    /* A method that takes the given parameters and returns the current values. */
     const char *now_method;
-    /* A sentence on what is lost with this row, to be g_freed. May be NULL. */
+    /* Returns a sentence on what the action destroys for this row, to be g_freed. May be
+     * NULL. */
     char *(*loss)(const ListPage *page, const json_t *row);
-    /* In place of calling the action. row is NULL where none is needed. */
+    /* Runs instead of the action's call. row is NULL if none is needed. */
     void (*run)(ListPage *page, const json_t *row);
 } ListAction;
 
 /* Arrays end with an entry that is all zero. */
 typedef struct ListSetup {
     const ListSource *sources;
-    /* In place of sources: objects of the model, with the person's own columns, sort and marks,
-     * or only those of the subject's node. A row then has the object's fields that are text,
-     * and `columns` are what stands below the list. */
+    /* Instead of sources: model objects (all, or those of the subject's node), with the user's
+     * own columns, sort order and marks. A row then has the object's text fields, and `columns`
+     * defines what is shown below the list. */
     const TableSetup *table;
     const ListColumn *columns;
     const ListAction *actions;
-    const char *identity; /* the members that tell rows apart, with spaces */
-    const char *name;  /* the member that people call a row by; NULL: the first column's, or an
-                          object's id */
-    const char *sort;  /* members with spaces, "-time" for descending; NULL: as they come */
+    const char *identity; /* the members that identify a row, space-separated */
+    const char *name;     /* member with the row's name; NULL: first column, or object id */
+    const char *sort;     /* space-separated members, "-time" descends; NULL: unsorted */
     const char *guest; /* the member with a guest's id: the row then has that guest's actions */
-    const char *node;  /* the member with the node that actions without `given` are about */
-    bool about_node;   /* the subject is a node: that of the object it is opened with, or the
-                          first */
-    const char *empty; /* what fills it: "No pools yet. Press + to add one." */
+    const char *node;  /* member with the target node of actions without `given` */
+    bool about_node;   /* the subject is a node: the opening object's, or the first */
+    const char *empty; /* shown if empty: "No pools yet. Press + to add one." */
     /* Lines above the list; may be NULL. answer: of the first source; NULL until it is there.
      */
     void (*head)(const ListPage *page, const json_t *answer, Page *out);
     /* More of the detail, after the columns; may be NULL. */
     void (*detail)(const ListPage *page, const json_t *row, Page *out);
     bool plain;  /* no detail below the list, where there is no room for it beside */
-    guint again; /* seconds between two questions; 0: 3 */
+    guint again; /* polling interval in seconds; 0: 3 */
 } ListSetup;
 
-/* setup must be static. subject may be NULL. Nobody is asked before it is drawn. */
+/* setup must be static. subject may be NULL. No source is queried before the first draw. */
 ListPage *list_page_new(Console *console, const ListSetup *setup, const Subject *subject);
 /* These fit a ViewClass, and a view with tabs calls them for the tab that is shown. */
 void list_page_close(gpointer page);
@@ -118,12 +115,12 @@ void list_page_heading(gpointer page, ViewHeading *out);
 void list_page_describe(gpointer page, GString *out);
 Table *list_page_table(gpointer page);
 ModelObject *list_page_object(gpointer page);
-/* Does an action that was chosen in a menu or the search, with the selected row. FALSE when the
- * page has no such action for that row. */
+/* Runs an action chosen in a menu or the search on the selected row. Returns FALSE if the page
+ * has no such action for that row. */
 bool list_page_act(gpointer page, const Action *action);
 
-/* The same for whichever page has the action: if that is not shown, or no row fits, the person
- * is led to it. FALSE when the action needs no page. */
+/* Like list_page_act(), on whichever page has the action; if that page is not shown, or no row
+ * fits, takes the user there. Returns FALSE if the action needs no page. */
 bool list_page_do(Console *console, const Action *action, const GPtrArray *targets);
 
 /* Defines the view of a ListSetup, with further members of ViewClass behind it. */
@@ -153,12 +150,12 @@ const Subject *list_page_subject(const ListPage *page);
 const json_t *list_page_answer(const ListPage *page, guint source);
 /* The same of that node. */
 const json_t *list_page_answer_of(const ListPage *page, guint source, guint node);
-/* The index of the node that has told of a row or given an answer; CALL_ANY_NODE where any
- * would. */
+/* Returns the index of the node that supplied a row or an answer, or CALL_ANY_NODE if any node
+ * will do. */
 guint list_page_node(const ListPage *page, const json_t *row);
 /* All rows, whatever the filter. Valid until the page is drawn or gets a key. */
 const json_t *list_page_rows(const ListPage *page);
-/* Parameters for all sources; stolen. The page begins anew: without rows, cursor and filter. */
+/* Sets parameters for all sources; stolen. Resets the page's rows, cursor and filter. */
 void list_page_set_params(ListPage *page, json_t *params);
 const json_t *list_page_params(const ListPage *page); /* NULL: none were set */
 /* Shows only the rows that have all these words. */

@@ -1,5 +1,5 @@
-/* page/list_page_private - what the files of a list page share: list_rows.c has its rows,
- * list_actions.c its actions, list_draw.c its picture, and list_page.c its keys. */
+/* page/list_page_private - shared by the files of a list page: list_rows.c (rows),
+ * list_actions.c (actions), list_draw.c (drawing) and list_page.c (keys). */
 #pragma once
 
 #include "tui/app/console_private.h"
@@ -8,7 +8,7 @@
 #include "tui/app/page/table_view.h"
 
 #define LIST_COLUMNS_MAX 24
-#define LIST_NODE        "(node)" /* in each row: the index of the node that has told of it */
+#define LIST_NODE        "(node)" /* in each row: the index of its source node */
 
 struct ListPage {
     Console *console;
@@ -17,18 +17,18 @@ struct ListPage {
     json_t *params; /* may be NULL */
 
     GPtrArray *answers; /* list_rows.c: one for each source and node that is asked */
-    gint64 told;        /* console->message_until when they were last made due */
-    bool outdated;      /* an answer has come since the rows were made */
-    bool whole; /* all have answered once; until then an untouched cursor stays on top */
+    gint64 told;        /* console->message_until at the last forced refresh */
+    bool outdated;      /* a reply has arrived since the rows were built */
+    bool whole;         /* all have replied once; until then an unmoved cursor stays on top */
     json_t *rows;
-    GPtrArray *shown;             /* of the rows, in order, what the filter lets through */
+    GPtrArray *shown;             /* the rows that pass the filter, in order */
     int widths[LIST_COLUMNS_MAX]; /* of each column's widest value; 0: it has none */
     Table *table;                 /* in place of all these, where the setup has one */
-    TableView *objects; /* has the table, if that is the one whose layout the person sets */
+    TableView *objects;           /* owns the table, if its layout is user-configurable */
     json_t *table_row;
 
     List list;
-    Box drawn; /* where the rows were last */
+    Box drawn; /* where the rows were last drawn */
     char *filter;
     Pager *pager; /* draws the head and the detail */
     GPtrArray *keys;
@@ -37,14 +37,14 @@ struct ListPage {
 /* list_rows.c */
 void list_rows_open(ListPage *page);
 void list_rows_close(ListPage *page);
-/* Asks whoever is due, and brings rows, shown and the cursor up to date. */
+/* Polls the sources that are due, and updates rows, shown and the cursor. */
 void list_rows_settle(ListPage *page);
-/* After the filter has changed. */
+/* Applies the filter after it has changed. */
 void list_rows_sift(ListPage *page);
 /* The row at the cursor, or NULL. */
 const json_t *list_rows_current(ListPage *page);
-/* Somebody has not answered yet; somebody has never given rows. An empty list proves nothing
- * then. */
+/* loading: a source has not replied yet. failed: a source has never returned rows. In both
+ * cases an empty list is inconclusive. */
 bool list_rows_loading(const ListPage *page);
 bool list_rows_failed(const ListPage *page);
 /* A line for each source that has failed. */

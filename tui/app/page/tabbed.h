@@ -1,8 +1,7 @@
 /* page/tabbed - the page of one guest or node: its name and state, and a view for each tab.
  *
- * A tab's view is opened with the page's subject when it is first shown, and ticks only while
- * it is shown. Of its heading only the foot counts. Subject.what may name the first tab.
- */
+ * A tab's view is opened with the page's subject when first shown, and ticks only while shown.
+ * Only the foot of its heading is used. Subject.what may name the initial tab. */
 #pragma once
 
 #include "tui/app/page/view.h"

@@ -7,12 +7,12 @@
 typedef struct {
     Console *console;
     Table *table;
-    /* Beside it, where there is room: of a guest or a node, and of a task. */
+    /* Side panels, if there is room: for a guest or node, and for a task. */
     ObjectSummary *summary;
     Pager *preview;
 } TableView;
 
-/* Columns and sort as the person left them, else these. */
+/* Opens the view with the user's saved columns and sort order, or else those in setup. */
 gpointer table_view_open(Console *console, const TableSetup *setup);
 void table_view_close(gpointer view);
 void table_view_draw(gpointer view, Screen *screen, Box box);

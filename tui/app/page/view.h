@@ -1,9 +1,7 @@
-/* page/view - what a screen of the console is: one class, one file.
+/* page/view - the interface of a console screen; each has one class and one file.
  *
- * A view draws itself from the model whenever it is asked to and keeps only
- * what is its own (a cursor, a text it asked for). What it asks of agents it
- * drops when it is closed.
- */
+ * A view draws itself from the model on request, and keeps only its own state (a cursor, a
+ * fetched text). It drops its pending agent calls when it is closed. */
 #pragma once
 
 #include "tui/app/console.h"
@@ -15,15 +13,15 @@
 typedef struct Console Console;
 typedef struct ViewClass ViewClass;
 
-/* What a view is about; kept by value, so that it outlives the object. */
+/* The object that a view shows; stored by value, so that it outlives the object. */
 typedef struct {
     guint node;
     ObjectKind kind;
     char id[512];
-    char what[64]; /* a second word: a tab, a page of help */
+    char what[64]; /* a qualifier: a tab, a help page */
 } Subject;
 
-/* What the frame shows around a view. It comes with the class's title and nothing else. */
+/* What the frame shows around a view. Initially only the class's title is set. */
 typedef struct {
     char title[160];
     char note[80]; /* at the right of the title; what describe() says goes to the foot then */
@@ -36,18 +34,17 @@ typedef struct {
 struct ViewClass {
     const char *name;
     const char *title;
-    bool top;       /* stands by itself: one of it, q leaves the console from it */
-    unsigned where; /* added to the places of app/action/action.h */
+    bool top;       /* a top-level view: single instance; q quits the console */
+    unsigned where; /* added to the contexts of app/action/action.h */
     gpointer (*open)(Console *console, const Subject *subject);
     void (*close)(gpointer view);
     /* The box is the inside of its panel, below the tabs (app/frame.h). */
     void (*draw)(gpointer view, Screen *screen, Box box);
-    /* Before the action table; TRUE when it took the key. May be NULL. */
+    /* Gets keys before the action table; returns TRUE if it handled the key. May be NULL. */
     bool (*key)(gpointer view, Key key);
-    /* Its own keys for the last line: a key, what it does, and so on, then NULL. May be NULL.
-     */
+    /* The view's keys for the key bar: pairs of key and label, then NULL. May be NULL. */
     const char *const *keys;
-    /* The same where they change, as from tab to tab. May be NULL, and may return NULL. */
+    /* Like keys, if they vary, as between tabs. May be NULL, and may return NULL. */
     const char *const *(*keys_now)(gpointer view);
     /* May be NULL. Called before draw() and again after it. */
     void (*heading)(gpointer view, ViewHeading *out);
@@ -58,18 +55,18 @@ struct ViewClass {
     /* On a tall screen: draws panels below a table that needs less than half of it. The detail
      * then ends where the table's panel does. May be NULL. */
     void (*below)(gpointer view, Screen *screen, Box box);
-    /* Where there is no table: selects the row at that place of the screen, or says FALSE. A
-     * double click is then Enter; the wheel is the arrows. May be NULL. */
+    /* For a view without a table: selects the row at that screen position, or returns FALSE. A
+     * double click then acts as Enter, and the wheel as the arrows. May be NULL. */
     bool (*click)(gpointer view, int row, int column);
     /* A note for its panel's border. May be NULL. */
     void (*describe)(gpointer view, GString *out);
-    /* The table that moves, marks and sorts. May be NULL. */
+    /* Returns the table that cursor, mark and sort commands apply to. May be NULL. */
     Table *(*table)(gpointer view);
-    /* The object that acts are about, where there is no table. May be NULL. */
+    /* Returns the target of actions, for a view without a table. May be NULL. */
     ModelObject *(*object)(gpointer view);
-    /* Does an action with its selected row, or says FALSE: list_page_act(). May be NULL. */
+    /* Runs an action on the selected row, or returns FALSE: list_page_act(). May be NULL. */
     bool (*act)(gpointer view, const Action *action);
-    /* What it is made from, if it is a list page. */
+    /* The setup, if the view is a list page. */
     const struct ListSetup *list;
     /* Once a second. May be NULL. */
     void (*tick)(gpointer view);
@@ -77,7 +74,7 @@ struct ViewClass {
     bool own_panels;
     /* Draws all below the status line itself and takes every key. */
     bool whole;
-    /* And now wants the status line's place, too. May be NULL. */
+    /* Returns TRUE while such a view also needs the status line's row. May be NULL. */
     bool (*full)(gpointer view);
 };
 
@@ -86,7 +83,7 @@ extern const ViewClass view_dashboard, view_nodes, view_node, view_guests, view_
     view_clusters, view_help, view_consoles, view_pane, view_audit, view_messages,
     view_settings, view_backups, view_ha, view_replicas, view_setup, view_repair;
 
-/* Of a top view's name; NULL when there is none. */
+/* Returns the top view with that name, or NULL. */
 const ViewClass *view_class_find(const char *name);
 
 void subject_set(Subject *subject, const ModelObject *object);
@@ -94,7 +91,8 @@ void subject_set(Subject *subject, const ModelObject *object);
 ModelObject *subject_find(const Subject *subject, const Model *model);
 /* A TableScope whose user is a Subject: the tasks about a guest, or on a node. */
 bool subject_has_task(const ModelObject *task, gpointer subject);
-/* Subjects of several objects, to be unreffed; those that are still there. */
+/* Convert objects to subjects, and subjects to the objects that still exist. Unref the
+ * results. */
 GArray *subjects_from(const GPtrArray *objects);
 GPtrArray *subjects_find(const GArray *subjects, const Model *model);
 /* Pages of text, of a guest or a node. */

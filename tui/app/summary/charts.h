@@ -1,4 +1,5 @@
-/* summary/charts - figures over time, each in a panel with its scale and its time span. */
+/* summary/charts - charts of metrics over time, each in a panel with its scale and time
+ * span. */
 #pragma once
 
 #include "tui/app/summary/history.h"
@@ -7,14 +8,14 @@ typedef enum { CHART_IN_PERCENT, CHART_IN_BYTES, CHART_IN_RATE, CHART_IN_NUMBER 
 
 typedef struct {
     const char *label;
-    ChartSeries first, second; /* the same twice: only that one, else their sum */
+    ChartSeries first, second; /* if equal, only that series; else their sum */
     ChartUnit unit;
-    float top;      /* value of a full column; 0: a round one above the greatest */
-    char brief[24]; /* how it is now */
-    char full[64];  /* the same where there is room; may be empty */
+    float top;      /* full scale; 0: a round number above the maximum */
+    char brief[24]; /* the current value */
+    char full[64];  /* its long form, if there is room; may be empty */
 } Chart;
 
-/* The history of one guest or node, and what its figures count for in a sum. */
+/* The history of one guest or node, and its weight in a sum. */
 typedef struct {
     ChartHistory *history;
     float cpu_weight;

@@ -1,15 +1,14 @@
-/* summary/describe_guest - what guest.show answers, as pages for people.
+/* summary/describe_guest - formats the result of guest.show as pages.
  *
- * The shapes are those of backend/guest/kvm/observe/describe.h and
- * backend/guest/lxc/observe/describe.h, in "detail" of the answer; any of it may be missing.
- * Name, id and state are not repeated: they stand in the view's title. Pure.
- */
+ * The result's "detail" follows backend/guest/kvm/observe/describe.h and
+ * backend/guest/lxc/observe/describe.h; any part may be missing. Name, id and state are
+ * omitted, since they are in the view's title. Pure. */
 #pragma once
 
 #include "tui/app/page/page.h"
 #include "tui/model/model.h"
 
-/* What it is made of; for a container also its limits and processes. */
+/* Describes the guest's hardware; for a container also its limits and processes. */
 void describe_hardware(Page *page, const json_t *guest);
 /* The facts beside the charts; shown is NULL until the agent answered. */
 void describe_guest_facts(Page *page, const ModelGuest *guest, const json_t *shown);

@@ -1,14 +1,13 @@
-/* summary/history - figures of the last hour, day or month for charts.
+/* summary/history - metrics of the last hour, day or month, for charts.
  *
- * Of the hour they are asked once from the agent, then carried on with what the
- * model hears, also while other views are shown; the longer spans are asked anew
- * every minute. Which span it is, is the console's.
- */
+ * The last hour is fetched from the agent once and then extended from model updates, even while
+ * other views are shown. Longer spans are fetched again every minute. The span is a
+ * console-wide setting. */
 #pragma once
 
 #include "tui/app/console_private.h"
 
-#define CHART_POINTS 720 /* that a span is kept in; of five seconds in an hour */
+#define CHART_POINTS 720 /* points per span; five seconds each for an hour */
 
 typedef enum {
     CHART_CPU,
@@ -36,19 +35,19 @@ void chart_history_free(ChartHistory *history);
 typedef struct {
     float points[CHART_POINTS];
     guint count;
-    gint64 newest; /* the number of the last, counted from 1970 */
+    gint64 newest; /* index of the last step, counted from 1970 */
     gint64 step;   /* seconds */
 } ChartCurve;
 
 /* Adds a series to the curve, times the weight. */
 void chart_history_add(ChartHistory *history, ChartSeries series, float weight,
                        ChartCurve *curve);
-/* Spreads all that is known over exactly so many values, the oldest first, and returns the
- * seconds that they span. 0, and all NAN, when nothing is known. Pure. */
+/* Resamples the curve to exactly `wanted` values, oldest first, and returns the seconds that
+ * they span. Without data, returns 0 and fills out with NAN. Pure. */
 gint64 chart_curve_fit(const ChartCurve *curve, guint wanted, float *out);
 
-/* Fills out with at most wanted means, oldest first, and returns how many. The last point has
- * the number newest, and slots points fill the span. Each mean is of a stretch of time that
- * stays as it is, so that only the newest one changes. Pure. */
+/* Fills out with at most `wanted` means, oldest first, and returns their number. The last point
+ * has the index `newest`, and `slots` points fill the span. Each mean covers a fixed time
+ * interval, so only the newest one changes. Pure. */
 guint chart_history_means(const float *points, guint count, gint64 newest, guint slots,
                           guint wanted, float *out);

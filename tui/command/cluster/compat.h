@@ -1,4 +1,5 @@
-/* cluster/compat - the tables that release 0.1.0 printed otherwise (backend/wire/compat.h). */
+/* cluster/compat - the tables that release 0.1.0 printed differently
+ * (backend/wire/compat.h). */
 #pragma once
 
 #include "tui/command/act.h"

@@ -1,6 +1,5 @@
-/* cluster/invite - cluster invite and cluster enter: a join by a one-time code, for which
- * nobody needs SSH to both machines. The agents carry the exchange (backend/peer/invitation.h).
- */
+/* cluster/invite - cluster invite and cluster enter: joining with a one-time code, without SSH
+ * access to both machines. The agents do the exchange (backend/peer/invitation.h). */
 #pragma once
 
 #include "tui/command/own.h"

@@ -3,7 +3,7 @@
 
 #include "tui/command/act.h"
 
-/* told: the answer to cluster.invitation. Shows the plan. addresses: the joiner's on the links,
- * the second perhaps NULL; the caller frees them. */
+/* Shows the plan. told: the result of cluster.invitation. addresses gets the joining node's
+ * link addresses, of which the second may be NULL; the caller frees them. */
 gboolean join_plan_invited(const Act *act, const json_t *told, Connection *joiner,
                            char *addresses[2], GError **error);

@@ -1,9 +1,8 @@
-/* cluster/numbers - which guests of a node that joins a cluster get other numbers there.
+/* cluster/numbers - predicts which guests of a joining node will be renumbered.
  *
- * Pure: a forecast by the rule that the agents follow (agent/guest/inventory/documents.h). A
- * guest keeps its number where it is free, or still its own from when its node was a member;
- * the others get, in the order of their numbers, the lowest ones from 100 that are free on all.
- */
+ * Pure; follows the agents' rule (agent/guest/inventory/documents.h). A guest keeps its number
+ * if that is free, or is still its own from an earlier membership. The others get, in numerical
+ * order, the lowest numbers from 100 that are free on all nodes. */
 #pragma once
 
 #include <glib.h>
@@ -14,13 +13,13 @@ typedef struct {
     int number; /* the new one */
 } NumberChange;
 
-/* Numbers, each with the native identifier of the guest that has it. */
+/* Creates a table of number -> native identifier of its guest. */
 GHashTable *numbers_new(void);
-/* Adds those of guests, as cluster.guests answers. */
+/* Adds the numbers of guests, a result of cluster.guests. */
 void numbers_take(GHashTable *taken, const json_t *guests);
-/* The guest, a joiner's, is the one that has its number there: its node was a member under
- * another name. */
+/* Records that a joining guest already owns its number in the cluster, because its node was a
+ * member under another name. */
 void numbers_keep(GHashTable *taken, const json_t *guest);
-/* taken: of the cluster; what the joiner brings is added. guests: the joiner's, as
- * cluster.guests answers. Of NumberChange. */
+/* Returns an array of NumberChange. taken: the cluster's numbers; the joining node's are added.
+ * guests: the joining node's result of cluster.guests. */
 GPtrArray *numbers_forecast(GHashTable *taken, const json_t *guests);

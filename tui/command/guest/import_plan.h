@@ -1,14 +1,15 @@
-/* guest/import_plan - the plans of import.plan, for a person. */
+/* guest/import_plan - displays and edits the plans of import.plan. */
 #pragma once
 
 #include "tui/command/act.h"
 
 void import_plan_print(const Act *act, const json_t *plan);
-/* Lets the person change where disks and cards go, and more, in the parameters of import.plan.
- * FALSE: they have left the questions. */
+/* Lets the user change the disk and NIC mappings, and more, in the parameters of import.plan.
+ * Returns FALSE if the user cancelled. */
 gboolean import_plan_change(const json_t *plans, json_t *params);
-/* A line for the top of a dialog, whose end is not in sight. Nothing where all is well. */
+/* Prints a summary line for the top of a dialog whose end is not visible. Prints nothing if
+ * there are no problems. */
 void import_plan_sum_up(const Act *act, const json_t *plans);
 
-/* Of a file that a person has named, also with a ~/ that no shell has seen. To be g_freed. */
+/* Returns the full path of a file that the user named, expanding ~/ as well. To be g_freed. */
 char *import_whole_path(const char *word);

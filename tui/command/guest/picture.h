@@ -1,13 +1,12 @@
-/* guest/picture - a screen of pixels as text for a terminal.
+/* guest/picture - renders a framebuffer as text for a terminal.
  *
- * Most of what a VM shows before its system has a network is text: a BIOS menu, a boot loader,
- * an installer, a console. So the letters are recognised by their pixels, exactly, and written
- * as letters in their colours; that needs no more room than the text itself. What is no text
- * becomes blocks, two pixels each, scaled to the terminal.
+ * Before its network is up, a VM mostly shows text: a BIOS menu, a boot loader, an installer, a
+ * console. So characters are recognised by exact pixel match and printed as coloured text,
+ * which needs no more space than the original text. Everything else becomes block characters,
+ * two pixels each, scaled to the terminal.
  *
- * Two fonts are known: VGA's, and GNU Unifont, in which Debian's installer writes. That one is
- * read from the system's file, once, where it is installed. For one thread.
- */
+ * Two fonts are recognised: VGA's, and GNU Unifont, which Debian's installer uses. Unifont is
+ * loaded once from the system's file, if installed. Not thread-safe. */
 #pragma once
 
 #include <glib.h>
@@ -19,6 +18,6 @@ typedef struct {
     guint32 *pixels; /* 0xRRGGBB, line by line */
 } Picture;
 
-/* As many lines as there are rows, each with its colours and no longer than the columns. full:
- * the terminal has all colours, not only 256. */
+/* Returns `rows` coloured lines of at most `columns` columns. full: the terminal has true
+ * colour, not only 256 colours. */
 GStrv picture_lines(const Picture *picture, int rows, int columns, gboolean full);

@@ -1,8 +1,6 @@
-/* guest/rfb - a VM's screen on a terminal: the protocol of VNC on one side, text and keys on
- * the other.
+/* guest/rfb - a VNC client that shows a VM's screen as text on a terminal.
  *
- * Protocol: RFC 6143, with pixels as they are (Raw) and the pseudo-encoding DesktopSize.
- */
+ * Protocol: RFC 6143, with the Raw encoding and the pseudo-encoding DesktopSize. */
 #pragma once
 
 #include <glib.h>
@@ -12,7 +10,7 @@ typedef struct {
     gint rows, columns;
 } RfbSize;
 
-/* Draws what comes from screen to terminal, and presses on the screen's keyboard what is typed
- * there, until either side ends. full: see picture.h. Blocks; closes neither. An error when the
- * other side does not speak the protocol. */
+/* Draws the VNC stream `screen` on terminal, and sends the typed keys back, until either side
+ * closes. full: see picture.h. Blocks; closes neither descriptor. Fails if the server does not
+ * speak the protocol. */
 gboolean rfb_run(int screen, int terminal, const RfbSize *size, gboolean full, GError **error);

@@ -22,15 +22,15 @@ WIRE_STRUCT(FollowArguments, follow_arguments, FIREWALL_FOLLOW)
 ActFunction act_firewall_change, act_firewall_edit, act_firewall_import, act_firewall_confirm;
 ActFunction act_firewall_rules, act_firewall_show, act_firewall_check, act_firewall_drops;
 
-/* The session with that node of the cluster, if it is reached; else the command's own. */
+/* Returns the session with that cluster node if it is reachable, else the command's own. */
 Connection *firewall_connection(const Act *act, const char *node, GError **error);
-/* FALSE too when it does not say, as an older agent. */
+/* Returns TRUE if the node's firewall is enabled; FALSE also if unknown, as with an older
+ * agent. */
 gboolean firewall_filters_node(const Act *act, Connection *connection);
-/* A node that has joined has the cluster's rules, which nobody has confirmed for it. This tries
- * them as a change is tried, and tells what has become of its firewall. filtered: it did
- * before.
- */
+/* A newly joined node gets the cluster's rules, which nobody has confirmed for it. Tests them
+ * like a change, and reports the resulting state of its firewall. filtered: it was filtering
+ * before. */
 void firewall_try_joined(const Act *act, Connection *member, Connection *connection,
                          gboolean filtered);
-/* What firewall.list says of a target (NULL: the cluster), without hits. */
+/* Returns firewall.list for a target (NULL: the cluster), without hit counts. */
 json_t *firewall_look_up(const Act *act, const char *target, GError **error);

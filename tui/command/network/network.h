@@ -4,11 +4,11 @@
 #include <glib.h>
 #include <jansson.h>
 
-/* links: what link.list answered, or an object with its member links. The first of `theirs`
- * that is in the network in which `own` is an address of `links`; without its prefix length,
- * to be g_freed, or NULL. */
+/* Returns the first address of `theirs` in the same network as `own`, an address of `links`;
+ * without prefix length, to be g_freed; or NULL. links: the result of link.list, or an object
+ * with its member links. */
 char *network_choose(const json_t *links, const char *own, const json_t *theirs);
 /* Is that address, another machine's, in the network of `own`, one of `links`? */
 gboolean network_reaches(const json_t *links, const char *own, const char *address);
-/* Is it one of those addresses? */
+/* Returns TRUE if address is one of the addresses of `links`. */
 gboolean network_has(const json_t *links, const char *address);

@@ -22,16 +22,16 @@ ActFunction act_node_upgrade_all;               /* rolling.c */
 
 /* ---- updates.c ---- */
 
-/* Runs a task to its end; its result. Steals params. */
+/* Runs a task to its end and returns its result. Steals params. */
 json_t *updates_ask_task(const Act *act, Connection *connection, const char *method,
                          json_t *params, GError **error);
-/* Calls a method that only reads, until it is answered: the agent restarts, or the machine.
- * seconds: for how long; 0: for ever. Steals params. */
+/* Retries a read-only method until it is answered, while the agent or the machine restarts.
+ * seconds: the time limit; 0 for none. Steals params. */
 json_t *updates_ask_patiently(const Act *act, Connection *connection, const char *method,
                               json_t *params, guint seconds, GError **error);
 /* "3 updates, 1 of them for security; ...", of node.updates or a plan. The caller frees it. */
 char *updates_summary(const json_t *survey);
-/* Lines on how far it is. A dialog of the console shows only the last, and they are no part of
+/* Prints a progress line. A console dialog shows only the last one, and they are not part of
  * the outcome. */
 void updates_progress(const Act *act, const char *format, ...) G_GNUC_PRINTF(2, 3);
 /* A line for each text of an array, for a person. */
@@ -39,5 +39,6 @@ void updates_print_each(const Act *act, const char *before, const json_t *texts)
 
 /* ---- power.c ---- */
 
-/* A line for a guest of a plan of node.reboot; text may stand for the plan's own. */
+/* Prints the line for one guest of a node.reboot plan; text, if set, replaces the plan's
+ * own. */
 void power_print_guest(const Act *act, const json_t *guest, const char *text);

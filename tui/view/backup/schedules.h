@@ -3,6 +3,6 @@
 
 #include "tui/app/page/list_page.h"
 
-/* A copy of a schedule with "result", a word for LIST_STATE, and "settings", what its form
- * begins with. */
+/* Returns a copy of a schedule with "result", a word for LIST_STATE, and "settings", its form's
+ * initial values. */
 json_t *schedule_row(const json_t *schedule);

@@ -1,5 +1,5 @@
-/* guest/guest_pages - the tabs of a guest's page in which things are changed where they are
- * shown. Each is opened with the guest as its subject. */
+/* guest/guest_pages - the tabs of a guest's page that allow editing in place. Each is opened
+ * with the guest as its subject. */
 #pragma once
 
 #include "tui/app/page/view.h"

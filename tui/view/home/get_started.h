@@ -7,13 +7,13 @@
 typedef struct {
     const HomeFacts *facts;
     List cursor;
-    bool moved; /* the person has placed the cursor; until then it is on the next step */
+    bool moved; /* the user has moved the cursor; until then it is on the next step */
     Box rows;   /* where steps were last drawn */
 } GetStarted;
 
-/* Whether a step is open, the person may take it, and has not hidden the list. */
+/* Returns TRUE if a step is open, the user may perform it, and the list is not hidden. */
 bool get_started_is_wanted(const GetStarted *list);
-/* Rows of its panel with all steps. In fewer it shows those around the cursor. */
+/* Returns the panel height for all steps. With fewer rows it shows those around the cursor. */
 int get_started_rows(void);
 void get_started_draw(GetStarted *list, Screen *screen, Box box, bool focused);
 bool get_started_key(GetStarted *list, Key key);

@@ -1,17 +1,16 @@
-/* home/home_facts - what the dashboard shows and the model does not know: backup jobs, whom
- * they leave out, who is told of failures, whether there is a system to install, and whether
- * each node's loss can be borne.
+/* home/home_facts - dashboard data that is not in the model: backup jobs, guests without one,
+ * notification recipients, whether there is an image to install, and whether each node's
+ * failure can be tolerated.
  *
- * The answer about jobs names every guest without one, so it is asked for seldom and only its
- * counts are kept.
- */
+ * The reply on jobs names every guest without one, so it is polled rarely and only its counts
+ * are kept. */
 #pragma once
 
 #include "tui/app/page/view.h"
 
 enum { HOME_JOBS, HOME_RECIPIENTS, HOME_IMAGES, HOME_LOSSES, HOME_QUESTIONS };
 
-/* All zero, but for the console: nothing is known. */
+/* Initialize console, and zero the rest. */
 typedef struct {
     Console *console;
     Ask *asks[HOME_QUESTIONS];
@@ -20,17 +19,17 @@ typedef struct {
     json_t *losses; /* the nodes of ha.preview; NULL: no guest is under high availability */
     guint uncovered, recipients, images;
     gint64 asked, looked; /* monotonic */
-    gint64 message;       /* the console's message_until when it last asked */
+    gint64 message;       /* the console's message_until at the last poll */
 } HomeFacts;
 
-/* To be called whenever they are drawn. Asks again after a while, after another view was shown,
- * and after a message, which may tell of a change. */
+/* Call on every draw. Polls again after an interval, after another view was shown, and after a
+ * message, which may indicate a change. */
 void home_facts_refresh(HomeFacts *facts);
 void home_facts_clear(HomeFacts *facts);
 
 /* "14 of 14 guests have a job" with its sign, in the first row of the box. */
 void home_facts_draw_coverage(const HomeFacts *facts, Screen *screen, Box box);
-/* That and a row for each job. Returns how many jobs had no room. */
+/* Draws the coverage line and a row for each job. Returns how many jobs did not fit. */
 guint home_facts_draw_jobs(const HomeFacts *facts, Screen *screen, Box box);
-/* One row that names the nodes whose loss can't be borne. */
+/* Draws one row that names the nodes whose failure cannot be tolerated. */
 void home_facts_draw_losses(const HomeFacts *facts, Screen *screen, Box box);

@@ -1,13 +1,12 @@
-/* home/home_layout - how the dashboard's panels share the screen. Pure.
+/* home/home_layout - the layout of the dashboard's panels. Pure.
  *
- * The panels cover the whole box and never overlap. Where rows are scarce they go, in this
- * order, to what is wrong, the nodes, storage and tasks, the charts, and the guests.
- */
+ * The panels cover the whole box and never overlap. When rows are scarce, the priority is:
+ * problems, nodes, storage and tasks, charts, guests. */
 #pragma once
 
 #include "tui/screen/draw.h"
 
-/* Those with a cursor come first, in the order of Tab. */
+/* Panels with a cursor come first, in Tab order. */
 typedef enum {
     HOME_STARTED,
     HOME_NODES,

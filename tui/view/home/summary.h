@@ -1,16 +1,16 @@
-/* home/summary - a cluster in a few lines: sums, troubles, the busiest and the
- * newest; for the dashboard on a screen and as plain text. */
+/* home/summary - a short cluster summary: totals, problems, the busiest guests and the newest
+ * tasks; for the dashboard, on screen and as plain text. */
 #pragma once
 
 #include "tui/app/page/view.h"
 
 typedef struct {
-    double cpus, cpu_busy; /* processors, and how many of them are at work */
+    double cpus, cpu_busy; /* CPUs, and how many of them are busy */
     double memory, memory_used;
     double net_in, net_out, disk_read, disk_write; /* bytes a second */
 } Totals;
 
-/* Of the nodes that answer. */
+/* Sums over the responding nodes. */
 void totals_of(const Model *model, Totals *out);
 
 typedef struct {
@@ -19,14 +19,15 @@ typedef struct {
     Subject about; /* what to open; its id is empty when there is nothing */
 } Trouble;
 
-/* All that needs attention, wherever it is shown: lost nodes, silent drivers, alarms, errors of
- * the last minutes, gravest first; Trouble pointers, owned. */
+/* Returns everything that needs attention, most severe first: lost nodes, unresponsive drivers,
+ * alarms, and errors of the last minutes. The array owns its Trouble pointers. */
 GPtrArray *troubles_of(const Model *model);
 
-/* libvirt, LXC and Docker make bridges for themselves; other machines do not reach them. */
+/* Returns TRUE for the private bridges of libvirt, LXC and Docker, which other machines cannot
+ * reach. */
 bool link_is_private(const ModelLink *link);
 
 /* At most count; returns how many. */
 int busiest_guests(const Model *model, const ModelGuest **out, guint count);
-/* Those that run first, then by age. */
+/* Lists running tasks first, then the others by age. */
 int newest_tasks(const Model *model, const ModelTask **out, guint count);

@@ -1,10 +1,8 @@
-/* node/machine - what a machine says of itself to whoever stands in front of it.
+/* node/machine - the addresses and host key fingerprints for a machine's local screen, before
+ * login.
  *
- * For the machine's own screen, before anybody has logged in: its addresses, and the
- * fingerprints of its host keys. Read from the kernel and from sshd's public keys, so it is
- * there when the agent is not. Nothing of it is secret: sshd tells the same to everybody who
- * connects.
- */
+ * They are read from the kernel and from sshd's public keys, so they are available without the
+ * agent. None of it is secret: sshd shows the same to any client. */
 #pragma once
 
 #include "backend/wire/values/ssh_key.h"
@@ -16,11 +14,11 @@ typedef struct {
     char *text; /* "192.0.2.10", "2001:db8::10" */
 } MachineAddress;
 
-/* Those by which others can reach it, so neither of the loopback nor link-local: IPv4
- * first, and of each kind first the one that it would use itself to speak with the world.
- * Those of private bridges, such as lxcbr0, are left out. MachineAddress pointers, owned. */
+/* Returns the addresses at which other machines can reach this one, excluding loopback,
+ * link-local and private bridges such as lxcbr0. IPv4 comes first, and in each family the
+ * default source address. The array owns its MachineAddress pointers. */
 GPtrArray *machine_addresses(void);
 
-/* The host keys whose public halves lie in that directory, /etc/ssh say. SshKey pointers,
- * owned, by their type; none for a machine without sshd. */
+/* Returns the public host keys in directory (such as /etc/ssh), sorted by type; none on a
+ * machine without sshd. The array owns its SshKey pointers. */
 GPtrArray *machine_keys(const char *directory);

@@ -3,8 +3,8 @@
 
 #include "tui/app/page/list_page.h"
 
-/* A member for ListSetup.identity: what several nodes see on a shared storage is one row, and
- * what has the same name on their own storages is a row for each. */
+/* A member for ListSetup.identity: an item on shared storage is one row for all nodes, while
+ * items with the same name on local storages get a row each. */
 #define STORAGE_COPY "(copy)"
 
 /* A copy of a row that has "node", with STORAGE_COPY. */

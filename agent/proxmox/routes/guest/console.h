@@ -1,27 +1,27 @@
-/* guest/console - termproxy, vncproxy and vncwebsocket: the way to a guest's console.
+/* guest/console - termproxy, vncproxy and vncwebsocket: access to a guest's console.
  *
- * The first two call guest.console or guest.display, so roles, limits and the audit log are the
- * agent's, and wrap the stream's identifier into a ticket. Nothing is kept here: it is the
- * agent that lets a stream be used once, by the same user, within 30 seconds
- * (agent/stream/stream.h). So any node takes the ticket that another has made.
+ * The first two call guest.console or guest.display, so the agent handles roles, limits and
+ * auditing, and wrap the stream's identifier in a ticket. No state is kept here: the agent
+ * ensures that a stream is used once, by the same user, within 30 seconds
+ * (agent/stream/stream.h). So any node accepts a ticket that another has issued.
  *
- *   PVEVNC:STREAM::CHECK            of a terminal
- *   PASSWORD:PVEVNC:STREAM::CHECK   of a screen
+ *    PVEVNC:STREAM::CHECK            for a terminal
+ *    PASSWORD:PVEVNC:STREAM::CHECK   for a screen
  *
- * CHECK ties it to the user, node, guest and port. VNC looks at eight characters only, so the
- * whole ticket is its password too, as clients expect.
- */
+ * CHECK binds the ticket to the user, node, guest and port. VNC uses only eight characters, so
+ * the whole ticket also works as the password, as clients expect. */
 #pragma once
 
 #include <glib.h>
 
 #define PROXMOX_INVALID_CONSOLE "permission denied - invalid PVEVNC ticket"
 
-/* What a good ticket leads to. */
+/* The console that a valid ticket refers to. */
 typedef struct ProxmoxConsole {
     char *node, *stream;
     gboolean screen; /* VNC; else a terminal */
-    /* What the client must show inside of the WebSocket: VNC's password, or "USER:TICKET". */
+    /* The secret that the client must send inside the WebSocket: VNC's password, or
+     * "USER:TICKET". */
     char *secret;
 } ProxmoxConsole;
 
