@@ -1,7 +1,6 @@
-/* gantryd - the agent's command line: run it (no argument), or be one of its
- * helpers: `bridge` for an SSH session, `task`, `stream`, `storage` and `peer` for its own
- * children.
- */
+/* gantryd - the agent's command line. Without arguments it runs the agent. Subcommands run its
+ * helpers: `bridge` for an SSH session; `task`, `stream`, `storage` and `peer` for its child
+ * processes. */
 #include "agent/backup/appliance.h"
 #include "agent/core/launch.h"
 #include "agent/firewall/child.h"
@@ -84,8 +83,8 @@ static int bridge_command(int argc, char **argv)
         return usage(error);
     if (socket_path)
         return bridge_main(socket_path, stream_name);
-    /* The person who logs in may not read the configuration; then the default
-     * place is the only one that can be meant. */
+    /* The SSH user may lack permission to read the configuration; then use the default socket
+     * path. */
     g_autoptr(AgentConfig) config = conf_agent_load(NULL, NULL);
     return bridge_main(config ? config->socket : "/run/gantry.sock", stream_name);
 }
@@ -98,7 +97,7 @@ static int check_command(void)
         fprintf(stderr, "%s\n", error->message);
         return 2;
     }
-    /* The agent would start, but who asks for a check wants to hear of a mistyped key. */
+    /* The agent would start despite unknown keys, but --check must report them. */
     for (guint i = 0; i < config->warnings->len; i++)
         fprintf(stderr, "%s\n", (const char *)config->warnings->pdata[i]);
     if (config->warnings->len)
@@ -151,7 +150,8 @@ static int run_command(int argc, char **argv)
     return check_path ? check_command() : run_main(config_path);
 }
 
-/* Tasks and consoles run as /proc/self/exe, and ps and the journal would call them "exe". */
+/* Sets the process name. Tasks and consoles run as /proc/self/exe, so ps and the journal would
+ * show "exe". */
 static void name_process(const char *command)
 {
     char name[16];
@@ -206,7 +206,7 @@ static int dispatch(int argc, char **argv)
 int main(int argc, char **argv)
 {
     setlocale(LC_ALL, "");
-    /* Workers may still be at work, or ending, when the program ends. */
+    /* Worker threads may still be running or exiting when the program exits. */
     (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
     signal(SIGPIPE, SIG_IGN);
     return dispatch(argc, argv);

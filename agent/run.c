@@ -50,8 +50,8 @@ typedef struct {
     const char *config_path;
     char *wanted; /* the node's name in the configuration; see node/identity.h */
     Listener *listener;
-    guint late; /* the timer that serves without the tasks */
-    guint calm; /* the timer that gives memory back */
+    guint late; /* timer: start serving even if the tasks are not loaded yet */
+    guint calm; /* timer: release unused memory */
 } Run;
 
 static gboolean on_stop(gpointer user)
@@ -63,7 +63,7 @@ static gboolean on_stop(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-/* What can't change while the agent runs keeps its old value, and is said. */
+/* Keeps the old value of each setting that needs a restart to change, and logs a warning. */
 static void keep_fixed(AgentConfig *fresh, const AgentConfig *present)
 {
     struct {
@@ -93,7 +93,7 @@ static void keep_fixed(AgentConfig *fresh, const AgentConfig *present)
     }
 }
 
-/* What the configuration says is how the node would like to be called. */
+/* Resolves the node name. The configured name is only a preference. */
 static void take_name(Run *run)
 {
     AgentConfig *config = run->agent.config;
@@ -110,7 +110,8 @@ static void keep_name(const Run *run, AgentConfig *fresh)
     fresh->node = g_strdup(run->agent.config->node);
 }
 
-/* A mistyped key can cost somebody their role, so the log is not enough. */
+/* Raises an alarm for unknown keys: a mistyped key can cost a user their role, so a log line is
+ * not enough. */
 static void warn_of_unknown_keys(const Agent *agent)
 {
     const GPtrArray *warnings = agent->config->warnings;
@@ -154,12 +155,12 @@ static void on_accepted(int descriptor, gpointer user)
     session_table_accept(((Run *)user)->agent.sessions, descriptor);
 }
 
-/* By then the drivers have listed their guests and the surveys have been made. */
+/* After CALM seconds the drivers have listed their guests and the surveys are complete. */
 enum {
     TASKS_PATIENCE = 2000 /* ms */,
     CALM = 20,
     DESCRIPTORS = 65536,
-    START_AGAIN = 75 /* of the unit */
+    START_AGAIN = 75 /* exit status that makes systemd restart the unit */
 };
 
 static gboolean on_calm(gpointer user)
@@ -169,8 +170,8 @@ static gboolean on_calm(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-/* Once neither the start nor a change of the cluster goes on, what they needed is not
- * needed any more: the documents of all nodes may have come and been compared. */
+/* Restarts the timer that releases memory once startup or a cluster change is over. Both need
+ * memory only briefly: the documents of all nodes may have been received and compared. */
 static void await_calm(Run *run)
 {
     g_clear_handle_id(&run->calm, g_source_remove);
@@ -213,8 +214,9 @@ static gboolean on_late(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-/* The guests' numbers are in the store, so they are looked for once it is read. Who asks for
- * a task of before should find it; but a disk that hangs must not keep everybody out. */
+/* Guest numbers are in the store, so guest discovery starts once the store is loaded. Serving
+ * waits for earlier tasks to load, so that clients can find them, but with a timeout: a hung
+ * disk must not block all clients. */
 static void on_store_loaded(gpointer user)
 {
     Run *run = user;
@@ -266,9 +268,9 @@ static gboolean make_state_directory(const char *path, GError **error)
                      path, g_strerror(errno));
 }
 
-/* Each second libvirt's answer of all figures comes and goes. glibc would give the
- * memory back to the kernel and ask for it again each time, at twice the cost of the
- * figures themselves; and threads that hardly allocate need no heap of their own. */
+/* Tunes malloc. libvirt's bulk statistics reply is allocated and freed every second. glibc
+ * would return that memory to the kernel and request it again each time, at twice the cost of
+ * the statistics themselves. Threads that rarely allocate need no arena of their own. */
 static void keep_heap_calm(void)
 {
     (void)mallopt(M_ARENA_MAX, 2);
@@ -276,8 +278,8 @@ static void keep_heap_calm(void)
     (void)mallopt(M_TOP_PAD, 256 << 10);
 }
 
-/* A container that is watched takes some ten descriptors, and the usual soft limit
- * is 1024. Children get the same: those that need a small one set it. */
+/* Each monitored container needs about ten descriptors, and the usual soft limit is 1024.
+ * Children inherit the new limit; those that need a low one set it themselves. */
 static void raise_descriptor_limit(void)
 {
     struct rlimit limit;
@@ -288,8 +290,8 @@ static void raise_descriptor_limit(void)
         g_info("cannot raise the file descriptor limit: %s", g_strerror(errno));
 }
 
-/* Figures are put into the inventory only while somebody watches, so the first
- * watcher's picture needs them now. */
+/* Metrics are published to the inventory only while it is watched, so publish them now for the
+ * first watcher's snapshot. */
 static void on_watch_begun(ObjectKind kind, gpointer user)
 {
     const Agent *agent = user;
@@ -331,7 +333,7 @@ static void start_parts(Run *run)
     warn_of_unknown_keys(agent);
 }
 
-/* Whoever has just asked for a task hears of it while all parts are still there. */
+/* Answers pending task submissions before the subsystems are freed. */
 static void answer_submissions(const Agent *agent)
 {
     gint64 deadline = g_get_monotonic_time() + G_TIME_SPAN_SECOND * 2;
@@ -352,7 +354,7 @@ static void stop_parts(Run *run)
     peers_free(agent->peers);
     stream_table_free(agent->streams);
     task_board_stop(agent->tasks);
-    store_finish(agent->store); /* what waits for it is answered while it can be heard */
+    store_finish(agent->store); /* run pending store callbacks while their owners still exist */
     firewall_free(agent->firewall);
     notifier_free(agent->notifier);
     schedule_table_free(agent->schedules);
@@ -389,7 +391,7 @@ int run_main(const char *config_path)
     }
     log_open(run.agent.config->log_level);
     umask(0077);
-    /* For the children: why is said in backend/guest/lxc/act.h. */
+    /* Inherited by child processes; backend/guest/lxc/act.h says why. */
     (void)g_setenv("LXC_MEMFD_REXEC", "1", TRUE);
     keep_heap_calm();
     raise_descriptor_limit();

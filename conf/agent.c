@@ -235,7 +235,7 @@ static AgentConfig *build(ConfNode *root, GError **error)
     const ConfNode *tasks = conf_member(root, "tasks");
     config->task_parallel = (guint)conf_integer(tasks, "parallel");
     config->task_bulk = (guint)conf_integer(tasks, "bulk");
-    /* Who has limited all tasks by `parallel`, its first meaning, has limited these too. */
+    /* `parallel` originally limited all tasks, so it still caps `bulk` unless that is set. */
     if (!conf_member(tasks, "bulk")->given)
         config->task_bulk = MIN(config->task_bulk, config->task_parallel);
     config->task_patient = (guint)conf_integer(tasks, "patient");

@@ -36,8 +36,8 @@ static const ConfEntry command_entries[] = {
 };
 static const ConfEntry command_item = {"command", CONF_MAPPING, .members = command_entries,
                                        .help = "a command of your own"};
-/* How the console looks and which keys it has: what a cluster may say for all its consoles,
- * too. Nothing of it depends on a terminal, or runs a program. */
+/* The console's appearance and key bindings, which a cluster may also set for all its consoles.
+ * None of these depends on a terminal or runs a program. */
 #define LOOK_ENTRIES                                                                           \
     {"charts", CONF_CHOICE, .choices = "auto|braille|blocks|ascii", .fallback = "auto",        \
      .help = "what charts are drawn with"},                                                    \
@@ -109,7 +109,7 @@ static int find_placeholder(const char *text)
     return -1;
 }
 
-/* A brace that opens none of the placeholders is a mistake more often than not. */
+/* Rejects a brace that starts no placeholder, which is usually a mistake. */
 static bool check_command_word(const char *text)
 {
     for (const char *brace = strchr(text, '{'); brace; brace = strchr(brace + 1, '{'))
@@ -155,7 +155,7 @@ static gboolean refuse_key(const ConfNode *node, const char *path, const char *w
     return FALSE;
 }
 
-/* A table into words: of a list its elements, of a string itself. */
+/* Converts a table to word lists: a list gives its elements, a string gives itself. */
 static ConsoleWords *read_words(const ConfNode *table)
 {
     ConsoleWords *all = g_new0(ConsoleWords, conf_length(table) + 1);
@@ -171,8 +171,8 @@ static ConsoleWords *read_words(const ConfNode *table)
     return all;
 }
 
-/* A name that this release does not know: the key of a table's child, or the text of a list's.
- * With warnings the child is taken out, and *index is left before the next one. */
+/* Handles a name that this release does not know: the key of a table's child, or the text of a
+ * list's. If warnings is set, removes the child and leaves *index just before the next one. */
 static gboolean unknown(const ConfNode *parent, guint *index, const char *path,
                         const char *what, GPtrArray *warnings, GError **error)
 {
@@ -231,7 +231,7 @@ static gboolean check_columns(const ConfNode *table, const ConsoleNames *names,
             if (!names->column(node->key, conf_item(node, j)->text) &&
                 !unknown(node, &j, "columns", "a column of this view", warnings, error))
                 return FALSE;
-        if (conf_length(node) == 0) /* the usual ones, rather than none */
+        if (conf_length(node) == 0) /* use the default columns */
             g_ptr_array_remove_index(table->children, i--);
     }
     return TRUE;
@@ -305,7 +305,7 @@ static ConsoleConfig *build(ConfNode *root, const ConsoleNames *names, GPtrArray
     return config;
 }
 
-/* A key of config.yaml that is not for all: why. */
+/* Rejects `commands`, which a cluster may not set, with an explanation. */
 static gboolean check_is_shared(const ConfNode *root, GError **error)
 {
     for (guint i = 0; root->kind == CONF_NODE_MAPPING && i < root->children->len; i++) {
@@ -345,7 +345,7 @@ ConsoleConfig *conf_console_parse(const char *name, const char *text, size_t len
     return root ? build(root, names, NULL, error) : NULL;
 }
 
-/* The file, or an empty mapping when the user's own does not exist. */
+/* Loads the file. Returns an empty mapping if the user's default file does not exist. */
 static ConfNode *load(const char *path, const char *own, GError **error)
 {
     g_autofree char *usual = g_build_filename(g_get_user_config_dir(), "gantry", own, NULL);
@@ -399,7 +399,7 @@ static int find_node(const ConfNode *nodes, const char *name)
     return -1;
 }
 
-/* Only through one listed before: so there is no circle. */
+/* A node's jump host must be listed before it, which rules out cycles. */
 static gboolean check_via(const ConfNode *cluster, guint index, GError **error)
 {
     const ConfNode *nodes = conf_member(cluster, "nodes"), *via = conf_member(cluster, "via");

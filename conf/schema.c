@@ -37,7 +37,7 @@ static gboolean is_null(const ConfNode *node)
            (!*node->text || g_str_equal(node->text, "~") || g_str_equal(node->text, "null"));
 }
 
-/* What stands there, in words; a long text is cut. */
+/* Describes the value that was found, for error messages. Long texts are truncated. */
 static char *describe_found(const ConfNode *node)
 {
     if (node->kind == CONF_NODE_SEQUENCE)
@@ -216,8 +216,8 @@ static gboolean apply_mapping(ConfNode *node, const ConfEntry *members, const ch
     return TRUE;
 }
 
-/* A key with nothing after it ("tasks:") is an empty mapping or list: that is
- * what remains when somebody comments out what stood below it. */
+/* A key without a value ("tasks:") is an empty mapping or list: that is what remains when its
+ * contents are commented out. */
 static void fill_empty(ConfNode *node, ConfNodeKind kind)
 {
     if (!is_null(node))
@@ -258,8 +258,8 @@ static ConfNode *make_list_default(const ConfEntry *entry, const ConfNode *paren
     return node;
 }
 
-/* A default passes the same checks as what a file says, so that a table can't
- * hold one that it would itself refuse. */
+/* A default passes the same checks as a value from a file, so that a schema cannot have a
+ * default that it would reject. */
 static ConfNode *make_default(const ConfEntry *entry, const ConfNode *parent)
 {
     if (entry->type == CONF_LIST)

@@ -10,7 +10,7 @@
 #include <unistd.h>
 #include <yaml.h>
 
-/* One run over a text. */
+/* The state of one parse. */
 typedef struct {
     yaml_parser_t parser;
     const char *name; /* interned */
@@ -85,8 +85,8 @@ void conf_node_free(ConfNode *node)
     g_free(node);
 }
 
-/* The parser stopped: by its grammar, with a mark, or because the bytes are not
- * UTF-8, where only the offset is known. */
+/* Reports a parser error: a syntax error, which has a mark, or invalid UTF-8, for which only
+ * the offset is known. */
 static void fail_parser(Reader *reader)
 {
     const yaml_parser_t *parser = &reader->parser;
@@ -229,7 +229,7 @@ static gboolean read_mapping(Reader *reader, ConfNode *node, guint depth)
     }
 }
 
-/* The node that begins with this event. */
+/* Reads the node that begins with this event. */
 static ConfNode *read_node(Reader *reader, const yaml_event_t *event, const char *file,
                            guint depth)
 {
@@ -310,8 +310,8 @@ ConfNode *conf_yaml_parse(const char *name, const char *text, size_t length, GEr
     if (length > CONF_SIZE_MAX)
         return wire_fail_null(error, WIRE_ERROR_CONFIG, "%s: larger than %u bytes", name,
                               CONF_SIZE_MAX);
-    /* Interned, because every node of the tree points to it, and a program reads
-     * a handful of files in its life. */
+    /* Interned, because every node of the tree points to it, and a program reads only a handful
+     * of files. */
     Reader reader = {
         .name = g_intern_string(name), .text = text, .length = length, .error = error};
     if (!yaml_parser_initialize(&reader.parser))

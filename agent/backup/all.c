@@ -1,7 +1,7 @@
-/* The task backup.all: the guests of this node are saved, a few at once, each by a backup.run
- * of its own, which the agent starts for whoever began this task. Once a guest has a new backup
- * its old ones go, and in the end the space of what was deleted is given back. A guest that
- * can't be saved stops no other one. */
+/* The task backup.all: backs up this node's guests, a few at a time, each in its own backup.run
+ * task, which the agent starts on behalf of this task's caller. A guest's old backups are
+ * pruned once it has a new one, and their space is reclaimed at the end. A failure on one guest
+ * does not stop the others. */
 #include "agent/backup/choice.h"
 #include "agent/backup/dump.h"
 #include "agent/backup/hook.h"
@@ -15,18 +15,18 @@
 
 #include <string.h>
 
-/* For so long another task on a guest is waited for, and a backup that was cancelled. */
+/* How long to wait for another task on a guest, and for a cancelled backup to end. */
 enum { BUSY_S = 900, CANCEL_S = 120 };
 enum { LOOK_US = 500000, NAMED_MAX = 10 };
 
-/* Only a job with a hook has a journal: it owes the hook a job-abort until its job-end. */
+/* Only a job with a hook has a journal: until job-end has run, a failure must run job-abort. */
 #define ALL_JOURNAL(X) X(STRING, directory) X(STRINGS, tasks)
 WIRE_STRUCT(AllJournal, all_journal, ALL_JOURNAL)
 
 typedef enum { WAITS, RUNS, SAVED, FAILED } SaveState;
 
 typedef struct {
-    const char *id, *name; /* the list's */
+    const char *id, *name; /* borrowed from All.list */
     char *task, *error;
     SaveState state;
     TaskWatch watch;
@@ -38,11 +38,10 @@ typedef struct {
     BackupAllParams params;
     const Job *job;
     json_t *list;
-    GPtrArray *saves; /* of Save */
-    json_t
-        *other_jobs; /* their names, when this is a job's run: it leaves their backups alone */
-    char *stale;     /* what is wrong with the selection, or NULL */
-    char *directory; /* the hook's DUMPDIR, or NULL */
+    GPtrArray *saves;   /* of Save */
+    json_t *other_jobs; /* set for a job; their backups are spared */
+    char *stale;        /* problem with the selection, or NULL */
+    char *directory;    /* the hook's DUMPDIR, or NULL */
     guint deleted;
 } All;
 
@@ -73,8 +72,8 @@ static guint count(const All *all, SaveState state)
     return found;
 }
 
-/* Each node backs up its own guests, so one that has none of them can't tell from its own list
- * that anything is wrong. */
+/* Validates the selection against the whole cluster. Each node backs up only its own guests, so
+ * a node with none of the selected ones cannot detect a mistake from its own list. */
 static gboolean check_selection(All *all, GError **error)
 {
     const char *own = backup_task_job(all->request), *node = NULL;
@@ -93,7 +92,7 @@ static gboolean check_selection(All *all, GError **error)
         else if (own)
             json_array_append(all->other_jobs, json_object_get(job, "name"));
     }
-    /* The cluster may not have heard of this node's newest guests yet. */
+    /* The cluster's list may still lack this node's newest guests. */
     json_t *guests = json_object_get(cluster, "guests");
     (void)json_array_extend(guests, json_object_get(all->list, "guests"));
     all->stale = backup_choice_problem(&all->params, guests, node);
@@ -133,7 +132,7 @@ static void fail(const All *all, Save *save, const char *why)
     job_log(all->job, "%s %s was not backed up: %s", save->id, save->name, why);
 }
 
-/* An empty value is a job's way to say none. */
+/* Returns NULL for an empty string, which means "none" in a job. */
 static const char *unless_empty(const char *text)
 {
     return text && *text ? text : NULL;
@@ -188,7 +187,7 @@ static void begin(const All *all, Save *save)
         fail(all, save, refusal ? refusal->message : "the agent did not start a task");
 }
 
-/* Its old backups go only now that there is a new one. */
+/* Prunes the guest's old backups; called only once a new one exists. */
 static void prune(All *all, const Save *save)
 {
     const PruneKeep keep = backup_keep_of(&all->params);
@@ -226,7 +225,7 @@ static void look(All *all, Save *save)
     }
 }
 
-/* ---- all of them ---- */
+/* ---- all guests ---- */
 
 static void say_progress(const All *all)
 {
@@ -269,7 +268,7 @@ static gboolean save_all(All *all, GError **error)
                 begin(all, save);
                 running += save->state == RUNS;
                 if (save->state == RUNS)
-                    (void)write_journal(all, NULL); /* the last one still brings job-abort */
+                    (void)write_journal(all, NULL); /* the old journal also causes job-abort */
             }
         }
         say_progress(all);
@@ -281,8 +280,8 @@ static gboolean save_all(All *all, GError **error)
     return TRUE;
 }
 
-/* While others write or read backups their space can't be given back: the next clean-up does.
- */
+/* Reclaims the space of deleted backups. That is impossible while other tasks read or write
+ * backups; the next clean-up does it then. */
 static void give_back(const All *all)
 {
     g_autoptr(GError) failure = NULL;
@@ -322,8 +321,8 @@ static gboolean tell(const All *all, json_t **result, GError **error)
     return TRUE;
 }
 
-/* job-init may be what mounts the storage. A job ends also when some of its guests fail. After
- * any other failure, and after a kill, the recovery runs job-abort. */
+/* Runs the backups between the hook's job phases. job-init may mount the storage. job-end runs
+ * even if some guests fail; after any other failure, or a kill, recovery runs job-abort. */
 static gboolean save_with_hook(All *all, GError **error)
 {
     BackupHook hook = {all->request, all->job};

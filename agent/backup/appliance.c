@@ -20,7 +20,7 @@
 enum { LISTENER = 3, BACKLOG = 64, TRIES = 3, PIECE = 1 << 18 };
 enum { WAIT_SECONDS = 20, STALL_SECONDS = 300 };
 
-/* -1 and errno. */
+/* Returns -1 and sets errno on failure. */
 static int open_socket(const char *path, gboolean listens)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -37,9 +37,10 @@ static int open_socket(const char *path, gboolean listens)
     return -1;
 }
 
-/* ---- the keeper ---- */
+/* ---- the process that keeps the appliance open ---- */
 
-/* FALSE: the appliance is of no use, and the client knows why. */
+/* Serves one client. Returns FALSE if the appliance is unusable; the client has then received
+ * the error. */
 static gboolean serve(BackupFiles *files, const GError *failure, int client)
 {
     const struct timeval patience = {STALL_SECONDS};
@@ -79,7 +80,7 @@ int appliance_main(int argc, char **argv)
         if (client >= 0)
             (void)close(client);
     }
-    /* Its disks' sockets go before a successor can make its own. */
+    /* Remove the disks' sockets before a successor can create its own. */
     g_clear_pointer(&files, files_close);
     (void)unlink(argv[1]);
     (void)close(LISTENER);
@@ -131,7 +132,8 @@ static gboolean start(const FilesWork *work, const char *directory, const char *
     return started;
 }
 
-/* Under a lock, so that two clients start one keeper. */
+/* Connects to the appliance process, starting it if needed. A lock keeps two clients from both
+ * starting one. */
 static int connect_or_start(const FilesWork *work, const char *store, GError **error)
 {
     g_autofree char *directory = g_build_filename(work->state, "appliances", NULL);
@@ -154,10 +156,10 @@ static int connect_or_start(const FilesWork *work, const char *store, GError **e
     return keeper;
 }
 
-/* FALSE: the keeper has ended before it answered. */
+/* Returns FALSE if the appliance process exited before it answered. */
 static gboolean relay(const FilesWork *work, int keeper, int to)
 {
-    /* Whoever has asked may leave meanwhile. */
+    /* Also watch the requester, which may disconnect in the meantime. */
     struct pollfd wait[] = {{keeper, POLLIN}, {to, 0}};
     const int ready = poll(wait, G_N_ELEMENTS(wait), work->get ? -1 : WAIT_SECONDS * 1000);
     if (ready == 0)
@@ -178,7 +180,7 @@ static gboolean relay(const FilesWork *work, int keeper, int to)
     return answered;
 }
 
-/* A keeper may end, idle, just as a client comes. */
+/* Retries, since an idle appliance process may exit just as a client connects. */
 gboolean appliance_ask(const FilesWork *work, const char *store, int to, GError **error)
 {
     for (int tries = 0; tries < TRIES; tries++) {

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-/* Whether a guest has a name, a tag or a pool. */
+/* Returns whether the guest matches word as a name, tag or pool. */
 typedef gboolean (*Matches)(const json_t *guest, const char *word);
 
 static gboolean is_named(const json_t *guest, const char *word)
@@ -80,7 +80,7 @@ char *backup_choice_words(const BackupAllParams *params)
     return g_string_free(text, FALSE);
 }
 
-/* Adds those words of the list that no guest matches. */
+/* Appends the entries of list that match no guest. */
 static void add_unmatched(GString *text, const char *noun, WireStrings list, Matches matches,
                           const json_t *guests, const char *node)
 {

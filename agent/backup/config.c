@@ -1,14 +1,17 @@
-/* The task backup.config. It is a task since an archive's start must be unpacked. */
+/* The task backup.config. It is a task because the start of an archive has to be
+ * decompressed. */
 #include "agent/backup/place.h"
 #include "agent/backup/tasks.h"
 #include "backend/formats/backup.h"
 #include "backend/formats/vzdump/proxmox.h"
 #include "backend/wire/message.h"
 
-/* Viewers see the results of tasks, and of a guest only admins read args and lxc.* lines. */
+/* Lines to mask: viewers can see task results, but only admins may read a guest's args and
+ * lxc.* lines. */
 #define SECRET "^(\\s*(?:cipassword|args|env|lxc\\.(?!idmap\\b)\\S*?)\\s*[:=] ?).*$"
 
-/* As Proxmox VE would restore it. Release 0.1.0 wrote no such text into its backups. */
+/* Returns the configuration as Proxmox VE would restore it. Backups of release 0.1.0 lack this
+ * text. */
 static char *read_config(const GuestSource *source, const char *backup, GError **error)
 {
     if (source->proxmox_config)

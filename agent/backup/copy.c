@@ -1,7 +1,7 @@
-/* The task backup.copy: a storage gets the backups that another has and it lacks, each guest's
- * oldest first. Retention is worked out beforehand for the backups of both together, so that
- * nothing is sent only to be deleted. A guest's old copies go only when all of its new ones are
- * there, and a backup that fails stops no other. */
+/* The task backup.copy: copies the backups that the target storage lacks, each guest's oldest
+ * first. Retention is computed in advance over the backups of both storages, so nothing is sent
+ * only to be deleted. A guest's old copies are pruned only after all its new ones have arrived.
+ * One failed backup does not stop the others. */
 #include "backend/backup/copy.h"
 #include "agent/backup/old.h"
 #include "agent/backup/place.h"
@@ -17,10 +17,10 @@ typedef struct {
     BackupCopyParams params;
     PruneKeep keep;
     BackupCopy copy;   /* the stores and the job */
-    json_t *spared;    /* names of the jobs that back up to the target themselves */
+    json_t *spared;    /* jobs that back up directly to the target */
     GString *failures; /* the first few */
     guint copied, failed, deleted, matched;
-    gboolean stopped; /* a store is out of reach, or the task is cancelled */
+    gboolean stopped; /* store unreachable, or task cancelled */
     BackupCopyStats stats;
 } Run;
 
@@ -62,7 +62,8 @@ static gint newest_first(gconstpointer a, gconstpointer b)
     return (first < second) - (first > second);
 }
 
-/* A backup that is dated in the future would keep a server from taking any other. */
+/* Returns the backups that the target lacks. Future-dated ones are skipped: a server would then
+ * refuse all others. */
 static GPtrArray *find_lacking(const Run *run, const GPtrArray *ours, const GPtrArray *theirs)
 {
     GPtrArray *lacking = g_ptr_array_new();
@@ -88,7 +89,7 @@ static void drop_unkept(const Run *run, GPtrArray *lacking, GPtrArray *theirs)
 {
     const BackupSpared spared = {wire_strings(run->spared), .copies = TRUE};
     g_autoptr(GPtrArray) all = g_ptr_array_copy(lacking, NULL, NULL);
-    for (guint i = 0; i < lacking->len; i++) /* as they would be there */
+    for (guint i = 0; i < lacking->len; i++) /* as they would be on the target */
         backup_copy_mark(((Backup *)lacking->pdata[i])->manifest);
     g_ptr_array_extend(all, theirs, NULL, NULL);
     g_ptr_array_sort(all, newest_first);
@@ -105,8 +106,8 @@ static void drop_unkept(const Run *run, GPtrArray *lacking, GPtrArray *theirs)
 
 /* ---- one guest ---- */
 
-/* A server takes no backup that is older than its last: such a one was pruned there, unless it
- * is the newest that the source has. */
+/* A server refuses a backup older than its latest. Such a backup is assumed to have been pruned
+ * there, unless it is the source's newest. */
 static void copy_one(Run *run, const Backup *backup, gboolean newest)
 {
     g_autoptr(GError) error = NULL;
@@ -176,7 +177,7 @@ static void copy_group(Run *run, const GPtrArray *ours, double start, double end
         prune(run, group);
 }
 
-/* ---- all of them ---- */
+/* ---- all guests ---- */
 
 static gboolean is_chosen(const Run *run, const Backup *newest, GHashTable *found)
 {
@@ -218,7 +219,8 @@ static gboolean copy_all(Run *run, GError **error)
     return job_continue(run->copy.job, error);
 }
 
-/* Retention leaves alone what a backup job has put there itself. */
+/* Finds the jobs that back up directly to the target; retention does not touch their
+ * backups. */
 static gboolean find_spared(Run *run, const TaskRequest *request, GError **error)
 {
     g_autoptr(json_t) answer = task_ask(request, "backup.jobs", json_object(), error);

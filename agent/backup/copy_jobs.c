@@ -22,7 +22,7 @@ static void serve_list(Request *request)
     schedule_answer(request, json_pack("{s:o}", "jobs", jobs), jobs);
 }
 
-/* Adds that storage of the cluster or of this node to the catalog. */
+/* Looks up a cluster or local storage, adding it to catalog if needed. */
 static const StorageDriver *find_storage(const Agent *agent, json_t *catalog, const char *name,
                                          StoragePlace *place, GError **error)
 {
@@ -54,7 +54,8 @@ static json_t *read_params(const Request *request, GError **error)
     return backup_copy_params_json(&params);
 }
 
-/* Each node has backups of its own in a storage that is not shared, so each must copy. */
+/* Pins the job to one node if the source is shared or on one node only. Otherwise each node has
+ * its own backups there, so each must copy. */
 static void choose_node(const Request *request)
 {
     StoragePlace place;

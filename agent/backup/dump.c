@@ -49,7 +49,7 @@ BackupStore *backup_dump_stage(const TaskRequest *request, BackupStore *dumps,
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "namespace",
                                     "vzdump archives have no namespaces: give each cluster a "
                                     "storage of its own");
-    /* An archive's name has whole seconds. */
+    /* Archive names have a resolution of one second. */
     g_autofree char *last = vzdump_name(group, g_get_real_time() / G_USEC_PER_SEC);
     if (is_there(dumps, last))
         g_usleep(G_USEC_PER_SEC);

@@ -12,7 +12,8 @@
 #define EXPORT_JOURNAL(X) X(STRING, archive)
 WIRE_STRUCT(ExportJournal, export_journal, EXPORT_JOURNAL)
 
-/* An administrator is not everybody on the node. */
+/* Only root may name a directory: a Gantry administrator does not have full access to the
+ * node. */
 static char *find_directory(const TaskRequest *request, const char *to, GError **error)
 {
     if (*to != '/' && (*to == '.' || strchr(to, '/')))

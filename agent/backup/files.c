@@ -43,7 +43,7 @@ gboolean files_answer_end(int to, json_t *result, const GError *failure)
 
 typedef struct {
     int to;
-    GByteArray *waiting; /* a tar archive comes in pieces too small for frames of their own */
+    GByteArray *waiting; /* buffers tar's small writes into frames */
     json_t *warnings;
 } Answer;
 

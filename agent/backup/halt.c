@@ -11,7 +11,7 @@ enum { SHUTDOWN_SECONDS = 600 };
 #define HALT_JOURNAL(X) X(BOOLEAN, halted)
 WIRE_STRUCT(HaltJournal, halt_journal, HALT_JOURNAL)
 
-/* ---- the backup's job, whose notes say one thing more ---- */
+/* ---- a wrapper of the backup's job that adds "halted" to its journal ---- */
 
 static const Job *outer(gpointer halt)
 {
@@ -42,8 +42,9 @@ static gboolean pass_note(const json_t *note, gpointer halt, GError **error)
 
 /* ---- the guest ---- */
 
-/* Not cut short when the backup is cancelled: a guest that is shutting down would go off after
- * the recovery has found it running. timeout 0: the method has none. */
+/* Runs a power operation and waits for it, even if the backup is cancelled: a guest still
+ * shutting down would power off after recovery had found it running. timeout is 0 for methods
+ * without one. */
 static gboolean act(const TaskRequest *request, const char *method, gint64 timeout,
                     const Job *job, GError **error)
 {
@@ -75,7 +76,8 @@ static gboolean is_stop(const TaskRequest *request)
     return g_strcmp0(backup_run_params(request->params).mode, "stop") == 0;
 }
 
-/* Somebody may have done it meanwhile, or the node has started anew. */
+/* Starts or resumes the guest if it is still halted: a user or a node reboot may have changed
+ * that. */
 static gboolean wake(const TaskRequest *request, const Job *job, GError **error)
 {
     GuestState state, halted = is_stop(request) ? GUEST_STATE_STOPPED : GUEST_STATE_PAUSED;
@@ -100,7 +102,7 @@ gboolean backup_halt_begin(BackupHalt *halt, const BackupHook *hook, GError **er
     *halt = (BackupHalt){*hook->job, hook};
     if (backup_halt_is_asked(request->params) && !read_state(request, &state, error))
         return FALSE;
-    /* Where it can't be halted in its state, the method says why. */
+    /* In any other state the method reports why the guest cannot be halted. */
     if (state == GUEST_STATE_STOPPED || state == GUEST_STATE_SAVED ||
         state == GUEST_STATE_CRASHED || state == GUEST_STATE_TEMPLATE ||
         (state == GUEST_STATE_PAUSED && !stops))

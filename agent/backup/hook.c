@@ -21,7 +21,7 @@ const char *backup_hook_name(const char *given, GError **error)
     return name;
 }
 
-/* The caller frees it. */
+/* Returns the path of the hook program. The caller frees it. */
 static char *find_program(const char *given, GError **error)
 {
     const char *name = backup_hook_name(given, error);

@@ -1,5 +1,5 @@
-/* Backup jobs: schedules (schedule/schedules.h) of the task backup.all, in the words of
- * backups; and which guests no job saves. */
+/* Backup jobs: presents the schedules (schedule/schedules.h) of the task backup.all in backup
+ * terms, and lists the guests that no job covers. */
 #include "agent/agent.h"
 #include "agent/backup/choice.h"
 #include "agent/backup/dump.h"
@@ -105,7 +105,7 @@ static gboolean check_names(const Request *request, GError **error)
     return FALSE;
 }
 
-/* Those parameters of the request that the task has, too. */
+/* Returns the request's parameters that are also parameters of the task. */
 static json_t *task_params(const Request *request)
 {
     BackupAllParams params = backup_all_params(request->params);

@@ -1,5 +1,5 @@
-/* The methods about the keys of backups (agent/storage/encryption.h). A worker does whatever
- * needs the node's key, which is a file, or a passphrase, which takes time. */
+/* Methods for backup encryption keys (agent/storage/encryption.h). Anything that needs the
+ * node's key (file I/O) or a passphrase (slow) runs in a worker. */
 #include "agent/cluster/nodes.h"
 #include "agent/rpc/audit.h"
 #include "agent/rpc/handlers.h"
@@ -23,7 +23,8 @@ static char *path_of(const json_t *document)
     return g_string_free(path, FALSE);
 }
 
-/* Borrowed from keys. Restored settings may bring a second key of one name. */
+/* Finds a key by name or fingerprint; the result is borrowed from keys. After settings are
+ * restored, two keys may have the same name. */
 static json_t *find_key(const json_t *keys, const char *text, const char *field, GError **error)
 {
     json_t *found = NULL;
@@ -55,7 +56,8 @@ static gboolean add_user(const StoreDocument *document, gpointer users)
     return TRUE;
 }
 
-/* The names of the storages that encrypt with it, by fingerprint; a new object. */
+/* Returns a new object that maps each fingerprint to the names of the storages encrypting with
+ * that key. */
 static json_t *read_users(const Store *store)
 {
     json_t *users = json_object();
@@ -66,7 +68,7 @@ static json_t *read_users(const Store *store)
 /* ---- in a worker ---- */
 
 typedef struct {
-    Request *request; /* not the worker's to touch */
+    Request *request; /* the worker must not access it */
     json_t *params, *keys, *users;
     char *node;
 } Work;
@@ -132,7 +134,8 @@ static void serve_list(Request *request)
     submit(request, run_list, on_worked);
 }
 
-/* Each of these methods calls it so. An empty one is a form's way to say none. */
+/* The parameter has the same name in all these methods. An empty string, as forms send it,
+ * means none. */
 static const char *passphrase_of(const Work *work)
 {
     const char *passphrase = backup_key_export_params(work->params).passphrase;
@@ -162,7 +165,8 @@ static void serve_export(Request *request)
 
 /* ---- a new key ---- */
 
-/* What a worker has made of it: the request's answer, and the key's document. */
+/* Seals the key with the node's key. Returns {answer, document}: the request's reply and the
+ * key's document. */
 static json_t *seal(const Work *work, const BackupKey *key, json_t *answer, GError **error)
 {
     g_autoptr(json_t) taken = answer;
@@ -197,7 +201,7 @@ typedef struct {
     json_t *sealed;
 } Adding;
 
-/* A key that is there is sealed anew, which mends one that no node can open any more. */
+/* An existing key is sealed again, which repairs one that no node can open any more. */
 static StoreTransaction *build_add(const Store *store, gpointer user, GError **error)
 {
     json_t *document = json_object_get(((const Adding *)user)->sealed, "document");
@@ -277,7 +281,8 @@ static void serve_remove(Request *request)
     audit_change(request, build_remove, request_on_stored);
 }
 
-/* An older node would write plain backups to it. */
+/* Checks that the storage can be encrypted. An older node would write unencrypted backups to
+ * it. */
 static gboolean can_encrypt(const Agent *agent, const char *storage, GError **error)
 {
     StoragePlace place;
@@ -301,7 +306,7 @@ static StoreTransaction *build_encrypt(const Store *store, gpointer user, GError
     g_autofree char *path = g_strconcat(ENCRYPTION_STORAGES "/", params.storage, NULL);
     g_autoptr(json_t) keys = encryption_keys(store);
     const gboolean ends = g_str_equal(params.key, NO_KEY);
-    /* Also of a storage that has been removed. */
+    /* Encryption can be turned off even for a storage that has been removed. */
     if (!(ends && store_get(store, path)) &&
         !can_encrypt(request->agent, params.storage, error))
         return NULL;

@@ -1,5 +1,5 @@
-/* Methods about backups that are over in a moment. They read or change a storage, which may
- * hang, so a worker does each. */
+/* Backup methods that finish quickly. Each runs in a worker, because it accesses a storage,
+ * which may hang. */
 #include "agent/agent.h"
 #include "agent/backup/dump.h"
 #include "agent/backup/old.h"
@@ -49,7 +49,7 @@ static void submit_for(Request *request, WorkerFunction run, GDestroyNotify free
     work->storages = storage_catalog(request->agent);
     work->node = g_strdup(request->agent->node);
     work->state = g_strdup(request->agent->config->state);
-    /* Each of these methods has the one parameter of backup.verify. */
+    /* All these methods have backup.verify's only parameter, storage. */
     g_autofree char *key =
         g_strconcat("backups ", backup_verify_params(request->params).storage, NULL);
     worker_submit(request->agent->workers, &(WorkerJob){.key = key,
@@ -82,8 +82,8 @@ static json_t *entry_json(const Backup *backup, const char *storage, const char 
         backup_is_encrypted(backup->manifest)
             ? g_strndup(backup_fingerprint(backup->manifest), BACKUP_KEY_SHORT)
             : NULL;
-    /* A container's archive also names what is left of old files in the chunks that it reuses.
-     */
+    /* A container archive's index also covers leftovers of old files in the chunks that it
+     * reuses. */
     const gint64 size =
         info.limits && info.size > 0 ? info.size : backup_file_size(backup->manifest, NULL);
     g_auto(BackupNotes) notes = backup_notes_split(backup_notes(backup->manifest));
@@ -118,7 +118,7 @@ static gboolean list_storage(const Work *work, const char *storage, const char *
                              &(Listing){of, storage, work->node}, backups, error);
 }
 
-/* Of one storage, or of all that can hold backups and are online. */
+/* Lists the backups of one storage, or of all online storages that can hold backups. */
 static gpointer run_list(gpointer data, GError **error)
 {
     const Work *work = data;
@@ -138,7 +138,8 @@ static gpointer run_list(gpointer data, GError **error)
         if (!unread)
             unread = g_steal_pointer(&failure);
     }
-    /* Nobody shall believe that the backups are gone while their server is. */
+    /* Do not return an empty list while a server is down: the backups would appear to be
+     * gone. */
     if (unread && json_array_size(backups) == 0) {
         g_propagate_prefixed_error(error, g_steal_pointer(&unread),
                                    "no backup was found, but not all storages could be read: ");
@@ -157,7 +158,7 @@ static void serve_list(Request *request)
     submit(request, run_list, on_worked);
 }
 
-/* ---- one ---- */
+/* ---- one backup ---- */
 
 static gpointer run_delete(gpointer data, GError **error)
 {
@@ -192,7 +193,8 @@ static void serve_set(Request *request)
     submit(request, run_set, on_worked);
 }
 
-/* A list shows the backups of all nodes, and each node has storages of its own. */
+/* Adds a hint about the node to try: the list shows all nodes' backups, but each node has its
+ * own storages. */
 static GError *say_where_to_look(const Request *request, const GError *error)
 {
     g_autofree char *group =
@@ -231,7 +233,7 @@ static gpointer run_inspect(gpointer data, GError **error)
     return backup_restore_inspect(work->storages, &params, error);
 }
 
-/* A new guest needs a name before its task begins, and the backup knows it. */
+/* A new guest needs a name before its task starts, so the backup is inspected first. */
 static void serve_restore(Request *request)
 {
     if (backup_restore_params(request->params).over)
@@ -264,7 +266,8 @@ static void serve_restore_settings(Request *request)
 
 /* ---- pruning ---- */
 
-/* The rules still apply: a confirmed backup that they now keep stays too. */
+/* The retention rules still apply: a backup confirmed for deletion stays if they now keep
+ * it. */
 static json_t *delete_victims(BackupStore *store, json_t *rows, const BackupPruneParams *params,
                               GError **error)
 {

@@ -35,7 +35,7 @@ char *backup_keep_words(const BackupAllParams *params)
     return g_string_free(g_string_append(text, text->len ? "" : "all"), FALSE);
 }
 
-/* The backups of one guest. Adds a row for each to rows. */
+/* Prunes the backups of one guest. Adds a row for each to rows. */
 static gboolean prune_group(BackupStore *store, const PruneKeep *keep, GPtrArray *group,
                             gboolean preview, json_t *rows, GError **error)
 {
@@ -59,8 +59,8 @@ static const char *identity_of(const Backup *backup)
     return info.uuid ? info.uuid : info.native;
 }
 
-/* The number of a guest that was deleted goes to the next one that is made, whose backups must
- * not push out the last ones of the first. */
+/* A deleted guest's number is reused by the next new guest, whose backups must not displace the
+ * old guest's last ones. */
 static gboolean are_of_one_guest(const Backup *one, const Backup *other)
 {
     return g_str_equal(one->group, other->group) &&
@@ -73,7 +73,7 @@ static gboolean is_foreign(const Backup *backup)
     return backup->manifest && !identity_of(backup);
 }
 
-/* An archive that does not say whose it is may be another cluster's, or an export. */
+/* An archive without a guest identity may belong to another cluster, or be an export. */
 static gboolean is_spared(const Backup *backup, const BackupSpared *spared)
 {
     const char *job = backup_info(backup->manifest).job;
@@ -108,7 +108,8 @@ static gboolean prune_guests(BackupStore *store, const GPtrArray *all, const Pru
     return TRUE;
 }
 
-/* Those of other programs may lie between a guest's own, and are counted apart. */
+/* Backups made by other programs may be interleaved with a guest's own, and are counted
+ * separately. */
 json_t *backup_prune_among(BackupStore *store, const GPtrArray *all, const PruneKeep *keep,
                            const char *of, const BackupSpared *spared, gboolean preview,
                            GError **error)

@@ -23,8 +23,8 @@
 /* A storage that is online. */
 typedef struct {
     StoragePlace place;
-    char *top;    /* its directory; NULL: it is a server */
-    gint64 added; /* tells it from an earlier storage of that name */
+    char *top;    /* its directory; NULL for a server */
+    gint64 added; /* distinguishes storages of the same name */
     Encryption encryption;
 } Site;
 
@@ -34,10 +34,10 @@ static void site_clear(Site *site)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Site, site_clear)
 
-/* ---- the stores that this node has seen ----
+/* ---- stores that this node has seen ----
  *
- * A disk that is not mounted looks like one that never had a backup. So an empty file on the
- * node's own disk stands for each store that was there once. */
+ * An unmounted disk looks like one that never had a backup, so each store seen once is recorded
+ * as an empty file on the node's own disk. */
 
 static char *seen_file(const Site *site, const char *folder)
 {
@@ -53,7 +53,8 @@ static gboolean was_seen(const Site *site, const char *folder)
     return g_file_test(file, G_FILE_TEST_EXISTS);
 }
 
-/* A full disk of the node must not stop a restore: a failure leaves it to the next time. */
+/* Ignores errors, since a full node disk must not block a restore; the next call tries
+ * again. */
 static void note_seen(const Site *site, const char *folder)
 {
     g_autofree char *file = seen_file(site, folder);
@@ -61,8 +62,8 @@ static void note_seen(const Site *site, const char *folder)
         (void)g_file_set_contents(file, "", 0, NULL);
 }
 
-/* For a store that is not there: whether it never was. A link that leads nowhere, or what is
- * left in its directory, says otherwise. */
+/* Returns whether a missing store never existed. A dangling symlink or leftovers in its
+ * directory show that it did. */
 static gboolean never_was(const Site *site, const char *folder)
 {
     g_autofree char *path = g_build_filename(site->top, folder, NULL);
@@ -87,7 +88,8 @@ static gboolean check_folder_mount(const Site *site, const char *folder, GError 
     g_autofree char *path = g_build_filename(site->top, folder, NULL);
     g_autoptr(json_t) parameters = json_pack("{s:o}", "path", wire_string(path));
     const StoragePlace place = {site->place.name, parameters};
-    /* A record of a store that was never seen is that of an earlier storage of this name. */
+    /* A mount record for a store that was never seen belongs to an earlier storage of this
+     * name. */
     const gboolean is_off =
         json_is_false(json_object_get(site->place.parameters, "mountpoint"));
     if (is_off || !was_seen(site, folder))
@@ -117,7 +119,7 @@ static BackupStore *open_datastore(const Site *site, gboolean create, GError **e
     return store;
 }
 
-/* The caller frees it. */
+/* Returns the directory for vzdump archives. The caller frees it. */
 static char *find_dumps(const Site *site, GError **error)
 {
     return site->top ? g_build_filename(site->top, DUMPS, NULL)
@@ -136,7 +138,7 @@ static BackupStore *open_dumps(const Site *site, gboolean create, GError **error
     return store;
 }
 
-/* New backups go to the first. */
+/* New backups use the first kind. */
 static const struct StoreKind {
     const char *folder;
     BackupStore *(*open)(const Site *site, gboolean create, GError **error);
@@ -166,9 +168,9 @@ static gboolean is_for_backups(const json_t *storage)
            storage_driver_find(wire_get_string(storage, "kind", "")) == &storage_driver_pbs;
 }
 
-/* The oldest of those that are made for backups, else of the directories: a job that names no
- * storage must not fail or move when a second is added. Storages of gantryd.yaml and of 0.1.0
- * have no age. */
+/* Returns the default backup storage: the oldest one meant for backups, else the oldest
+ * directory. A job that names no storage must not fail or switch when a second one is added.
+ * Storages from gantryd.yaml and from 0.1.0 have no creation time. */
 static const char *choose(const json_t *storages, GError **error)
 {
     const char *found[2] = {NULL, NULL};
@@ -221,7 +223,8 @@ static void key_free(gpointer key)
     backup_key_free(key);
 }
 
-/* All that this node can open. FALSE: the one for new backups is not among them. */
+/* Adds all keys that this node can open. Returns FALSE if the key for new backups is not among
+ * them. */
 static gboolean add_keys(BackupStore *store, const Site *site, GError **error)
 {
     const Encryption *encryption = &site->encryption;
@@ -246,7 +249,8 @@ static gboolean add_keys(BackupStore *store, const Site *site, GError **error)
                              : "the cluster lacks the key: see 'gantry backup key-import'");
 }
 
-/* The one for that backup, which may be NULL. Only a new backup needs one key for sure. */
+/* Opens the kind of store that holds backup, which may be NULL. A missing key is an error only
+ * when creating. */
 static BackupStore *open_store(const json_t *storages, const char *storage, const char *backup,
                                gboolean create, GError **error)
 {
@@ -264,8 +268,8 @@ BackupStore *backup_place_create(const json_t *storages, const char *storage, GE
     return open_store(storages, storage, NULL, TRUE, error);
 }
 
-/* The folder of a store that is no longer there, or NULL. Whichever it is, it casts doubt on
- * the one that is `missing`. */
+/* Returns the folder of a store that has disappeared, or NULL. Any such store suggests that
+ * `missing` was lost too. */
 static const char *find_lost(const Site *site, const struct StoreKind *missing)
 {
     if (!never_was(site, missing->folder))
@@ -326,7 +330,7 @@ BackupStore *backup_place_open(const json_t *storages, const char *storage, cons
         JSON_MEMBERS (name, other, storages)
             store = store ? store : open_if_it_has(storages, name, group, backup, &unread);
     }
-    /* Nobody shall believe that a backup is gone while its server is. */
+    /* Do not report a backup as missing while its server is unreachable. */
     if (!store && unread)
         return wire_pass_null(error, &unread);
     return store ? store : open_store(storages, storage, backup, FALSE, error);
@@ -379,7 +383,7 @@ char *backup_place_dumps(const json_t *storages, const char *storage, GError **e
     if (site.top && !check_folder_mount(&site, DUMPS, error))
         return NULL;
     char *directory = find_dumps(&site, error);
-    /* Writing to it tells what is wrong. */
+    /* On failure, the first write reports the error. */
     if (directory && g_mkdir_with_parents(directory, 0755) == 0)
         note_seen(&site, DUMPS);
     return directory;

@@ -23,7 +23,7 @@
 
 #include <string.h>
 
-/* What the task's parameters have besides the method's, for a new guest. */
+/* Task parameters in addition to the method's, for a new guest. */
 #define RESTORE_EXTRAS(X)                                                                      \
     X(STRING, type)                                                                            \
     X(STRING, native) X(STRING, uuid) X(INTEGER, preferred_number) X(JSON, document)
@@ -31,8 +31,8 @@ WIRE_STRUCT(RestoreExtras, restore_extras, RESTORE_EXTRAS)
 
 struct SavedGuest {
     GuestSpec *spec;
-    char *number;        /* that it had */
-    GHashTable *numbers; /* that have backups beside it */
+    char *number;        /* its original number */
+    GHashTable *numbers; /* numbers with backups in its namespace */
 };
 
 static gboolean read_kind(const BackupRestoreParams *params, GuestKind *kind, GError **error)
@@ -115,7 +115,8 @@ static gboolean number_is_free(const Agent *agent, guint64 number)
     return !store_get(agent->store, path);
 }
 
-/* Its own; else none under which another guest has backups, and may be restored next. */
+/* Returns the original number if it is free. Otherwise avoids numbers under which other guests
+ * have backups, since those may be restored next. */
 static gint64 choose_number(const Agent *agent, const SavedGuest *saved)
 {
     guint64 number;
@@ -148,7 +149,7 @@ static gboolean search_definition(const StoreDocument *document, gpointer user)
     return !search->uuid_taken || !search->mac_taken;
 }
 
-/* What guest.set and guest.template get once the guest is there. */
+/* Returns the values for guest.set and guest.template, applied once the guest exists. */
 static json_t *document_of(const GuestSpec *spec)
 {
     const GuestSetParams set = {.tags = spec->tags,
@@ -181,7 +182,7 @@ void backup_restore_begin(Request *request, const SavedGuest *saved)
     }
     g_autofree char *name =
         g_strconcat(spec->name, is_taken(guests, "name", spec->name) ? "-restored" : "", NULL);
-    if (asked.number && is_taken(guests, "name", name)) { /* qmrestore has no name to give */
+    if (asked.number && is_taken(guests, "name", name)) { /* qmrestore cannot pass a name */
         g_free(name);
         name = g_strdup_printf("%s-%d", spec->name, (int)asked.number);
     }
@@ -236,7 +237,8 @@ static void on_document_set(const json_t *result, const GError *error, gpointer 
         g_warning("cannot restore a guest's tags, notes or template flag: %s", error->message);
 }
 
-/* By the method that people call, whose checks a backup needs as much as they do. */
+/* Applies the saved settings through the public methods: a backup's data needs the same
+ * validation as a user's input. */
 static void ended(Agent *agent, const TaskInfo *info)
 {
     const json_t *document = restore_extras(info->params).document;
@@ -261,7 +263,7 @@ static void ended(Agent *agent, const TaskInfo *info)
 
 /* ---- in the task's process ---- */
 
-/* The storage that had the disk, if it is there and may hold such things. */
+/* Returns the disk's original storage, if it exists and allows that content type. */
 static const char *find_old_storage(const json_t *catalog, const GuestDiskSpec *disk)
 {
     const StorageContent content = disk->path ? STORAGE_ROOTDIR : STORAGE_IMAGES;
@@ -284,7 +286,8 @@ static gboolean make_volume(const GuestRestore *restore, const GuestDiskSpec *di
                               disk->seed ? "cloudinit" : "disk", volume, NULL, address, error);
 }
 
-/* It keeps its addresses. If the original still has them, that does not undo the restore. */
+/* Reserves the guest's addresses. If the original still has them, this only warns; the restore
+ * stands. */
 static void reserve_addresses(const GuestCreation *creation)
 {
     g_autoptr(GError) failure = NULL;

@@ -1,6 +1,6 @@
-/* The task backup.restore_all: each guest that has backups in a storage and that the cluster
- * lacks comes back from its newest good one, by a backup.restore of its own. A guest that fails
- * stops no other, and a second run does what the first has left. */
+/* The task backup.restore_all: restores each guest that has backups in a storage but is missing
+ * from the cluster, from its newest good backup, in its own backup.restore task. One failure
+ * does not stop the others, and a second run restores the remaining guests. */
 #include "agent/backup/choice.h"
 #include "agent/backup/tasks.h"
 #include "agent/task/ask.h"
@@ -17,9 +17,9 @@ static gint newest_first(gconstpointer a, gconstpointer b)
     return (first < second) - (first > second);
 }
 
-/* The rows of backup.list to restore, borrowed, each with "was", its guest's id, and "label",
- * that with its name if it is known. The newest come first: where two guests had one number or
- * one name in turn, the later one gets it. */
+/* Returns the rows of backup.list to restore (borrowed), adding "was" (the guest's id) and
+ * "label" (the id and, if known, the name). Newest first, so if two guests had the same number
+ * or name in turn, the later one gets it. */
 static GPtrArray *choose(const BackupRestoreAllParams *params, const json_t *rows,
                          const Job *job)
 {

@@ -20,18 +20,18 @@
 #include <string.h>
 #include <sys/resource.h>
 
-/* Guests come first: what hashes and compresses takes what they leave. */
+/* Guests have priority: hashing and compression use the CPU time they leave. */
 enum { NICENESS = 15 };
 enum { FULL_DAYS = 30, FREEZE_SECONDS = 60, DAY_S = 86400 };
-/* A process that hangs in its storage outlives SIGKILL, and so gets no recovery, but its guard
- * dies. That must have freed the guest before, also on a node that is overloaded. */
+/* A process blocked on its storage survives SIGKILL and so gets no recovery, but its guard is
+ * killed. The guard must have released the guest by then, even on an overloaded node. */
 enum { GRACE_SECONDS = 90 };
 
 /* What check() adds to the parameters: tags and notes are part of a backup. */
 #define RUN_EXTRAS(X) X(JSON, document)
 WIRE_STRUCT(RunExtras, run_extras, RUN_EXTRAS)
 
-/* The journal, to which the guest's driver adds. ended: only its boot test is left. */
+/* The journal, which the guest's driver extends. ended: only the boot test remains. */
 #define RUN_JOURNAL(X) X(STRING, backup) X(BOOLEAN, ended)
 WIRE_STRUCT(RunJournal, run_journal, RUN_JOURNAL)
 
@@ -41,7 +41,7 @@ static const GuestSaver *saver_of(const char *object)
     return driver ? driver->saver : NULL;
 }
 
-/* The gaps are those of Proxmox's notes-template. */
+/* Expands the placeholders of Proxmox's notes-template. */
 static char *fill_in(const TaskRequest *request, const char *notes)
 {
     GString *text = g_string_new(notes);
@@ -52,8 +52,8 @@ static char *fill_in(const TaskRequest *request, const char *notes)
     return g_string_free(text, FALSE);
 }
 
-/* Backups in chunks of different sizes share nothing, so the size stays until somebody names
- * one. */
+/* Keeps the previous chunk size unless one is given: backups with different chunk sizes share
+ * no chunks. */
 static guint chunk_size_of(const BackupRunParams *params, const BackupInfo *before)
 {
     gboolean small = params->chunk_size && *params->chunk_size
@@ -62,7 +62,8 @@ static guint chunk_size_of(const BackupRunParams *params, const BackupInfo *befo
     return small ? CHUNK_SIZE_SMALL : CHUNK_SIZE;
 }
 
-/* Reading everything now and then ends any error that later backups would inherit. */
+/* Forces a full read periodically, so that an error is not inherited by later backups
+ * forever. */
 static void decide_full(const BackupRunParams *params, gint64 last, GuestBackup *backup)
 {
     gint64 now = g_get_real_time() / G_USEC_PER_SEC;
@@ -212,7 +213,7 @@ static gboolean take_backup(const TaskRequest *request, BackupStore *store, cons
     return save_to(request, &params, writer, before, job, result, error);
 }
 
-/* After a failure, the recovery removes the stage. */
+/* On failure, recovery removes the staging store. */
 static gboolean take_archive(const TaskRequest *request, BackupStore *dumps, const char *group,
                              const Job *job, json_t **result, GError **error)
 {
@@ -229,8 +230,8 @@ static gboolean take_archive(const TaskRequest *request, BackupStore *dumps, con
     return backup_dump_end(request, dumps, NULL, NULL, error);
 }
 
-/* A recovery follows each failure that leaves a journal, so backup-abort is run there: when
- * the guest is as it was, and also after a kill. */
+/* Recovery follows every failure that leaves a journal, so backup-abort runs there: after the
+ * guest is back in its previous state, and also after a kill. */
 static gboolean take_with_hook(const TaskRequest *request, BackupStore *store,
                                const char *group, const Job *job, json_t **result,
                                GError **error)
@@ -266,8 +267,8 @@ static gboolean test(const TaskRequest *request, BackupStore *store, const Job *
            json_array_append_new(json_object_get(result, "remarks"), wire_string(text)) == 0;
 }
 
-/* Of this thread, and those that it starts. Without SCHED_BATCH the reader takes the processor
- * from QEMU for every few pages that arrive. */
+/* Sets the priority of this thread and the threads it starts. Without SCHED_BATCH the reader
+ * preempts QEMU every few pages. */
 static void set_background(gboolean on)
 {
     (void)setpriority(PRIO_PROCESS, 0, on ? NICENESS : 0);
@@ -289,12 +290,12 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
         backup_task_storages(request), params.storage, params.format, TRUE, error);
     if (!store || !take_with_hook(request, store, group, &limited, result, error))
         return FALSE;
-    set_background(FALSE); /* a container would inherit it, and has a time limit to boot in */
+    set_background(FALSE); /* a container with a boot timeout would inherit it */
     return !params.test || test(request, store, &limited, *result, error);
 }
 
-/* Only a manifest that can be read shows it: a server may be out of reach, or still hold the
- * lock of the session that was cut. */
+/* Returns whether the backup is complete. Only a readable manifest proves that: a server may be
+ * unreachable, or still hold the lock of the interrupted session. */
 static gboolean keep_if_finished(BackupStore *store, const char *name)
 {
     g_autoptr(GError) failure = NULL;
@@ -352,7 +353,7 @@ static gboolean check(TaskStart *start, GError **error)
     return TRUE;
 }
 
-/* It locks nothing: the guest may be stopped or rebooted while this waits. */
+/* Takes no lock, so the guest may be stopped or rebooted while the task waits. */
 static gboolean check_thaw(TaskStart *start, GError **error)
 {
     const Guest *guest =

@@ -20,7 +20,7 @@
 
 enum { FILE_MAX = 256 << 10 };
 
-/* What is left out is listed, so that a new kind of setting is not forgotten. */
+/* Lists the exclusions, so that a new kind of setting is backed up by default. */
 gboolean backup_is_setting(const char *path)
 {
     return !g_regex_match_simple("^(guest|nodes|audit|ha|lost|replica|lock|access|vnet/node)/"
@@ -28,7 +28,7 @@ gboolean backup_is_setting(const char *path)
                                  path, 0, 0);
 }
 
-/* ---- into a backup ---- */
+/* ---- backing up ---- */
 
 static gboolean collect(const StoreDocument *document, gpointer documents)
 {
@@ -79,7 +79,7 @@ gboolean backup_settings_save(const TaskRequest *request, BackupWriter *writer, 
     return backup_writer_add_secret(writer, BLOB, text, error);
 }
 
-/* ---- out of one ---- */
+/* ---- reading from a backup ---- */
 
 static gint newest_first(gconstpointer a, gconstpointer b)
 {
@@ -98,7 +98,7 @@ static gboolean is_meant(const Backup *backup, const BackupRestoreSettingsParams
            !g_str_has_prefix(backup->group + strlen(prefix), "ns/");
 }
 
-/* Each under its last name, which is all of a backup's word that is used as a path. */
+/* Writes each file under its base name; no other part of a path from the backup is used. */
 static gboolean write_files(json_t *files, const char *directory, gboolean preview,
                             json_t *written, GError **error)
 {
@@ -109,7 +109,7 @@ static gboolean write_files(json_t *files, const char *directory, gboolean previ
         if (!json_is_string(text) || !backup_word_is_good(name, strlen(name)))
             continue;
         if (!preview)
-            (void)g_mkdir_with_parents(directory, 0700); /* writing tells what is wrong */
+            (void)g_mkdir_with_parents(directory, 0700); /* the write reports errors */
         if (!preview && !g_file_set_contents_full(copy, json_string_value(text), -1,
                                                   G_FILE_SET_CONTENTS_CONSISTENT, 0600, error))
             return FALSE;
@@ -163,8 +163,8 @@ typedef struct {
     json_t *saved; /* becomes the answer */
 } Adding;
 
-/* Without what was true of the old machines alone: a storage may be a new disk now, and a job
- * has missed no run. Caller frees. */
+/* Returns the document without state that applied only to the old hosts: a storage may now be a
+ * new disk, and a job has not missed any run. The caller frees it. */
 static char *renew(const char *path, const char *text)
 {
     gboolean schedule = g_str_has_prefix(path, SCHEDULE_FOLDER "/");
@@ -184,7 +184,7 @@ static StoreTransaction *build(const Store *store, gpointer user, GError **error
     const Adding *adding = user;
     StoreTransaction *transaction = store_transaction_new();
     json_t *added = json_array(), *kept = json_array(), *withheld = json_array();
-    /* What is missing now may have been taken away on purpose. */
+    /* Roles and tokens that are missing now may have been revoked on purpose. */
     gboolean revoked =
         roles_last_revocation(store) >= wire_get_integer(adding->saved, "time", 0);
     JSON_MEMBERS (path, text, json_object_get(adding->saved, "documents")) {

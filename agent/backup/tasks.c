@@ -8,7 +8,7 @@
 
 gboolean backup_task_check_storage(TaskStart *start, GError **error)
 {
-    /* Each of these methods has the one parameter of backup.verify. */
+    /* All these methods have backup.verify's only parameter, storage. */
     BackupVerifyParams params = backup_verify_params(start->params);
     task_start_set_object(start, "", WIRE_OR(params, storage, "backups"), "");
     return TRUE;

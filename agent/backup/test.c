@@ -35,7 +35,8 @@ gboolean backup_notes_change(BackupStore *store, const char *backup, const char 
     return all && store->ops->set_notes(store, backup, notes, error);
 }
 
-/* A storage that is read-only has backups that are worth a test, too. */
+/* Records the result in the backup's notes. A failure only warns: backups on read-only storage
+ * can be tested too. */
 static void record(BackupStore *store, const char *backup, const BootVerdict *verdict,
                    const Job *job)
 {

@@ -4,7 +4,7 @@
 #include "backend/base/error.h"
 #include "backend/wire/message.h"
 
-/* A task that finds damage has failed: that is what people must hear of. */
+/* The task fails if it finds damage, so that users are notified. */
 static gboolean run(const TaskRequest *request, const Job *job, json_t **result, GError **error)
 {
     VerifyStats stats;

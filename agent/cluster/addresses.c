@@ -42,7 +42,7 @@ gboolean cluster_addresses_have(const GPtrArray *links, const char *address)
 
 /* ---- can other machines reach it? ---- */
 
-/* Why it is no address of one machine on a network; NULL when it is one. */
+/* Returns why the address cannot identify one machine on a network, or NULL if it can. */
 static const char *scope_problem(const char *address)
 {
     static const char loopback[] = "is a loopback address",
@@ -67,8 +67,9 @@ static const char *scope_problem(const char *address)
     return NULL;
 }
 
-/* A veth is the uplink of a node that is a container itself, and a tap may be a VPN: on other
- * bridges than the well-known ones, only the names that libvirt and LXC give tell. */
+/* A veth may be the uplink of a node that is itself a container, and a tap may be a VPN. So
+ * except on the well-known bridges, only the names that libvirt and LXC assign identify a
+ * guest's port. */
 static gboolean is_guest_port(const NetLink *port, const NetLink *bridge)
 {
     return (port->type == NET_LINK_TAP || port->type == NET_LINK_VETH) &&
@@ -121,7 +122,7 @@ json_t *cluster_addresses_unreachable(const GPtrArray *links, const char *node)
     return reasons;
 }
 
-/* ---- the default ---- */
+/* ---- default addresses ---- */
 
 static gboolean is_usable(const GPtrArray *links, const NetLink *link)
 {
@@ -129,7 +130,7 @@ static gboolean is_usable(const GPtrArray *links, const NetLink *link)
            link->type != NET_LINK_TAP && !link->master && !is_host_only_bridge(links, link);
 }
 
-/* The first of that family, or NULL. */
+/* Returns the link's first usable address of this family, or NULL. */
 static char *first_address(const NetLink *link, int family)
 {
     for (char **address = link->addresses; *address; address++) {

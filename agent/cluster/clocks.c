@@ -8,8 +8,8 @@
 
 enum {
     ASK_EVERY = 60, /* seconds */
-    ASK_AGAIN = 1,  /* seconds after which somebody may want it anew */
-    STALE = 300,    /* seconds in which an exact answer is better than a later one */
+    ASK_AGAIN = 1,  /* minimum seconds between queries on demand */
+    STALE = 300,    /* seconds for which a precise sample beats a newer one */
     MESSAGE_MAX = 1024
 };
 
@@ -19,7 +19,7 @@ struct ClusterClocks {
     gpointer user;
     GHashTable *table; /* of ClusterVital, by the node's number */
     guint members;
-    guint64 number; /* of the last question */
+    guint64 number; /* of the last query */
     gint64 asked;   /* monotonic; 0: never */
     guint timer;
 };
@@ -101,7 +101,7 @@ static void take_answer(ClusterClocks *self, const MembershipPeer *from, const j
     vital->agent = g_strdup(wire_get_string(message, "agent", ""));
     gboolean stale = !vital->taken || now - vital->taken > (gint64)STALE * G_USEC_PER_SEC;
     gint64 offset = time - (g_get_real_time() - half);
-    /* One that can't be explained by the earlier one means that a clock was set. */
+    /* A sample outside the previous one's error bounds means that a clock was set. */
     gboolean other = ABS(offset - vital->offset) > half + vital->uncertainty;
     if (stale || other || half <= vital->uncertainty) {
         vital->offset = offset;

@@ -26,7 +26,7 @@
 
 enum {
     READ_DEADLINE = 10000, /* ms */
-    SETTLE = 5             /* seconds in which corosync may start before it is missed */
+    SETTLE = 5             /* seconds for corosync to start before an alarm */
 };
 
 struct ClusterPart {
@@ -35,7 +35,7 @@ struct ClusterPart {
     Membership *membership;
     ClusterFollow *follow;
     ClusterStore *store;
-    StoreState store_state; /* as last told, and since when */
+    StoreState store_state; /* last reported state, and since when */
     gint64 store_since;
     QuorumDevice *device;
     ClusterClocks *clocks;
@@ -43,20 +43,20 @@ struct ClusterPart {
     CorosyncText *conf;
     char *trouble; /* why corosync.conf can't be used */
     gboolean reading, again;
-    gboolean known; /* whether there is a conf */
-    gint64 quiet;   /* since when there is one and no act changes it (monotonic us) */
+    gboolean known; /* whether conf exists is known */
+    gint64 quiet;   /* since when conf exists with no change running (monotonic us) */
     guint64 loaded; /* the version that corosync had when the file was read */
     MembershipState seen;
-    MembershipView *told; /* what the events told last is about; NULL: nothing yet */
+    MembershipView *told; /* the view that events last reported; NULL: none yet */
     gint64 began;
     guint settle;
-    GPtrArray *waiting; /* of Request: status asked while the file is read */
+    GPtrArray *waiting; /* of Request: status requests waiting for the file */
     GHashTable *alarms; /* keys raised */
-    ClusterLost *lost;  /* nodes that are not seen */
+    ClusterLost *lost;  /* unreachable nodes */
     ClusterStanding *standing;
 };
 
-/* ---- telling ---- */
+/* ---- publishing state and alarms ---- */
 
 static ClusterFacts facts_of(const ClusterPart *part)
 {
@@ -71,7 +71,8 @@ static ClusterFacts facts_of(const ClusterPart *part)
                           .follow = part->follow,
                           .lost = part->lost,
                           .word = cluster_standing_word(part->standing)};
-    /* Debian starts corosync alone, with a file that nobody has touched: that is no cluster. */
+    /* Debian starts a single-node corosync with the packaged default file; that is not a
+     * cluster. */
     if (!facts.conf && !facts.conf_trouble && facts.view && facts.view->nodes->len < 2)
         facts.view = NULL;
     if (part->agent->store) {
@@ -87,8 +88,8 @@ static ClusterFacts facts_of(const ClusterPart *part)
     return facts;
 }
 
-/* A corosync that has just ended or started is no alarm yet, nor one that had no cluster to
- * start for until now, or that an act has just started. */
+/* Delays alarms after corosync has just stopped or started, after corosync.conf first appears,
+ * and after a cluster operation. */
 static gboolean is_settled(const ClusterPart *part, const ClusterFacts *facts)
 {
     gint64 since = MAX(facts->since, part->quiet);
@@ -96,7 +97,7 @@ static gboolean is_settled(const ClusterPart *part, const ClusterFacts *facts)
            g_get_monotonic_time() - since > (gint64)SETTLE * G_USEC_PER_SEC;
 }
 
-/* Nor is what a change under way brings with it: a node that joins is not seen at first. */
+/* Alarms are also suppressed during a change: a joining node is unreachable at first. */
 static gboolean is_changing(const ClusterPart *part)
 {
     const TaskEngine *engine = task_board_engine(part->agent->tasks);
@@ -104,7 +105,7 @@ static gboolean is_changing(const ClusterPart *part)
            (engine && task_engine_find_object(engine, "cluster"));
 }
 
-/* What events.h tells needs no event for its alarm. */
+/* Returns TRUE if events.h already logs events for this alarm. */
 static gboolean is_told(const char *key)
 {
     return g_str_equal(key, "cluster/quorum") || g_str_has_prefix(key, "cluster/node/") ||
@@ -204,7 +205,7 @@ static void answer_waiting(gpointer user)
     g_ptr_array_set_size(part->waiting, 0);
 }
 
-/* A device is asked for before the answer, as nothing tells when its state changes. */
+/* Polls the quorum device before answering, because it sends no state notifications. */
 static void prepare_answer(ClusterPart *part)
 {
     g_autoptr(CorosyncQuorumDevice) device = corosync_quorum_device_read(part->conf);
@@ -216,10 +217,10 @@ static void prepare_answer(ClusterPart *part)
 
 /* ---- the file ---- */
 
-/* What a look at the files found. */
+/* The result of reading the files. */
 typedef struct {
     CorosyncText *conf;
-    guint64 left; /* the store of the cluster that this node was let out of; 0: none */
+    guint64 left; /* store id of the cluster that this node has left; 0: none */
     GError *error;
 } Files;
 
@@ -261,7 +262,7 @@ static void follow_device(const ClusterPart *part)
 
 static void refresh(ClusterPart *part);
 
-/* An answer that comes too late says nothing about the file. */
+/* Applies the result of a read. After a timeout the previous configuration is kept. */
 static void take_files(ClusterPart *part, Files *files, const GError *error)
 {
     const GError *why = error ? error : files->error;
@@ -279,7 +280,7 @@ static void take_files(ClusterPart *part, Files *files, const GError *error)
         part->trouble = g_strdup(why->message);
     }
     part->known = part->conf || none;
-    /* A file that can't be used says nothing about the store. */
+    /* Do not reconfigure the store from an unusable file. */
     if (part->known)
         cluster_store_conf(part->store, part->conf, files ? files->left : 0);
 }
@@ -320,7 +321,8 @@ static void refresh(ClusterPart *part)
 
 /* ---- from corosync ---- */
 
-/* While corosync is away nothing is known of the others: the next look begins anew. */
+/* Logs membership changes. While corosync is down the other nodes' state is unknown, so the
+ * next view starts a new baseline. */
 static void tell_events(ClusterPart *part)
 {
     const TaskEngine *engine = task_board_engine(part->agent->tasks);
@@ -518,7 +520,7 @@ void cluster_part_refresh(ClusterPart *part)
     refresh(part);
 }
 
-/* With the file as it is now: somebody may have changed it by hand. */
+/* Uses the current file, which may have been edited by hand. */
 json_t *cluster_part_nodes(const ClusterPart *part)
 {
     ClusterFacts facts = facts_of(part);

@@ -2,7 +2,7 @@
 
 #include "backend/base/each.h"
 
-/* Which nodes are seen: the same words on each of them. */
+/* Returns the names of the current members; the text is the same on each of them. */
 static char *members_of(const MembershipView *view)
 {
     GString *names = g_string_new(NULL);
@@ -17,7 +17,8 @@ static EventSeverity grave(const ClusterChange *change)
     return change->under_way ? EVENT_INFO : EVENT_ERROR;
 }
 
-/* A node that joins is counted before it is seen: that is no trouble where it was asked for. */
+/* A joining node's vote counts before the node is online, so losing quorum during a requested
+ * change is not an error. */
 static void tell_quorum(EventLog *log, const MembershipView *before, const MembershipView *now,
                         const ClusterChange *change)
 {
@@ -40,7 +41,7 @@ static EventSeverity grave_loss(const ClusterChange *change, const char *name)
     return leaves ? EVENT_INFO : grave(change);
 }
 
-/* Joined and left are a matter of the configuration; lost and back of what is seen. */
+/* "Joined" and "left" refer to the configuration; "lost" and "back" to the live membership. */
 static void tell_node(EventLog *log, const MembershipNode *before, const MembershipNode *now,
                       const ClusterChange *change)
 {
@@ -57,7 +58,7 @@ static void tell_node(EventLog *log, const MembershipNode *before, const Members
         event_log_add(log, EVENT_INFO, now->name, NULL, "%s is back in the cluster", now->name);
 }
 
-/* A node that came back to the others, or for the first time, sees them all come. */
+/* A node that joins or rejoins sees all the other nodes appear at once. */
 static gboolean was_alone(const MembershipView *before, const MembershipView *now)
 {
     return membership_view_members(before) <= 1 && membership_view_members(now) > 1;
@@ -85,7 +86,8 @@ static const MembershipLink *link_of(const MembershipNode *node, guint number)
     return NULL;
 }
 
-/* When no link is up the node is about to be lost, which is told then. */
+/* A link counts as broken only while another is up. If none is, the node is about to be
+ * reported as lost. */
 static gboolean is_broken(const MembershipNode *node, guint number)
 {
     const MembershipLink *link = link_of(node, number);

@@ -5,9 +5,9 @@
 struct ClusterLost {
     GHashTable *nodes;  /* name -> gint64, seconds since 1970 */
     Local *local;       /* or NULL */
-    gboolean reviewed;  /* corosync has had its word */
-    gboolean recalling; /* the file is being asked, and will call; */
-    gboolean gone;      /* freed then */
+    gboolean reviewed;  /* corosync's view has been applied */
+    gboolean recalling; /* a database read is pending */
+    gboolean gone;      /* free when that read completes */
     void (*recalled)(gpointer user);
     gpointer user;
 };
@@ -36,9 +36,10 @@ static void set(ClusterLost *lost, const char *node, gint64 since)
     g_hash_table_insert(lost->nodes, g_strdup(node), g_memdup2(&since, sizeof since));
 }
 
-/* ---- what is remembered ---- */
+/* ---- saved state ---- */
 
-/* Corosync may have been faster: then it says which, and the file only since when. */
+/* Applies a saved row. If corosync has reported first, it decides which nodes are lost, and the
+ * row supplies only the time. */
 static gboolean recall(ClusterLost *lost, const char *node, gint64 since)
 {
     gint64 known = cluster_lost_since(lost, node);
@@ -91,9 +92,9 @@ void cluster_lost_free(ClusterLost *lost)
         destroy(lost);
 }
 
-/* ---- what is so ---- */
+/* ---- current state ---- */
 
-/* Neither in corosync.conf any more, nor unseen. */
+/* Returns TRUE if the node is back, or no longer in corosync.conf. */
 static gboolean is_over(gpointer node, gpointer since, gpointer unseen)
 {
     return !g_hash_table_contains(unseen, node);

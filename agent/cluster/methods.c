@@ -1,5 +1,5 @@
-/* cluster.*: the cluster that this node is in, and changes of it. What can be refused is
- * refused at once; the work is a task's (tasks.h). */
+/* cluster.*: shows and changes this node's cluster. Preconditions are checked at once; the work
+ * runs in a task (tasks.h). */
 #include "agent/agent.h"
 #include "agent/cluster/addresses.h"
 #include "agent/cluster/cluster.h"
@@ -28,7 +28,7 @@ static void serve_status(Request *request)
     cluster_part_status(request->agent->cluster, request);
 }
 
-/* ---- what is needed ---- */
+/* ---- preconditions ---- */
 
 gboolean cluster_needs_none(const Request *request, GError **error)
 {
@@ -100,7 +100,7 @@ static gboolean needs_confirm(const char *confirm, const char *name, GError **er
 
 /* ---- tasks ---- */
 
-/* One at a time: they all are about the same files. */
+/* Cluster tasks run one at a time, because they all change the same files. */
 void cluster_submit_then(Request *request, const json_t *params, const char *name,
                          TaskSubmitted done, gpointer user)
 {
@@ -141,7 +141,7 @@ static gboolean check_links(const Request *request, const ClusterCreateParams *p
     return TRUE;
 }
 
-/* Addresses that are given must be this node's; where none is, they are chosen. */
+/* Checks that the given addresses belong to this node; chooses addresses if none is given. */
 static gboolean choose_links(const Request *request, json_t *params, GError **error)
 {
     const ClusterCreateParams asked = cluster_create_params(request->params);
@@ -204,14 +204,14 @@ static void serve_remove(Request *request)
     cluster_submit(request, request->params, name, error);
 }
 
-/* One that was just removed may be in the view for a moment longer than in the file. */
+/* A node that was just removed from the file may stay in the view a little longer. */
 static gboolean is_configured(const Request *request, const char *name)
 {
     g_autoptr(CorosyncNode) node = corosync_conf_node(cluster_conf_of(request), name);
     return node != NULL;
 }
 
-/* What is left must be able to go on. */
+/* Checks that the remaining nodes keep quorum. */
 static gboolean rest_is_quorate(const Request *request, GError **error)
 {
     const MembershipView *view = cluster_view_of(request);
@@ -241,8 +241,8 @@ static void on_let_out(guint64 revision, const GError *error, gpointer user)
     submit_leave(request, error ? g_error_copy(error) : NULL);
 }
 
-/* In order it is let out of the store first: then those who stay are a majority of its
- * members when it is gone. */
+/* In an orderly leave the node first leaves the store's member list, so that the remaining
+ * nodes still form a majority afterwards. */
 static void serve_leave(Request *request)
 {
     GError *error = NULL;
@@ -269,7 +269,7 @@ static void serve_resync(Request *request)
     request_finish(request, error ? NULL : json_object(), error);
 }
 
-/* All nodes that are not seen must be named, and no other. */
+/* Checks that confirm names exactly the unreachable nodes. */
 static gboolean names_the_lost(const Request *request, WireStrings confirm, GError **error)
 {
     const MembershipView *view = cluster_view_of(request);
@@ -293,7 +293,8 @@ static gboolean names_the_lost(const Request *request, WireStrings confirm, GErr
     return count > 0 && named == count && confirm.count == count;
 }
 
-/* One that was removed would make a second cluster of the same name. */
+/* Refuses if the cluster has moved on: a removed node would form a second cluster with the same
+ * name. */
 static gboolean needs_standing(const Request *request, GError **error)
 {
     const ClusterWord *word = cluster_part_word(request->agent->cluster);

@@ -16,12 +16,12 @@ struct ClusterNodes {
     void (*changed)(gpointer user);
     gpointer user;
     guint watch, idle;
-    struct Writing *writing; /* one change at a time; the news of it brings the next review */
+    struct Writing *writing; /* one write at a time; its notification triggers a review */
 };
 
-/* The store may answer when the owner has gone. */
+/* The store's callback may run after ClusterNodes is freed. */
 typedef struct Writing {
-    ClusterNodes *nodes; /* NULL: gone */
+    ClusterNodes *nodes; /* NULL once freed */
 } Writing;
 
 static char *path_of(const char *name)
@@ -34,7 +34,7 @@ static const char *name_of(const char *path)
     return g_str_has_prefix(path, FOLDER "/") ? path + strlen(FOLDER "/") : "";
 }
 
-/* ---- what is so ---- */
+/* ---- this node's record ---- */
 
 static void add_place(json_t *object, const CorosyncNode *node)
 {
@@ -46,12 +46,13 @@ static void add_place(json_t *object, const CorosyncNode *node)
     json_object_set_new(object, "addresses", addresses);
 }
 
-/* What an agent that has just started does not know yet stays as it is in present. */
+/* Builds this node's record. Values that a newly started agent does not know yet are copied
+ * from present. */
 static json_t *describe_own(const ClusterNodes *nodes, const ClusterFacts *facts,
                             const json_t *present)
 {
     static const struct {
-        const char *field, *name; /* of the node's object in the inventory, and here */
+        const char *field, *name; /* key in the inventory, key in the record */
     } copied[] = {
         {"cpus", "cpus"}, {"mem_total", "memory"}, {"kvm", "kvm"}, {"host_uuid", "host"}};
     const Agent *agent = nodes->agent;
@@ -72,7 +73,7 @@ static json_t *describe_own(const ClusterNodes *nodes, const ClusterFacts *facts
     return object;
 }
 
-/* ---- making it so ---- */
+/* ---- updating the store ---- */
 
 static gboolean on_idle(gpointer user)
 {
@@ -100,7 +101,7 @@ static void on_written(guint64 revision, const GError *error, gpointer user)
     g_free(writing);
 }
 
-/* content NULL: deletes it. */
+/* Writes the document, or deletes it if content is NULL. */
 static void write_at(ClusterNodes *nodes, const char *path, const json_t *content)
 {
     nodes->writing = g_new(Writing, 1);
@@ -133,8 +134,8 @@ typedef struct {
     const Agent *agent;
     const CorosyncText *conf;
     const MembershipView *view;
-    char *path;    /* of one that is none of the cluster's, and not marked as such */
-    json_t *marks; /* what it is to be; NULL: nothing */
+    char *path;    /* of a non-member's record that needs updating */
+    json_t *marks; /* its new content; NULL: delete it */
 } Search;
 
 static gboolean is_in_order(const StoreDocument *document, gpointer user)
@@ -151,7 +152,8 @@ static gboolean is_in_order(const StoreDocument *document, gpointer user)
         return TRUE;
     search->path = g_strdup(document->path);
     if (search->conf && object && !removed) {
-        /* One that leaves by itself is in the view still when its file has gone. */
+        /* A node that leaves voluntarily is still in the view after its removal from the
+         * file. */
         const MembershipNode *seen =
             search->view ? membership_view_named(search->view, name) : NULL;
         json_object_set_new(object, "removed", json_integer(now));
@@ -178,7 +180,7 @@ void cluster_nodes_review(ClusterNodes *nodes, const ClusterFacts *facts, gboole
     if (!store || !store_is_loaded(store) || nodes->writing ||
         facts->store.state != STORE_WORKING || facts->conf_trouble)
         return;
-    /* A file that is only missing says nothing about the others. */
+    /* A missing file does not mean that the other nodes were removed. */
     if (!facts->conf && !store_is_alone(store))
         return;
     if (!nodes->watch)

@@ -23,7 +23,7 @@ static void problem_free(gpointer data)
 static void add(GPtrArray *list, EventSeverity severity, char *key, const char *object,
                 const char *format, ...) G_GNUC_PRINTF(5, 6);
 
-/* Takes key. */
+/* Takes ownership of key. */
 static void add(GPtrArray *list, EventSeverity severity, char *key, const char *object,
                 const char *format, ...)
 {
@@ -103,7 +103,7 @@ static char *addresses_of(const ClusterFacts *facts, const MembershipNode *node)
     return g_string_free(text, FALSE);
 }
 
-/* When none is up the node is about to be lost, which is said then. */
+/* If no link is up, the node is about to be reported as lost, so no link alarm is raised. */
 static void judge_links(const MembershipNode *node, GPtrArray *list)
 {
     guint up = 0;
@@ -136,7 +136,7 @@ static void judge_clock(const ClusterFacts *facts, const MembershipNode *node, G
         (double)vital->uncertainty / G_USEC_PER_SEC);
 }
 
-/* Each version has one text, unless somebody changed a file by hand. */
+/* Files with the same version are identical unless one was edited by hand. */
 static void judge_text(const ClusterFacts *facts, const MembershipNode *node, GPtrArray *list)
 {
     if (!facts->follow || !cluster_follow_is_stray(facts->follow, node->id))
@@ -148,7 +148,7 @@ static void judge_text(const ClusterFacts *facts, const MembershipNode *node, GP
         node->name, facts->node);
 }
 
-/* Once for the two of them. */
+/* Warns about two nodes with the same host UUID, once per pair. */
 static void judge_host(const ClusterFacts *facts, const MembershipNode *node, GPtrArray *list)
 {
     const char *twin =
@@ -171,7 +171,7 @@ static void judge_nodes(const ClusterFacts *facts, GPtrArray *list)
         judge_clock(facts, node, list);
         judge_text(facts, node, list);
         judge_host(facts, node, list);
-        /* Without quorum a recovery is refused, so it is no advice yet. */
+        /* Recovery is refused without quorum, so the advice depends on it. */
         if (!node->member)
             add(list, EVENT_ERROR, g_strdup_printf("cluster/node/%s", node->name), node->name,
                 "%s is not seen in the cluster: is the machine on, does corosync run there, "
@@ -190,7 +190,7 @@ static void judge_nodes(const ClusterFacts *facts, GPtrArray *list)
     }
 }
 
-/* ---- guests that nobody looks after ---- */
+/* ---- orphaned guests ---- */
 
 enum { ORPHANS_NAMED = 5 };
 
@@ -234,7 +234,7 @@ static void judge_orphans(const ClusterFacts *facts, GPtrArray *list)
     }
 }
 
-/* ---- how it is made ---- */
+/* ---- configuration ---- */
 
 static void judge_conf(const ClusterFacts *facts, GPtrArray *list)
 {
@@ -329,7 +329,7 @@ static void judge_protocols(const ClusterFacts *facts, GPtrArray *list)
     }
 }
 
-/* What has no quorum is said already. */
+/* Loss of quorum is reported separately. */
 static void judge_store(const ClusterFacts *facts, GPtrArray *list)
 {
     const StoreStatus *store = &facts->store;
@@ -379,9 +379,10 @@ static gint by_severity(gconstpointer a, gconstpointer b)
     return (int)second->severity - (int)first->severity;
 }
 
-/* ---- what the others say ---- */
+/* ---- this node's membership according to its peers ---- */
 
-/* All else that is wrong then comes of it, and its remedies would make a second cluster. */
+/* Reports that this node was removed or is outdated. Other problems are then only symptoms, and
+ * their remedies would create a second cluster. */
 static gboolean judge_standing(const ClusterFacts *facts, GPtrArray *list)
 {
     const ClusterWord *word = facts->word;

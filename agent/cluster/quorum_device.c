@@ -12,19 +12,19 @@ enum {
     SERVICE_DEADLINE = 150000, /* ms */
     ASK_WITHIN = 3,            /* seconds */
     ASK_DEADLINE = 6000,       /* ms */
-    AGAIN = 10                 /* seconds before a daemon that does not run is started again */
+    AGAIN = 10                 /* seconds between attempts to start the daemon */
 };
 
 struct QuorumDevice {
     Agent *agent;
-    gboolean started; /* by this agent, as the file said */
-    gboolean working; /* it is being started or ended */
+    gboolean started; /* by this agent, following corosync.conf */
+    gboolean working; /* a start or stop is in progress */
     gint64 tried;
     char *trouble;
     json_t *report;
 };
 
-/* ---- starting and ending ---- */
+/* ---- starting and stopping ---- */
 
 typedef struct {
     gboolean start;
@@ -92,13 +92,13 @@ void quorum_device_follow(QuorumDevice *self, const CorosyncText *conf,
             let_run(self, FALSE);
         return;
     }
-    /* corosync must have read of the device first: the daemon ends otherwise. */
+    /* corosync must have loaded the device's configuration first, or the daemon exits. */
     gboolean loaded = view && view->config_version == corosync_conf_version(conf);
     if (strcmp(device->model, "net") == 0 && loaded && !alive && (!self->started || !recent))
         let_run(self, TRUE);
 }
 
-/* ---- asking ---- */
+/* ---- querying the status ---- */
 
 typedef struct {
     QuorumDevice *device;
@@ -106,7 +106,7 @@ typedef struct {
     gpointer user;
 } Asked;
 
-/* "Key:<tabs>Value" of the tool's lines, and the name that it has here. */
+/* Maps the keys of the tool's "Key:<tabs>Value" lines to report fields. */
 static const struct {
     const char *line, *name;
 } facts[] = {{"State", "state"},

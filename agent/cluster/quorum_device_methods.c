@@ -1,5 +1,5 @@
-/* cluster.device_*: the quorum device. Its certificates go from node to node through the
- * sessions of the person who adds it (join/certificates.h); the change itself is one of
+/* cluster.device_*: the quorum device. Its certificates travel between nodes through the
+ * administrator's sessions (join/certificates.h); adding the device is then a change of
  * corosync.conf. */
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/join/certificates.h"
@@ -11,8 +11,7 @@
 
 enum { CERTIFICATES_DEADLINE = 240000 /* ms: several programs */ };
 
-/* One step with certificates runs in a worker, with a copy of what it needs. It returns the
- * answer. */
+/* A copy of the input for a certificate step, which runs in a worker and returns the answer. */
 typedef struct {
     char *cluster;
     json_t *params;
@@ -112,7 +111,7 @@ static void serve_add(Request *request)
     cluster_submit(request, complete, params.host, error);
 }
 
-/* Without it those that are seen must be a majority. */
+/* Checks that the online nodes have a majority without the device. */
 static gboolean rest_is_quorate(const Request *request, GError **error)
 {
     const MembershipView *view = cluster_view_of(request);

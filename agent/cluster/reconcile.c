@@ -27,7 +27,8 @@ static gboolean must_go(const ReplicaMember *member, const GPtrArray *nodes,
     return !find_node(nodes, member->node) || (candidate && candidate->birth != member->birth);
 }
 
-/* The next number of votes; what it is when nothing is to change. */
+/* Returns the member's votes after one step towards wanted; unchanged if there is nothing to
+ * do. */
 static guint next_votes(const ReplicaMember *member, const ClusterCandidate *candidate,
                         guint wanted)
 {
@@ -36,7 +37,8 @@ static guint next_votes(const ReplicaMember *member, const ClusterCandidate *can
     return member->votes < wanted ? member->votes + 1 : member->votes - 1;
 }
 
-/* What a node that is there should become. */
+/* Sets the next change for an online node: add it, or adjust its votes. Returns FALSE if none
+ * is needed. */
 static gboolean take_in(const ReplicaMembers *members, const CorosyncNode *node,
                         const ClusterCandidate *candidate, ReplicaChange *change)
 {
@@ -49,7 +51,7 @@ static gboolean take_in(const ReplicaMembers *members, const CorosyncNode *node,
     return change->votes != member->votes;
 }
 
-/* Members that are not there, as long as those who are there are no majority without them. */
+/* Takes one vote from an absent member, if the present members lack a majority. */
 static gboolean take_vote(const ReplicaMembers *members, const ClusterCandidate *candidates,
                           guint count, ReplicaChange *change)
 {

@@ -11,9 +11,9 @@
 
 enum { WITHIN = 30 /* seconds, for the store to work */ };
 
-/* ---- what is missing ---- */
+/* ---- missing members ---- */
 
-/* Of one that corosync.conf does not have any more, the store may know the name. */
+/* Returns a node's name, from the store if the node is no longer in corosync.conf. */
 static char *name_of(const ClusterStore *part, guint32 number)
 {
     g_autoptr(GPtrArray) nodes = part->conf ? corosync_conf_nodes(part->conf) : NULL;

@@ -12,7 +12,7 @@ static json_t *addresses_of(const CorosyncNode *node)
     return list;
 }
 
-/* Corosync's word is old when it does not answer. */
+/* Returns null if corosync is not responding, because its view is then stale. */
 static json_t *membership_of(const ClusterFacts *facts, const char *name)
 {
     const MembershipNode *seen = membership_view_named(facts->view, name);

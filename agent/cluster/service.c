@@ -27,7 +27,7 @@ static gboolean run(const char *const *words, const Job *job, GError **error)
     return TRUE;
 }
 
-/* The words of the configuration, or NULL. */
+/* Returns the argv configured under key, or NULL. */
 static GPtrArray *configured(const json_t *settings, const char *key)
 {
     const json_t *list = json_object_get(settings, key);

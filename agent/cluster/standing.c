@@ -7,7 +7,7 @@
 enum {
     FIRST = 2,        /* seconds, for corosync to find the others by itself */
     EVERY = 15,       /* seconds */
-    PATIENCE = 30,    /* seconds, after which no further node is asked */
+    PATIENCE = 30,    /* seconds after which no more peers are tried */
     DEADLINE = 60000, /* ms */
 };
 
@@ -21,9 +21,9 @@ struct ClusterStanding {
     struct Asked *asked;
 };
 
-/* Who asked may have gone when the answer comes. */
+/* ClusterStanding may be freed before the callback runs. */
 typedef struct Asked {
-    ClusterStanding *standing; /* NULL: gone */
+    ClusterStanding *standing; /* NULL once freed */
 } Asked;
 
 static void word_clear(ClusterWord *word)
@@ -38,7 +38,7 @@ static void word_free(gpointer word)
     g_free(word);
 }
 
-/* ---- asking, in a worker ---- */
+/* ---- polling peers, in a worker ---- */
 
 typedef struct {
     char *own;
@@ -61,8 +61,8 @@ static ClusterWord *understand(const json_t *answer, const char *teller)
     return word;
 }
 
-/* A node that has another key by now lets nobody in who has the old one: that is a word, too.
- */
+/* Asks the peers about this node's membership. An authentication failure counts as an answer
+ * too: it means that the key has changed. */
 static gpointer ask_others(gpointer data, GError **error)
 {
     const Question *question = data;
@@ -138,7 +138,7 @@ static gboolean on_timer(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-/* ---- when to ask ---- */
+/* ---- when to poll ---- */
 
 static gboolean is_alone(const ClusterFacts *facts)
 {

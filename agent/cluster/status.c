@@ -20,7 +20,7 @@ static const char *state_name(const ClusterFacts *facts)
     return !facts->conf && !facts->view ? "none" : names[facts->state];
 }
 
-/* What the node said of its store last; null when it is not heard. */
+/* Returns the store status that the node last reported, or null if it is not reporting. */
 static json_t *store_json(const ClusterFacts *facts, guint node)
 {
     const ClusterStorePeer *peer =
@@ -31,7 +31,7 @@ static json_t *store_json(const ClusterFacts *facts, guint node)
                      (json_int_t)peer->revision, "applied", (json_int_t)peer->applied);
 }
 
-/* Of another node only; this one is the measure. */
+/* Adds the clock offset, which only other nodes have: this node is the reference. */
 static void add_vital(json_t *object, const ClusterFacts *facts, const MembershipNode *node)
 {
     const ClusterVital *vital =
@@ -41,7 +41,7 @@ static void add_vital(json_t *object, const ClusterFacts *facts, const Membershi
                         clock ? json_real((double)vital->offset / 1000) : json_null());
     json_object_set_new(object, "clock_uncertainty_ms",
                         clock ? json_real((double)vital->uncertainty / 1000) : json_null());
-    /* While a node is off, what it wrote of itself last. */
+    /* For a node that is down, use the version that it last wrote to the store. */
     g_autoptr(json_t) known = cluster_nodes_find(facts->documents, node->name);
     const char *agent = wire_get_string(known, "agent", NULL);
     if (vital && vital->agent)
@@ -110,7 +110,8 @@ static json_t *ring_json(const MembershipView *view)
                      (json_int_t)ring->lost_tokens, "gathers", (json_int_t)ring->gathers);
 }
 
-/* What corosync.conf says of the device, what votequorum does, and what its daemon here. */
+/* Combines the device's configuration in corosync.conf, its votequorum state and the local
+ * daemon's report. */
 static json_t *device_json(const ClusterFacts *facts)
 {
     const MembershipView *view = facts->view;
@@ -130,8 +131,8 @@ static json_t *device_json(const ClusterFacts *facts)
     return object;
 }
 
-/* Members whose agent takes no part. They are no ClusterProblem, which is an alarm: a node
- * raises its own, and an agent that restarts is no reason for one. */
+/* Adds warnings for members whose agent is absent or failing. These are not ClusterProblem
+ * entries, which become alarms: each node raises its own, and an agent restart needs none. */
 static void add_other_agents(json_t *list, const ClusterFacts *facts)
 {
     gboolean hears = facts->store_part && facts->store_settled && facts->store.grouped;

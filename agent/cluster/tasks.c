@@ -45,10 +45,10 @@ static gboolean wait_quorate(ClusterWork *work, guint least, guint seconds, GErr
     return good;
 }
 
-/* ---- create and accept: this node's files. One that fails leaves its note, from which
- * recovery puts everything back ---- */
+/* ---- create and accept: this node's files; recovery rolls back a failure from the journal
+ * ---- */
 
-/* Back to no cluster, or to what the package ships. */
+/* Restores the previous state: no cluster, or the packaged default files. */
 static void put_back(const ClusterWork *work)
 {
     g_autoptr(GError) error = NULL;
@@ -59,13 +59,13 @@ static void put_back(const ClusterWork *work)
         (void)corosync_file_rename(work->directory, COROSYNC_KEY_OLD, COROSYNC_KEY, NULL);
     else
         (void)corosync_file_remove(work->directory, COROSYNC_KEY, NULL);
-    /* From it the agent sees that this node is not in that cluster's store any more. */
+    /* This file tells the agent that the node has left that cluster's store. */
     (void)corosync_file_rename(work->directory, COROSYNC_CONF, COROSYNC_CONF_LEFT, NULL);
     if (corosync_file_exists(work->directory, COROSYNC_CONF_OLD))
         (void)corosync_file_rename(work->directory, COROSYNC_CONF_OLD, COROSYNC_CONF, NULL);
     (void)corosync_file_remove(work->directory, CLUSTER_CONF_ACCEPTED, NULL);
     (void)corosync_file_remove(work->directory, CLUSTER_KEY_ACCEPTED, NULL);
-    /* A member that joined its own cluster once more is one still. */
+    /* A member whose rejoin failed is still a member, so restart corosync. */
     g_autoptr(CorosyncText) conf = corosync_file_load(work->directory, COROSYNC_CONF, NULL);
     g_clear_error(&error);
     if (conf && !corosync_conf_is_untouched(conf) &&
@@ -90,8 +90,8 @@ static gboolean keep_key(const ClusterWork *work, GError **error)
            corosync_file_write(work->directory, COROSYNC_KEY_OLD, data, size, 0400, error);
 }
 
-/* Files that were there, of the package or of the same cluster, are kept until it has worked.
- */
+/* Backs up the existing files, from the package or the same cluster, until the task
+ * succeeds. */
 static gboolean keep_present(const ClusterWork *work, GError **error)
 {
     g_autoptr(GError) none = NULL;
@@ -152,7 +152,8 @@ static gboolean run_accept(ClusterWork *work, GError **error)
 
 /* ---- leave ---- */
 
-/* Tells the others, unless there are none or it shall be forgotten alone. */
+/* Removes this node from the other nodes' corosync.conf, unless there are none or `alone` is
+ * set. */
 static gboolean tell_others(const ClusterWork *work, GError **error)
 {
     g_autoptr(CorosyncText) base = NULL, target = NULL;
@@ -196,7 +197,7 @@ static gboolean see_present(gpointer user)
     return TRUE;
 }
 
-/* The ring is another once corosync has left it and is back. */
+/* A new ring sequence shows that corosync has left and rejoined. */
 static gboolean run_restart(ClusterWork *work, GError **error)
 {
     static const MembershipEvents events = {.changed = cluster_wait_nothing};

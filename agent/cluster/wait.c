@@ -2,7 +2,7 @@
 
 #include "backend/base/error.h"
 
-enum { LOOK_EVERY = 100 /* ms, whether somebody asked to stop */ };
+enum { LOOK_EVERY = 100 /* ms between checks for cancellation */ };
 
 void cluster_wait_nothing(gpointer user)
 {

@@ -115,7 +115,7 @@ gboolean cluster_work_quorum_device_remove(ClusterWork *work, GError **error)
 
 /* ---- links ---- */
 
-/* All members that this node sees, over that link. */
+/* Returns TRUE if this link connects this node to all members. */
 static gboolean is_connected(const MembershipView *view, gconstpointer user)
 {
     guint link = GPOINTER_TO_UINT(user);
@@ -131,7 +131,7 @@ static gboolean is_connected(const MembershipView *view, gconstpointer user)
     return TRUE;
 }
 
-/* A change after which all members must be connected over that link. */
+/* Runs a change that succeeds only if this link then connects all members. */
 static gboolean lead_link(const ClusterWork *work, const CorosyncText *base,
                           const CorosyncText *target, guint link, GError **error)
 {
@@ -148,8 +148,8 @@ static gboolean lead_link(const ClusterWork *work, const CorosyncText *base,
     return cluster_change_lead(&change, work->job, error);
 }
 
-/* Of the file's nodes in their order; those of `given` (NODE=ADDRESS, may be NULL) instead
- * of those that the link has. */
+/* Returns the link's addresses in the order of the file's nodes, with overrides from `given`
+ * (NODE=ADDRESS; may be NULL). */
 static GPtrArray *addresses_of(const CorosyncText *conf, guint link, const char *const *given)
 {
     g_autoptr(GPtrArray) nodes = corosync_conf_nodes(conf);
@@ -254,7 +254,7 @@ gboolean cluster_work_address(ClusterWork *work, GError **error)
     return FALSE;
 }
 
-/* The agents take back the change that was under way when its leader went. */
+/* The agents roll back a change whose leader has died. */
 static gboolean has_no_pending_change(gpointer user)
 {
     const ClusterWork *work = user;
@@ -267,7 +267,7 @@ char *cluster_work_address_recover(ClusterWork *work, const json_t *journal)
     enum { ATTEMPTS = 3, UNDONE_WITHIN = 40 /* seconds */ };
     static const MembershipEvents events = {.changed = cluster_wait_nothing};
     g_autoptr(GError) error = NULL;
-    /* Other nodes may need longer for that than this one, and refuse meanwhile. */
+    /* Retry: other nodes may take longer to roll back, and refuse changes meanwhile. */
     Waiter waiter = wait_tries(NULL, ATTEMPTS, 1500 * G_TIME_SPAN_MILLISECOND);
     do {
         g_clear_error(&error);

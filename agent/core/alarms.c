@@ -7,8 +7,8 @@
 enum { SPACE_RAISE = 90, SPACE_CLEAR = 88, SPACE_ERROR = 97 };
 
 typedef struct {
-    char *text, *first; /* now, and when it was raised */
-    gboolean told;      /* its beginning and end are events of others */
+    char *text, *first; /* the current text, and the text when first raised */
+    gboolean told;      /* other code logs the events for raising and clearing */
 } Alarm;
 
 struct AlarmTable {
@@ -40,7 +40,7 @@ void alarms_free(AlarmTable *alarms)
     g_free(alarms);
 }
 
-/* Takes text. */
+/* Takes ownership of text. */
 static void alarm_raise(AlarmTable *alarms, EventSeverity severity, const char *key,
                         const char *object, gboolean told, char *text)
 {

@@ -12,7 +12,7 @@ struct Door {
     char *name;
     DoorOpened opened;
     gpointer user;
-    guint source; /* the descriptor's, or that of the pause */
+    guint source; /* the descriptor watch, or the pause timer */
     gboolean is_short;
 };
 
@@ -25,7 +25,8 @@ static gboolean on_pause_over(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-/* The connection stays before the door, so that the descriptor would be readable for ever. */
+/* Stops accepting for a while: the connection stays in the backlog, so the descriptor would
+ * remain readable forever. */
 static void pause_door(Door *door, int reason)
 {
     if (!door->is_short)
@@ -48,7 +49,7 @@ static gboolean on_incoming(int descriptor, GIOCondition condition, gpointer use
         } else if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
             pause_door(door, errno);
             return G_SOURCE_REMOVE;
-        } /* Else it was an error of that connection (accept(2)). */
+        } /* Any other error concerns only that connection (accept(2)). */
     }
     return G_SOURCE_CONTINUE;
 }

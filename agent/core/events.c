@@ -9,7 +9,7 @@
 struct EventLog {
     Agent *agent;
     GQueue shown; /* ids in the inventory, oldest first */
-    gint64 last;  /* microseconds of the newest id: ids never go back */
+    gint64 last;  /* timestamp of the newest id, in microseconds; ids never decrease */
 };
 
 EventLog *event_log_new(Agent *agent)
@@ -42,7 +42,7 @@ static void on_loaded(json_t *rows, const GError *error, gpointer user)
     EventLog *log = user;
     size_t index;
     json_t *row;
-    /* Newest first; the identifiers of the record sort before those given here. */
+    /* Rows come newest first. Database ids sort before the ids that event_log_add() assigns. */
     json_array_foreach(rows, index, row)
     {
         if (g_queue_get_length(&log->shown) >= EVENTS_SHOWN)

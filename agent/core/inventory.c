@@ -5,14 +5,14 @@
 #include <string.h>
 
 enum {
-    PIECE_SIZE = 32 << 10,  /* bytes of a delta after which another is begun */
-    BACKLOG_SKIP = 4 << 20, /* bytes waiting at which deltas are dropped */
+    PIECE_SIZE = 32 << 10,  /* size in bytes at which a delta is split */
+    BACKLOG_SKIP = 4 << 20, /* unsent bytes above which deltas are dropped */
 };
 
 typedef struct {
     json_t *document; /* all fields, with kind and id */
-    json_t *changed;  /* fields since the last flush, with kind and id; or NULL */
-    char *listed;     /* the fields that were last listed, as text; NULL: not since a change */
+    json_t *changed;  /* fields changed since the last flush, with kind and id; or NULL */
+    char *listed;     /* cached JSON of the fields last listed; NULL after a change */
 } Object;
 
 struct InventoryWatch {
@@ -26,7 +26,7 @@ struct InventoryWatch {
 struct Inventory {
     GHashTable *objects[OBJECT_KIND_COUNT]; /* id -> Object */
     GPtrArray *changed[OBJECT_KIND_COUNT];  /* ids (owned) with changes to send */
-    GPtrArray *gone[OBJECT_KIND_COUNT];     /* ids (owned) that went */
+    GPtrArray *gone[OBJECT_KIND_COUNT];     /* ids (owned) of removed objects */
     json_t *listed[OBJECT_KIND_COUNT];      /* the fields that were last listed, or NULL */
     gboolean listed_rows[OBJECT_KIND_COUNT];
     GPtrArray *watches;
@@ -89,11 +89,11 @@ static void append_value(GString *text, const json_t *value)
     (void)json_dump_callback(value, append_bytes, text, WIRE_DUMP | JSON_ENCODE_ANY);
 }
 
-/* What a delta says, "gone" and "objects", shared out over several that are short: who
- * reads them does so between keys. */
+/* The payload of a delta ("gone" and "objects"), split into short messages so that the console
+ * can parse them between keystrokes. */
 typedef struct {
-    GPtrArray *done; /* texts */
-    GString *text;   /* the one that is being written */
+    GPtrArray *done; /* finished pieces, as strings */
+    GString *text;   /* the piece being written */
 } Pieces;
 
 static void piece_begin(Pieces *pieces, const char *gone)
@@ -119,7 +119,7 @@ static void pieces_add(Pieces *pieces, const json_t *object)
     append_value(pieces->text, object);
 }
 
-/* The items of "gone" for these kinds. */
+/* Returns the elements of the "gone" array for these kinds, as JSON text. */
 static char *gone_text(const Inventory *inventory, unsigned kinds)
 {
     GString *text = g_string_new(NULL);
@@ -136,7 +136,7 @@ static char *gone_text(const Inventory *inventory, unsigned kinds)
     return g_string_free(text, FALSE);
 }
 
-/* The pieces of what changed, for these kinds; none when nothing did. */
+/* Returns the pending changes of these kinds as delta pieces; empty if nothing changed. */
 static GPtrArray *changes_of(const Inventory *inventory, unsigned kinds)
 {
     Pieces pieces = {.done = g_ptr_array_new_with_free_func(g_free)};
@@ -163,7 +163,7 @@ static void send_delta(InventoryWatch *watch, const char *piece, gboolean ready)
 {
     watch->sequence++;
     if (watch->watcher.backlog(watch->user) > BACKLOG_SKIP)
-        return; /* the gap in the numbers tells the watcher to ask again */
+        return; /* the sequence gap tells the watcher to resynchronize */
     g_autofree char *line =
         g_strdup_printf("{\"jsonrpc\":\"2.0\",\"method\":\"watch.delta\",\"params\":{\"watch\":"
                         "%d,\"seq\":%" G_GINT64_FORMAT ",%s%s}}",
@@ -268,7 +268,7 @@ void inventory_update(Inventory *inventory, ObjectKind kind, const char *id, jso
 
 void inventory_remove(Inventory *inventory, ObjectKind kind, const char *id)
 {
-    g_autofree char *copy = g_strdup(id); /* id may belong to what is removed */
+    g_autofree char *copy = g_strdup(id); /* id may point into the removed object */
     if (!g_hash_table_remove(inventory->objects[kind], copy) || inventory->watches->len == 0)
         return;
     g_ptr_array_add(inventory->gone[kind], g_steal_pointer(&copy));
@@ -324,7 +324,7 @@ static GArray *sorted_entries(const Inventory *inventory, ObjectKind kind)
     return entries;
 }
 
-/* Names of fields need no escapes: see object_kind_fields(). */
+/* Field names need no escaping: see object_kind_fields(). */
 static char *fields_text(const json_t *document, const json_t *fields)
 {
     GString *text = g_string_new(NULL);
@@ -357,8 +357,8 @@ static char *row_text(const json_t *document, const json_t *fields)
     return g_string_free(g_string_append_c(text, ']'), FALSE);
 }
 
-/* Whoever lists asks for the same fields again and again, and few objects have changed since:
- * their texts are kept until then. */
+/* Clients list the same fields repeatedly and few objects change in between, so each object's
+ * JSON is cached. Clears the cache if the fields or the format differ from the last call. */
 static void keep_texts_of(Inventory *inventory, ObjectKind kind, const json_t *fields,
                           gboolean as_rows)
 {
@@ -446,7 +446,8 @@ InventoryWatch *inventory_watch(Inventory *inventory, unsigned kinds, int number
         if (fresh & (1u << kind))
             inventory_refresh(inventory, (ObjectKind)kind);
 
-    /* What is pending goes to the others now, so that nobody gets it twice. */
+    /* Flush pending changes to the existing watches first, so that the new watch does not get
+     * them twice. */
     if (inventory->flush) {
         g_source_destroy(inventory->flush);
         g_clear_pointer(&inventory->flush, g_source_unref);

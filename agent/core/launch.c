@@ -25,8 +25,8 @@
 
 enum { REQUEST_MAX = 8192, WORDS_MAX = 16, BACKLOG = 64, ROOM = 200 };
 
-/* Nobody has reaped the child yet, so the number is still its own. Returns a pidfd, or ends the
- * child and returns -1 with errno. */
+/* Returns a pidfd for the child, which is not reaped yet, so its PID cannot have been reused.
+ * On failure, kills the child and returns -1 with errno. */
 static int hold_child(pid_t pid)
 {
     int pidfd = (int)syscall(SYS_pidfd_open, pid, 0), reason = errno;
@@ -38,7 +38,7 @@ static int hold_child(pid_t pid)
     return pidfd;
 }
 
-/* ---- without a launcher: the agent has threads, and must start the program anew ---- */
+/* ---- without a launcher: the agent has threads, so the child must exec ---- */
 
 static void set_attributes(posix_spawnattr_t *attributes)
 {
@@ -52,7 +52,7 @@ static void set_attributes(posix_spawnattr_t *attributes)
                                                    POSIX_SPAWN_SETSIGDEF);
 }
 
-/* First all are moved out of the way of the numbers that they get. */
+/* Duplicates all descriptors above the target range first, so that dup2() overwrites none. */
 static void place_files(posix_spawn_file_actions_t *actions, const Launch *launch, int *moved)
 {
     (void)posix_spawn_file_actions_init(actions);
@@ -88,8 +88,8 @@ static int start_here(const Launch *launch)
     return code ? -1 : hold_child(pid);
 }
 
-/* ---- the words between agent and launcher: each ended by a NUL. The variable or nothing, and
- * the arguments ---- */
+/* ---- launcher protocol: NUL-terminated strings, first the variable (may be empty), then the
+ * arguments ---- */
 
 static gsize write_request(const Launch *launch, char *request)
 {
@@ -103,7 +103,7 @@ static gsize write_request(const Launch *launch, char *request)
     return word ? 0 : length;
 }
 
-/* What is asked for must be one of these. */
+/* Parses a request. Returns FALSE if it is malformed or its subcommand is not in known[]. */
 static gboolean read_request(const char *request, gsize length, const char **words,
                              Launch *launch)
 {
@@ -139,7 +139,7 @@ static gboolean send_files(int socket, const void *data, gsize size, const int *
     return sendmsg(socket, &message, MSG_NOSIGNAL) == (ssize_t)size;
 }
 
-/* The bytes that came; 0 when none did. */
+/* Returns the number of bytes received; 0 on EOF or error. */
 static gsize receive_files(int socket, void *data, gsize size, int *files, guint *count)
 {
     char room[CMSG_SPACE(sizeof(int) * LAUNCH_FILES)];
@@ -156,7 +156,7 @@ static gsize receive_files(int socket, void *data, gsize size, int *files, guint
     return got > 0 ? (gsize)got : 0;
 }
 
-/* ---- the agent's end ---- */
+/* ---- the agent's side ---- */
 
 static int connect_to(const char *path)
 {
@@ -207,12 +207,13 @@ gboolean launch_start(const Launch *launch, int *pidfd, GError **error)
 
 typedef struct {
     LaunchMain run;
-    /* What /proc shows as the process's arguments, and as one of its variables. */
+    /* The memory that /proc shows as the command line, and as one environment variable. */
     char *arguments, *variable;
     size_t arguments_size;
 } Launcher;
 
-/* People find a task by its arguments, and the agent finds what it left by its variable. */
+/* Sets the command line and variable shown in /proc. Users identify a task by its arguments;
+ * the agent finds a task's orphaned processes by the variable. */
 static void show_as(const Launcher *launcher, const Launch *launch)
 {
     memset(launcher->arguments, 0, launcher->arguments_size);
@@ -226,7 +227,7 @@ static void show_as(const Launcher *launcher, const Launch *launch)
         g_unsetenv(ROOM_VARIABLE);
 }
 
-/* In the child: it makes of itself what start_here() would have started. */
+/* Sets up the forked child as start_here() would, then runs the subcommand. */
 G_NORETURN static void become(const Launcher *launcher, const Launch *launch)
 {
     int moved[LAUNCH_FILES];
@@ -292,9 +293,9 @@ static int listen_at(const char *path)
                : -1;
 }
 
-/* Starts the launcher again: from a copy in memory (backend/guest/lxc/act.h says why), and with
- * an argument and a variable of blanks, which its children write over. Returns only with errno.
- */
+/* Re-executes the launcher from a copy in memory (backend/guest/lxc/act.h says why), with a
+ * blank argument and a blank variable for its children to overwrite. Returns only on failure,
+ * with errno set. */
 static void start_again(const char *path)
 {
     g_autofree char *room = g_strnfill(ROOM, ' ');
@@ -333,7 +334,7 @@ int launcher_main(int argc, char **argv, LaunchMain run)
             (void)sleep(1);
         if (agent < 0)
             continue;
-        /* None is reaped before its pidfd is open. */
+        /* Do not reap a child before its pidfd is open. */
         (void)sigprocmask(SIG_BLOCK, &children, NULL);
         serve(&launcher, agent);
         (void)close(agent);

@@ -44,7 +44,7 @@ static void write_line(const char *domain, GLogLevelFlags flags, const char *mes
     fprintf(stderr, "%s %s: %s\n", when, levels[level].name, clean);
 }
 
-/* JOURNAL_STREAM names the device and inode that standard error should be. */
+/* JOURNAL_STREAM holds the device and inode of the journal's stream; compare with stderr. */
 static gboolean stderr_is_journal(void)
 {
     struct stat status;

@@ -13,10 +13,10 @@
 /* A mapping of proc(5)'s smaps. */
 typedef struct {
     uintptr_t start, end;
-    gboolean is_copy; /* of a file, and not writable */
+    gboolean is_copy; /* file-backed and read-only */
 } Mapping;
 
-/* "START-END r-xp OFFSET DEVICE INODE PATH"; FALSE for a line about the mapping. */
+/* Parses "START-END r-xp OFFSET DEVICE INODE PATH". Returns FALSE for an attribute line. */
 static gboolean parse_head(const char *line, Mapping *mapping)
 {
     char *at;
@@ -41,7 +41,8 @@ void pages_release(void)
     Mapping mapping = {0};
     FILE *maps = fopen("/proc/self/smaps", "re");
     while (maps && fgets(line, sizeof line, maps)) {
-        /* Pages of its own are relocations, made before it was write-protected. */
+        /* Skip mappings with anonymous pages: those hold relocations applied before the mapping
+         * became read-only. */
         if (!parse_head(line, &mapping) && mapping.is_copy &&
             g_str_has_prefix(line, OWN_PAGES) &&
             strtoul(line + strlen(OWN_PAGES), NULL, 10) == 0)

@@ -6,7 +6,7 @@ enum { SWEEP_ABOVE = 64 /* buckets */ };
 
 typedef struct {
     double tokens;
-    gint64 taken; /* when they were counted */
+    gint64 taken; /* time of the last refill */
 } Bucket;
 
 struct RateTable {

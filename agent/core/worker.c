@@ -6,7 +6,7 @@ typedef struct Job Job;
 
 typedef struct {
     char *name;
-    GQueue running; /* of Job, those past their deadline too */
+    GQueue running; /* of Job, including those past their deadline */
     GQueue waiting; /* of Job */
 } Key;
 
@@ -18,9 +18,9 @@ struct WorkerPool {
 
 struct Job {
     WorkerJob ask;
-    WorkerPool *pool; /* NULL once the pool is gone; main loop only */
+    WorkerPool *pool; /* NULL once the pool is freed; main loop only */
     Key *key;
-    gint64 began; /* monotonic microseconds, of submission */
+    gint64 began; /* submission time, monotonic microseconds */
     GSource *deadline;
     gboolean answered;
     gboolean started;
@@ -94,8 +94,8 @@ static void run_in_thread(gpointer data, gpointer user)
 {
     Job *job = data;
     job->result = job->ask.run(job->ask.data, &job->error);
-    /* Not g_main_context_invoke: while no loop runs, before the agent is whole, that would
-     * answer from this thread. */
+    /* Not g_main_context_invoke: during startup, while no loop runs, it would run the callback
+     * in this thread. */
     GSource *source = g_idle_source_new();
     g_source_set_priority(source, G_PRIORITY_DEFAULT);
     g_source_set_callback(source, on_finished, job, NULL);
@@ -230,7 +230,7 @@ void worker_pool_free(WorkerPool *pool)
         for (GList *item = key->waiting.head; item; item = item->next)
             job_free(item->data);
     }
-    /* Not waited for: a stuck thread would never come back. */
+    /* Do not wait for the threads: a stuck one may never return. */
     g_thread_pool_free(pool->threads, FALSE, FALSE);
     g_hash_table_destroy(pool->keys);
     g_main_context_unref(pool->context);

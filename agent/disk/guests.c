@@ -49,7 +49,7 @@ json_t *disk_guests_elsewhere(const Agent *agent)
     return search.guests;
 }
 
-/* A device file may be anywhere, so it is its number that counts. */
+/* A device node can be at any path, so devices are identified by number. */
 static void add_path(json_t *guests, const GuestNeeds *needs, const char *path)
 {
     struct stat status;
@@ -77,8 +77,8 @@ gboolean disk_guests_here(const GuestSettings *settings, json_t *guests, GError 
     g_auto(GStrv) paths = g_strsplit(text, "\n", -1);
     for (char **path = paths; *path; path++)
         add_path(guests, needs, *path);
-    /* The disks of a controller are the node's again while the VM that has it is stopped. Where
-     * libvirt has guests and does not answer, that has failed above. */
+    /* A passed-through controller's disks reappear on the node while its VM is stopped. If
+     * libvirt has guests and does not respond, the call above has already failed. */
     g_autoptr(json_t) given = guest_passthrough_given(settings);
     JSON_EACH (one, given)
         json_array_append_new(

@@ -16,7 +16,7 @@
 enum {
     SURVEY_SECONDS = 90,
     SMART_SECONDS = 25, /* for one disk */
-    SMART_BUDGET = 15,  /* after so many seconds the other disks wait for the next survey */
+    SMART_BUDGET = 15,  /* seconds; later disks wait for the next survey */
     DEADLINE = 140000,  /* ms */
 };
 
@@ -25,18 +25,18 @@ struct DiskMonitor {
     guint timer;
     gboolean waiting;      /* for the timer's survey */
     json_t *readings;      /* by a disk's id */
-    json_t *alarms;        /* that are raised */
-    GPtrArray *rounds;     /* under way: their callbacks are not called once the agent stops */
-    guint64 begun, judged; /* numbers of surveys: one that is overtaken changes no alarm */
+    json_t *alarms;        /* currently raised */
+    GPtrArray *rounds;     /* in progress; no callbacks after the agent stops */
+    guint64 begun, judged; /* survey numbers; older ones change no alarm */
 };
 
 /* ---- in a worker ---- */
 
 typedef struct {
     json_t *known;  /* for disk_survey() */
-    json_t *recent; /* the ids of disks whose readings are good enough; NULL: all are */
+    json_t *recent; /* ids of disks with a recent reading; NULL: all */
     char *fresh;
-    char *uri; /* NULL: guests do not matter */
+    char *uri; /* NULL: do not check guests */
     GStrv lxc_paths;
 } Work;
 
@@ -51,7 +51,7 @@ static void work_free(gpointer data)
     g_free(work);
 }
 
-/* Each under its own name, so that a disk that hangs is not asked again and again. */
+/* Each disk is queried under its own name, so that a hung disk is not queried repeatedly. */
 static json_t *read_smart(const char *disk)
 {
     g_autoptr(GError) failure = NULL;
@@ -112,11 +112,12 @@ static gpointer run_survey(gpointer data, GError **error)
 typedef struct {
     Agent *agent;
     guint64 number;
-    Request *request; /* NULL: the timer's */
+    Request *request; /* NULL: a periodic survey */
     json_t *(*answer)(const Request *request, json_t *survey, GError **error);
 } Round;
 
-/* Those of disks that are gone are forgotten. That of a later survey is not replaced. */
+/* Merges the survey's SMART readings. Drops those of removed disks, and never replaces a
+ * reading from a later survey. */
 static void take_readings(DiskMonitor *monitor, json_t *survey, json_int_t number)
 {
     json_t *kept = json_object();

@@ -1,9 +1,8 @@
 /* The tasks disk.wipe, disk.init_gpt, disk.create_storage and disk.remove_storage.
  *
- * All go one way before they write: find the disks by what the person typed, pin their names
- * (backend/disk/claim.h), and have the agent survey them again, reading what is on them. Only
- * that second survey is believed. A node runs one such task at a time.
- */
+ * Before writing, each resolves the disks that the user named, pins their names
+ * (backend/disk/claim.h), and has the agent survey them again, probing their contents. Only
+ * that second survey is trusted. A node runs one such task at a time. */
 #include "agent/guest/tasks.h"
 #include "agent/cluster/request.h"
 #include "agent/storage/catalog.h"
@@ -77,7 +76,7 @@ static gboolean look_again(const TaskRequest *request, Held *held, GError **erro
     return TRUE;
 }
 
-/* Takes rows, of an earlier survey. */
+/* Pins and resurveys the disks. Takes ownership of rows, which come from an earlier survey. */
 static gboolean hold(const TaskRequest *request, json_t *rows, Held *held, GError **error)
 {
     *held = (Held){g_ptr_array_new_with_free_func((GDestroyNotify)disk_pin_free), NULL, rows};
@@ -113,7 +112,7 @@ static gboolean hold_named(const TaskRequest *request, const json_t *names, Held
             (twin && g_str_equal(text_of(twin, "serial"), text_of(row, "serial"))))
             return wire_fail(error, WIRE_ERROR_PARAMS, "the disk %s is named twice",
                              text_of(row, "disk"));
-        /* Nothing that is in use is even opened. */
+        /* A disk that is in use is not even opened. */
         if (!check_free(row, error))
             return FALSE;
         json_array_append(rows, row);
@@ -227,8 +226,8 @@ static gboolean has_node(const json_t *settings, const char *node)
     return settings && (json_array_size(nodes) == 0 || wire_array_has(nodes, node));
 }
 
-/* The parameters of storage.add. A storage that other nodes have made the same way gets this
- * node too: replication and migration want one name on all. */
+/* Returns the parameters for storage.add. If other nodes have created the same storage, this
+ * node is added to it: replication and migration need the same name on all nodes. */
 static json_t *plan_storage(const TaskRequest *request, const DiskLayout *layout,
                             GError **error)
 {
@@ -260,7 +259,7 @@ static json_t *plan_storage(const TaskRequest *request, const DiskLayout *layout
 static gboolean add_storage(const TaskRequest *request, const DiskLayout *layout,
                             GError **error)
 {
-    /* Of two nodes that add themselves at once, one would be lost. */
+    /* Lock, or one of two nodes adding themselves concurrently would be lost. */
     g_autofree char *name = g_strconcat("storage-", layout->name, NULL);
     g_autoptr(StorageLock) lock = storage_lock_take(name, TRUE, error);
     json_t *params = lock ? plan_storage(request, layout, error) : NULL;
@@ -268,7 +267,8 @@ static gboolean add_storage(const TaskRequest *request, const DiskLayout *layout
     return added != NULL;
 }
 
-/* Proxmox's scripts write an empty table on a disk before they make a storage of it. */
+/* Accepts an empty partition table: scripts for Proxmox write one before creating a storage on
+ * a disk. */
 static gboolean check_blank(const Held *held, GError **error)
 {
     for (guint i = 0; i < held->pins->len; i++) {
@@ -288,7 +288,7 @@ static gboolean check_blank(const Held *held, GError **error)
     return TRUE;
 }
 
-/* After check_blank(). */
+/* Call only after check_blank(). */
 static gboolean wipe_tables(const Held *held, const Job *job, GError **error)
 {
     for (guint i = 0; i < held->pins->len; i++)
@@ -326,7 +326,7 @@ static gboolean run_create(const TaskRequest *request, const Job *job, json_t **
     return TRUE;
 }
 
-/* After a reboot they may have other names. */
+/* Holds the journaled disks, looked up by id: their names may change across a reboot. */
 static gboolean hold_noted(const TaskRequest *request, const json_t *note, const Job *job,
                            Held *held, GError **error)
 {
@@ -353,8 +353,8 @@ static gboolean is_ours(const DiskLayout *layout, const Held *held, const json_t
     return disk_layout_owns(layout, disk);
 }
 
-/* A destroyed pool leaves its label, with the name of the storage that this node was to join.
- */
+/* Accepts the label that a destroyed pool leaves, which has the name of the storage that this
+ * node was to join. */
 static gboolean check_left_over(const DiskLayout *layout, const json_t *row, GError **error)
 {
     return (g_str_equal(layout->kind, "zfs") &&
@@ -362,7 +362,8 @@ static gboolean check_left_over(const DiskLayout *layout, const json_t *row, GEr
            check_free(row, error);
 }
 
-/* A recovery may come late, and by then a person may have added what was made. */
+/* Recovery may run late, after a user has added the created pool or file system as a
+ * storage. */
 static const char *find_other_storage(const Held *held, const char *name)
 {
     JSON_EACH (row, held->rows)
@@ -451,7 +452,8 @@ static DiskLayout layout_to_remove(const json_t *object)
                                          : NULL};
 }
 
-/* A wipe takes a thin pool's whole group. */
+/* Returns whether the removal destroys that storage. A wipe destroys a thin pool's whole volume
+ * group. */
 static gboolean takes_storage(const json_t *params, const json_t *storage)
 {
     DiskLayout layout = layout_to_remove(params);
@@ -460,7 +462,8 @@ static gboolean takes_storage(const json_t *params, const json_t *storage)
     return disk_layout_carries(&layout, storage);
 }
 
-/* The storage is left last, when what was below it has gone: that must not be refused. */
+/* Checks up front that the node can leave the storage: that happens last, after the backing is
+ * gone, and must not fail then. */
 static gboolean check_can_leave(const TaskStart *start, const char *name, GError **error)
 {
     const TaskInfo *task = storage_find_user(start->agent, name);
@@ -486,7 +489,7 @@ static gboolean check_remove(TaskStart *start, GError **error)
     return TRUE;
 }
 
-/* A container's volume, or what it mounts of the node, may be an empty folder. */
+/* Checks the guests too: a container's volume or bind mount may be an empty directory. */
 static gboolean check_no_guest(const TaskRequest *request, const DiskLayout *layout,
                                GError **error)
 {
@@ -496,7 +499,7 @@ static gboolean check_no_guest(const TaskRequest *request, const DiskLayout *lay
     GuestSettings settings;
     g_autoptr(GPtrArray) paths = guest_task_settings_read(request->settings, &settings);
     g_autoptr(GuestNeeds) needs = guest_needs_new(NULL);
-    /* Not guest_needs_here(), for which the place's own mount needs it. */
+    /* Not guest_needs_here(), which counts the directory's own mount as a user. */
     for (size_t i = 0; guest_drivers[i]; i++)
         if (!guest_drivers[i]->needs(&settings, needs, error))
             return FALSE;
@@ -507,7 +510,7 @@ static gboolean check_no_guest(const TaskRequest *request, const DiskLayout *lay
                               layout->name, whom, place);
 }
 
-/* The names of this node's storages that go with it: a new array. */
+/* Returns a new array with the names of this node's storages that the removal destroys. */
 static json_t *find_carried(const TaskRequest *request, GError **error)
 {
     const DiskRemoveStorageParams params = disk_remove_storage_params(request->params);
@@ -530,7 +533,7 @@ static json_t *find_carried(const TaskRequest *request, GError **error)
     return g_steal_pointer(&names);
 }
 
-/* Those that keep a storage when this node has left it: a new array. */
+/* Returns a new array with the nodes that still have the storage after this node leaves it. */
 static json_t *find_other_nodes(const TaskRequest *request, const json_t *settings,
                                 GError **error)
 {
@@ -549,7 +552,7 @@ static json_t *find_other_nodes(const TaskRequest *request, const json_t *settin
     return g_steal_pointer(&nodes);
 }
 
-/* May be repeated. */
+/* Removes this node from the storage. Idempotent. */
 static gboolean leave_storage(const TaskRequest *request, const char *name, const Job *job,
                               GError **error)
 {
@@ -566,7 +569,7 @@ static gboolean leave_storage(const TaskRequest *request, const char *name, cons
     job_log(job, "removing the storage %s from %s", name, node_of(request));
     wire_set_text(settings, "storage", name);
     json_object_set(settings, "nodes", others);
-    /* It is gone, whatever a stored definition of a guest may still name. */
+    /* The storage is gone, even if a stored guest definition still refers to it. */
     json_object_set_new(settings, "replace", json_true());
     done = json_array_size(others)
                ? task_ask(request, "storage.add", json_incref(settings), error)
@@ -584,7 +587,7 @@ static gboolean leave_storages(const TaskRequest *request, const json_t *note, c
     return TRUE;
 }
 
-/* ZFS lists a disk that it has lost by its old name, which may be another disk's by now. */
+/* ZFS lists a missing disk under its old name, which may belong to another disk by now. */
 static gboolean wipe_freed(const TaskRequest *request, const DiskLayout *layout, Held *held,
                            const Job *job, GError **error)
 {
@@ -601,7 +604,8 @@ static gboolean wipe_freed(const TaskRequest *request, const DiskLayout *layout,
     return TRUE;
 }
 
-/* The storage goes last: one that is put back would have lost its age and its key. */
+/* The storage is removed last: if it had to be added back, it would lose its creation time and
+ * its key. */
 static gboolean run_remove(const TaskRequest *request, const Job *job, json_t **result,
                            GError **error)
 {
@@ -625,7 +629,7 @@ static gboolean run_remove(const TaskRequest *request, const Job *job, json_t **
            (!params.wipe || wipe_freed(request, &layout, &held, job, error));
 }
 
-/* Wipes nothing: it may come late. */
+/* Wipes nothing, since recovery may run much later. */
 static gboolean recover_remove(const TaskRequest *request, const json_t *note, const Job *job,
                                char **outcome, GError **error)
 {

@@ -24,7 +24,7 @@
 
 enum { PROBE_SECONDS = 10, CERTIFICATE_MAX = 1 << 20, DAY = 86400 };
 
-/* ---- probes: in a worker. NULL without an error: it does not apply here ---- */
+/* ---- probes, run in a worker; NULL without an error means "not applicable" ---- */
 
 static gpointer probe_kvm(gpointer unused, GError **error)
 {
@@ -41,7 +41,8 @@ static gpointer probe_clock(gpointer unused, GError **error)
     if (node_clock_read(PROBE_SECONDS, &clock, node_has_systemd() ? NULL : error))
         return json_pack("{s:b,s:s}", "synchronised", clock.synchronised, "source",
                          clock.source);
-    /* With another time service, or none: the agent's unit keeps it from asking the kernel. */
+    /* With another time service, or none, use timedatectl: the agent's systemd unit forbids
+     * querying the kernel. */
     g_autofree char *output = NULL;
     if (!node_has_systemd() || !program_run(command, PROBE_SECONDS, &output, error))
         return NULL;
@@ -49,7 +50,7 @@ static gpointer probe_clock(gpointer unused, GError **error)
                      "kernel");
 }
 
-/* The missing ones, each with its package. */
+/* Returns the missing programs, each with its package. */
 static gpointer probe_programs(gpointer unused, GError **error)
 {
     static const char *const programs[][2] = {
@@ -90,7 +91,7 @@ static gboolean is_loopback(const struct sockaddr *address)
                                          : IN6_IS_ADDR_LOOPBACK(&v6->sin6_addr);
 }
 
-/* A name that is unknown misleads nobody. */
+/* A host name that does not resolve is harmless. */
 static gpointer probe_address(gpointer unused, GError **error)
 {
     char name[HOST_NAME_MAX + 1] = "", text[NI_MAXHOST] = "";
@@ -109,7 +110,7 @@ static gpointer probe_address(gpointer unused, GError **error)
                      only_loopback ? text : NULL);
 }
 
-/* Bridge or bond -> its ports, of those that come up at boot. */
+/* Maps each bridge or bond that comes up at boot to its ports. */
 static gpointer probe_ports(gpointer unused, GError **error)
 {
     g_autoptr(NetConfig) config =
@@ -127,7 +128,7 @@ static gpointer probe_ports(gpointer unused, GError **error)
     return masters;
 }
 
-/* The server's user may have put anything there, so nothing of it but a date is passed on. */
+/* The API server's user controls this file, so only the expiry date is passed on. */
 static gpointer probe_certificate(gpointer unused, GError **error)
 {
     static const char path[] = API_DIRECTORY "/api.pem";
@@ -172,8 +173,8 @@ static gboolean has_store(const Agent *agent)
     return agent->firewall != NULL;
 }
 
-/* Asking apt takes seconds. The last survey will do when it is good news; else it may be from
- * before the remedy, or not there yet. */
+/* Querying apt takes seconds, so the last survey is trusted if it found no problem. Otherwise
+ * it may predate the fix, or not exist yet. */
 static gboolean may_need_updates(const Agent *agent)
 {
     const json_t *node = inventory_find(agent->inventory, OBJECT_NODE, agent->node);
@@ -187,7 +188,7 @@ static gboolean has_interfaces(const Agent *agent)
     return access(NET_INTERFACES, F_OK) == 0;
 }
 
-/* A method must answer by request_answer(); a list of the inventory is named by its kind. */
+/* A source's method must reply with request_answer(). An inventory list is selected by kind. */
 static const struct Source {
     const char *name;
     const char *method;
@@ -220,7 +221,7 @@ static const struct Source {
     {"links", .kind = OBJECT_LINK},
 };
 
-/* ---- asking them ---- */
+/* ---- querying the sources ---- */
 
 typedef struct Gathering Gathering;
 
@@ -230,7 +231,7 @@ typedef struct {
     gboolean waits;
 } Asked;
 
-/* Counted: the timer and each source that has not answered hold it. */
+/* Reference-counted: the timer and each pending source hold a reference. */
 struct Gathering {
     Agent *agent;
     json_t *facts;
@@ -329,7 +330,7 @@ void doctor_gather(Agent *agent, DoctorGathered done, gpointer user)
                                        (json_int_t)wire_now(), "failed"),
                              done, user};
     finish_in(gathering, DOCTOR_DEADLINE);
-    /* All are counted before the first is asked, as a method may answer at once. */
+    /* Count all sources before querying the first, since a method may reply synchronously. */
     for (size_t i = 0; i < G_N_ELEMENTS(sources); i++) {
         const struct Source *source = &sources[i];
         if ((!source->method && !source->probe) || (source->applies && !source->applies(agent)))

@@ -1,10 +1,9 @@
-/* doctor.*: the findings of this node, and those that people have accepted.
+/* doctor.*: this node's findings, and those that users have accepted.
  *
  *   doctor/accepted  {FINDING: {"severity": "warning", "reason": S, "by": WHO, "since": T,
  *                               "until": T}}
  *
- * FINDING is a finding's id, or the name of a check for all its findings.
- */
+ * FINDING is a finding's id, or the name of a check for all its findings. */
 #include "agent/doctor/facts.h"
 #include "agent/rpc/audit.h"
 #include "agent/rpc/handlers.h"

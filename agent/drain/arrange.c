@@ -1,5 +1,6 @@
-/* The plan of cluster.balance, rule.mend and rule.move: the migrations of cluster.moves, each
- * checked by its node. A guest with an obstacle stays, and the plan is made anew around it. */
+/* Plans cluster.balance, rule.mend and rule.move: takes the migrations from cluster.moves and
+ * has each checked by its node. A guest with an obstacle stays, and the plan is recomputed
+ * without it. */
 #include "agent/drain/private.h"
 #include "backend/base/error.h"
 #include "backend/placement/answer.h"
@@ -17,7 +18,8 @@ static json_t *ask_moves(Drain *drain, const json_t *except, GError **error)
                      error);
 }
 
-/* Stops at the first guest with an obstacle, which is then the last. */
+/* Plans each move. Stops at the first guest with an obstacle, which is then last in
+ * drain->guests. */
 static gboolean check_moves(Drain *drain, const json_t *moves, const json_t *except,
                             GError **error)
 {

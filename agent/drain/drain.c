@@ -12,12 +12,12 @@
 
 enum {
     PARALLEL_DEFAULT = 1,
-    PARALLEL_LOST = 4, /* nothing is copied, and somebody waits for them */
+    PARALLEL_LOST = 4, /* no copying, and the guests are down */
     NAMED_MAX = 10,
     LOOK_US = 1000000
 };
 
-/* ---- beginning and end ---- */
+/* ---- setup and cleanup ---- */
 
 static void peer_free(gpointer data)
 {
@@ -143,7 +143,7 @@ json_t *drain_migration(const Drain *drain, const DrainGuest *guest, gboolean pl
                                                              .given.link = params->given.link});
 }
 
-/* ---- what is said of it ---- */
+/* ---- results and errors ---- */
 
 static json_t *plans_json(const Drain *drain)
 {
@@ -184,7 +184,8 @@ static void append_named(GString *text, const DrainGuest *guest)
                            guest->error ? guest->error : "it failed");
 }
 
-/* The guests that did not move, each with why; those that were to be skipped are none. */
+/* Fails with a list of the guests that did not migrate and the reasons. Skipped guests do not
+ * count. */
 static gboolean tell_failures(const Drain *drain, GError **error)
 {
     g_autoptr(GString) named = g_string_new(NULL);
@@ -223,8 +224,8 @@ static gboolean tell_blocked(const Drain *drain, GError **error)
 
 /* ---- the tasks ---- */
 
-/* Until the guests are back the node gets none by others. Without a majority that can't be
- * said, and nobody gives it any either. */
+/* Sets or clears maintenance mode, in which no guests are placed on this node. This fails
+ * without quorum, but then no guests are placed anyway. */
 static void set_maintenance(Drain *drain)
 {
     g_autoptr(GError) failure = NULL;
@@ -257,7 +258,7 @@ gboolean drain_run(const TaskRequest *request, const Job *job, json_t **result, 
     return TRUE;
 }
 
-/* The moves go on by themselves: it is waited until they have ended. */
+/* The migrations continue on their own: recovery waits for them to end. */
 gboolean drain_recover(const TaskRequest *request, const json_t *note, const Job *job,
                        char **outcome, GError **error)
 {

@@ -1,4 +1,5 @@
-/* The moves of a drain: a few at once, each a task of the agent that has the guest. */
+/* Runs the migrations of a drain, a few at a time, each as a task of the agent that has the
+ * guest. */
 #include "agent/drain/list.h"
 #include "agent/drain/private.h"
 #include "backend/base/error.h"
@@ -9,9 +10,9 @@
 
 enum {
     LOOK_US = 500000,
-    SILENCE_SECONDS = 900, /* until a node that does not answer is given up */
-    CANCEL_SECONDS = 7,    /* for moves to stop; the agent gives this task ten */
-    CLAIM_SECONDS = 60,    /* for the cluster to know a guest that was taken */
+    SILENCE_SECONDS = 900, /* before giving up on a silent node */
+    CANCEL_SECONDS = 7,    /* for migrations to stop; the task gets 10 */
+    CLAIM_SECONDS = 60,    /* for the cluster to record a takeover */
     TASKS_LOOKED_AT = 200
 };
 
@@ -23,7 +24,7 @@ guint drain_count(const Drain *drain, DrainState state)
     return count;
 }
 
-/* ---- what is said ---- */
+/* ---- journal and progress ---- */
 
 static gboolean note_moves(const Drain *drain, GError **error)
 {
@@ -72,7 +73,8 @@ static void fail(const Drain *drain, DrainGuest *guest, const char *why)
             guest->taken ? "did not start" : "did not move", why);
 }
 
-/* TRUE once its node has been silent, or not ready, for so long. */
+/* Returns TRUE once the guest's node has been unresponsive or not ready for that many
+ * seconds. */
 static gboolean is_given_up(DrainGuest *guest, guint seconds)
 {
     gint64 now = g_get_monotonic_time();
@@ -83,7 +85,8 @@ static gboolean is_given_up(DrainGuest *guest, guint seconds)
 
 /* ---- one move ---- */
 
-/* The guest is where it was to go; a lost node's has yet to be started. */
+/* Handles the end of the guest's task. A guest taken from a lost node may still have to be
+ * started. */
 static void arrive(Drain *drain, DrainGuest *guest)
 {
     const char *name = wire_get_string(guest->object, "name", "");
@@ -99,11 +102,11 @@ static void arrive(Drain *drain, DrainGuest *guest)
     guest->state = starts ? DRAIN_WAITS : DRAIN_MOVED;
     task_watch_clear(&guest->watch);
     guest->watch = (TaskWatch){0};
-    if (starts) /* else the result names it */
+    if (starts) /* otherwise kept for the result */
         g_clear_pointer(&guest->task, g_free);
 }
 
-/* Looks at its task once. TRUE: it has ended. */
+/* Polls the guest's task once. Returns TRUE if it has ended. */
 static gboolean look(Drain *drain, DrainGuest *guest)
 {
     g_autoptr(GError) failure = NULL;
@@ -118,8 +121,8 @@ static gboolean look(Drain *drain, DrainGuest *guest)
     return task_state_has_ended(state);
 }
 
-/* What the guest needs now: the method that its node's agent is asked for, which starts the
- * task `work` there. Steals nothing; *params is new. */
+/* Returns the method to call for the guest's next step, and sets *work to the task that it
+ * starts on that node. *params is a new reference. */
 static const char *next_method(const Drain *drain, const DrainGuest *guest, json_t **params,
                                const char **work)
 {
@@ -136,7 +139,7 @@ static const char *next_method(const Drain *drain, const DrainGuest *guest, json
     return "recovery.take";
 }
 
-/* The task that an answer which was lost would have named. */
+/* Finds the task started by a request whose reply was lost. */
 static char *find_task(Drain *drain, const DrainGuest *guest, const char *method,
                        GError **error)
 {
@@ -178,7 +181,7 @@ static void begin(Drain *drain, DrainGuest *guest)
         return;
     }
     guest->unsure = !refused;
-    /* Its number is this node's a moment after the guest is. */
+    /* The node owns the guest's number only shortly after it has taken the guest. */
     if (guest->taken && failure && wire_error_code(failure) == WIRE_ERROR_BUSY)
         refused = is_given_up(guest, CLAIM_SECONDS);
     if (refused || is_given_up(guest, SILENCE_SECONDS)) {
@@ -195,7 +198,8 @@ gboolean drain_follow(Drain *drain, DrainGuest *guest)
     return guest->state == DRAIN_MOVED || guest->state == DRAIN_FAILED;
 }
 
-/* A move that failed may have handed the guest over already, so it is looked for. */
+/* Returns whether the guest is on this node. A failed migration may already have handed it
+ * over, so the guest list is checked. */
 static gboolean is_here(Drain *drain, const DrainGuest *guest)
 {
     if (drain->back)
@@ -212,7 +216,7 @@ gboolean drain_update_list(Drain *drain, const DrainGuest *guest, GError **error
     return !is_here(drain, guest) || drain_list_remove(drain->state, guest->object, error);
 }
 
-/* ---- all of them ---- */
+/* ---- all moves ---- */
 
 static gboolean begin_some(Drain *drain, GError **error)
 {
@@ -241,8 +245,7 @@ static gboolean look_at_all(Drain *drain, GError **error)
     return TRUE;
 }
 
-/* What moves is cancelled too. Those that do not stop in time are waited for in the recovery.
- */
+/* Cancels the running migrations. Recovery waits for those that do not stop in time. */
 static void cancel_all(Drain *drain)
 {
     Waiter waiter = wait_seconds(NULL, CANCEL_SECONDS, LOOK_US);

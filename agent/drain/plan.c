@@ -1,4 +1,4 @@
-/* Which guests a drain moves, from where and where to. */
+/* Decides which guests a drain migrates, and their source and target nodes. */
 #include "agent/drain/list.h"
 #include "agent/drain/private.h"
 #include "backend/base/error.h"
@@ -41,7 +41,7 @@ json_t *drain_ask(Drain *drain, const char *node, const char *method, json_t *pa
     }
 }
 
-/* The other members, in the file's order. */
+/* Returns the names of the other members, in the order of the corosync configuration. */
 static GPtrArray *other_nodes(const Drain *drain, GError **error)
 {
     g_autoptr(PeerBook) book = peer_book_read(error);
@@ -54,7 +54,7 @@ static GPtrArray *other_nodes(const Drain *drain, GError **error)
     return names;
 }
 
-/* A PlacementAnswer for each guest that waits, in their order: a new array. */
+/* Returns a new array with a PlacementAnswer for each waiting guest, in order. */
 static json_t *place_all(Drain *drain, const char *from, GError **error)
 {
     g_autoptr(json_t) ids = json_array();
@@ -83,7 +83,7 @@ static json_t *plan_of_failure(const DrainGuest *guest, const char *why)
                      wire_string(why), "fix", "");
 }
 
-/* What guest.plan says of it, or NULL and why it says nothing. */
+/* Returns the result of guest.plan for the guest, or NULL with the reason in *why. */
 static json_t *try_plan(Drain *drain, const DrainGuest *guest, char **why)
 {
     g_autoptr(GError) failure = NULL;
@@ -99,9 +99,9 @@ static json_t *try_plan(Drain *drain, const DrainGuest *guest, char **why)
     return NULL;
 }
 
-/* guest.plan for the node that it shall go to; that there is none is an obstacle, but not at
- * once: an agent that has just started opens its door a moment later. FALSE only when the
- * drain was cancelled. */
+/* Runs guest.plan for the given target. Failing to get a plan is an obstacle, but only after
+ * retries: a newly started agent takes a moment to listen. Returns FALSE only if the drain was
+ * cancelled. */
 static gboolean plan_one(Drain *drain, DrainGuest *guest, const char *to, GError **error)
 {
     g_autofree char *why = NULL;
@@ -139,7 +139,7 @@ static const char *first_obstacle(const DrainGuest *guest)
                            "?");
 }
 
-/* After its last plan. */
+/* Sets the guest's byte count and state from its final plan. */
 static void settle(DrainGuest *guest)
 {
     guest->bytes = (guint64)MAX(wire_get_integer(guest->plan, "disk_bytes", 0), 0);
@@ -168,7 +168,7 @@ gboolean drain_plan_guest(Drain *drain, DrainGuest *guest, const char *to, const
     return TRUE;
 }
 
-/* ---- away ---- */
+/* ---- drain ---- */
 
 /* Guests that rules keep together all go to one node, or all stay. */
 static void keep_groups(Drain *drain, const json_t *answers)
@@ -189,8 +189,8 @@ static void keep_groups(Drain *drain, const json_t *answers)
     }
 }
 
-/* The best node whose own check finds nothing in the way; else what is in the way at the best.
- */
+/* Picks the best node whose own check finds no obstacle. If there is none, reports the
+ * obstacles of the best node. */
 static gboolean plan_best(Drain *drain, DrainGuest *guest, PlacementAnswer placed,
                           GError **error)
 {
@@ -250,9 +250,9 @@ static gboolean plan_away(Drain *drain, GError **error)
     return answers != NULL;
 }
 
-/* ---- and back ---- */
+/* ---- undrain ---- */
 
-/* The guests of each node that answers; *silent: one did not. */
+/* Returns the guest list of each node that responds. Sets *silent if any did not. */
 static json_t *list_cluster(Drain *drain, const GPtrArray *names, gboolean *silent)
 {
     json_t *lists = json_object();
@@ -269,7 +269,8 @@ static json_t *list_cluster(Drain *drain, const GPtrArray *names, gboolean *sile
     return lists;
 }
 
-/* One of the list: it is elsewhere, or here again, or nowhere. */
+/* Plans the return of one drained guest, which may be on another node, already back, or
+ * gone. */
 static gboolean plan_return(Drain *drain, const json_t *entry, json_t *lists, gboolean silent,
                             GError **error)
 {
@@ -319,9 +320,10 @@ static gboolean plan_back(Drain *drain, GError **error)
     return job_continue(drain->job, error);
 }
 
-/* ---- of a lost node ---- */
+/* ---- recovery of a lost node ---- */
 
-/* Nobody but a person can know that a silent machine is off; that it is on can be seen. */
+/* Fails if the lost node responds. Only the administrator can confirm that a silent host is
+ * off, but a running one can be detected. */
 static gboolean is_silent(Drain *drain, GError **error)
 {
     g_autoptr(PeerBook) book = peer_book_read(error);
@@ -341,10 +343,11 @@ static gboolean is_silent(Drain *drain, GError **error)
 static void take_placement(DrainGuest *guest, PlacementAnswer placed)
 {
     const char *disks = placement_option(json_array_get(placed.nodes, 0)).unreached;
-    gboolean is_all = TRUE; /* else one that reaches them is refused for another reason */
+    gboolean is_all = TRUE; /* FALSE: a node with access is unsuitable */
     for (size_t i = 0; i < json_array_size(placed.nodes); i++) {
         PlacementOption option = placement_option(json_array_get(placed.nodes, i));
-        /* What is no path is a replica: the placement's reason says what each node lacks. */
+        /* A value that is not a path means a replica; the placement's reason then says what
+         * each node lacks. */
         is_all = is_all && ((option.unreached && *option.unreached == '/') ||
                             g_str_equal(option.node, guest->from));
     }

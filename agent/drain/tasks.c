@@ -8,7 +8,7 @@
 #include "agent/task/kind.h"
 #include "backend/wire/params/node.h"
 
-/* What the person did not say is as set for the cluster. */
+/* Fills in omitted parameters from the cluster settings. */
 static gboolean check_drain(TaskStart *start, GError **error)
 {
     g_autoptr(json_t) all = cluster_settings_all(start->agent->store);
@@ -20,7 +20,7 @@ static gboolean check_drain(TaskStart *start, GError **error)
     return TRUE;
 }
 
-/* One at a time, and beside the node's own tasks. */
+/* Only one arrangement runs at a time, independently of the node's own tasks. */
 static gboolean check_arrangement(TaskStart *start, GError **error)
 {
     task_start_set_object(start, node_drain_params(start->params).plan ? "" : HA_PLAN_OBJECT,

@@ -1,5 +1,6 @@
-/* One change of one file: it is checked against the other files, stored, or put on trial if a
- * node would filter otherwise, and answered when it is in force on this node. */
+/* Applies one change to one file: validates it against the other files, stores it (or puts it
+ * on trial if a node's filtering would change), and replies once it is in force on this
+ * node. */
 #include "agent/firewall/methods.h"
 
 #include "agent/cluster/cluster.h"
@@ -22,10 +23,10 @@ typedef struct {
     Request *request;
     const FirewallChange *kind;
     FirewallTarget target;
-    GError *unable; /* why this node cannot filter the target; NULL: it can, or was not asked */
+    GError *unable; /* why this node cannot filter the target; NULL: it can, or not probed */
     json_t *warnings;
     gboolean on_trial;
-    json_t *to_ask, *ways; /* nodes, and then what firewall_ways_ask() has found of them */
+    json_t *to_ask, *ways; /* nodes to query; the result of firewall_ways_ask() */
 } Change;
 
 static void change_free(Change *change)
@@ -53,7 +54,7 @@ static gboolean object_to(const FirewallEdit *edit, WireErrorCode code, const ch
 
 /* ---- names ---- */
 
-/* Adds the names that lead nowhere now and did before, each after the prefix. */
+/* Adds the references that the change breaks to broken, each with the prefix. */
 static void compare_names(const FirewallFile *old_cluster, const FirewallFile *old,
                           const FirewallFile *cluster, const FirewallFile *file,
                           const char *prefix, GPtrArray *broken)
@@ -92,7 +93,7 @@ static gboolean loses_names(const FirewallFile *old, const FirewallFile *file)
     return FALSE;
 }
 
-/* This one too, whatever the store says. A new array. */
+/* Returns a new array of node names. It includes this node even if the store does not. */
 static json_t *node_names(const Agent *agent)
 {
     g_autoptr(json_t) nodes = cluster_part_nodes(agent->cluster);
@@ -135,7 +136,7 @@ static gboolean check_names(const Agent *agent, const FirewallEdit *edit,
     return TRUE;
 }
 
-/* ---- switching on ---- */
+/* ---- enabling ---- */
 
 static gboolean check_able(const Change *change, const FirewallEdit *edit,
                            const FirewallFile *old, GError **error)
@@ -159,7 +160,8 @@ static gboolean check_able(const Change *change, const FirewallEdit *edit,
 
 /* ---- the trial ---- */
 
-/* What the node's kernel would get, whatever its addresses; NULL: it is not filtered. */
+/* Returns the node's compiled ruleset, using placeholder addresses, or NULL if the node is not
+ * filtered. */
 static char *node_rules(const Store *store, const json_t *trial, const char *node)
 {
     g_autoptr(FirewallFile) cluster =
@@ -172,8 +174,8 @@ static char *node_rules(const Store *store, const json_t *trial, const char *nod
     return policy->node[FIREWALL_IN] ? nft_rules_print(rules, NULL) : NULL;
 }
 
-/* The nodes that would filter otherwise than the stored rules say. One that no longer filters
- * shuts nobody out. */
+/* Returns the nodes whose ruleset would differ from the stored one. A node that stops filtering
+ * cannot lock anyone out. */
 static json_t *nodes_at_risk(const Agent *agent, const json_t *trial)
 {
     g_autoptr(json_t) nodes = node_names(agent);
@@ -188,7 +190,8 @@ static json_t *nodes_at_risk(const Agent *agent, const json_t *trial)
     return at_risk;
 }
 
-/* For a program, which cannot confirm. The first time it only says whom to ask. */
+/* Checks for lockouts on behalf of a program, which cannot confirm a trial. The first call only
+ * sets the nodes to query. */
 static gboolean check_client(Change *change, const json_t *trial, const char *client,
                              GError **error)
 {
@@ -203,7 +206,7 @@ static gboolean check_client(Change *change, const json_t *trial, const char *cl
     return wire_fail(error, WIRE_ERROR_BUSY, "the nodes have not been queried yet");
 }
 
-/* Stores the texts of the trial, which ends. */
+/* Stores the trial's texts and ends the trial. */
 static void put_texts(const Store *store, StoreTransaction *transaction, const json_t *trial)
 {
     JSON_MEMBERS (path, text, firewall_trial(trial).texts)
@@ -212,7 +215,7 @@ static void put_texts(const Store *store, StoreTransaction *transaction, const j
     store_transaction_delete(transaction, FIREWALL_TRIAL_PATH);
 }
 
-/* A change during a trial becomes part of it, and its time begins anew. */
+/* A change during a trial joins it and restarts its timer. */
 static gboolean put_for_nodes(Change *change, StoreTransaction *transaction, const char *text,
                               GError **error)
 {
@@ -244,7 +247,7 @@ static gboolean put_for_nodes(Change *change, StoreTransaction *transaction, con
 
 /* ---- the change ---- */
 
-/* The new text; NULL when it is refused. */
+/* Returns the new text, or NULL if the change is refused. */
 static char *edit_text(Change *change, const char *before, GError **error)
 {
     const Agent *agent = change->request->agent;
@@ -457,7 +460,8 @@ static void on_confirmed_ways(gpointer result, const GError *unused, gpointer us
         request_fail(request, error);
 }
 
-/* A new session proves only this node, and nothing at all when it comes from an old login. */
+/* Checks the logins of all affected nodes: a new session proves access only to this node, and
+ * proves nothing if it comes from an old login. */
 void firewall_confirm_serve(Request *request)
 {
     GError *error = NULL;

@@ -1,5 +1,5 @@
-/* firewall.check: walks the chains that the kernel has (backend/firewall/policy.h) with one
- * packet, first the sender's and then the receiver's. */
+/* firewall.check: traces one packet through the chains that the kernel has
+ * (backend/firewall/policy.h), first the sender's and then the receiver's. */
 #include "agent/firewall/methods.h"
 
 #include "agent/cluster/nodes.h"
@@ -13,7 +13,7 @@
 
 #include <string.h>
 
-/* One end of the connection. Without a target it is an address outside. */
+/* One end of the connection. Without a target it is an external address. */
 typedef struct {
     FirewallTarget target;
     char *iface, *address;
@@ -34,7 +34,7 @@ static gboolean is_node(const End *end)
     return end->target.id && end->target.scope == FIREWALL_NODE;
 }
 
-/* 0: it is no single address. text may be NULL. */
+/* Returns the address family, or 0 if text is NULL or not a single address. */
 static int family_of(const char *text)
 {
     FirewallRange range;
@@ -42,7 +42,7 @@ static int family_of(const char *text)
                                                                               : 0;
 }
 
-/* ---- the ends ---- */
+/* ---- the endpoints ---- */
 
 static gboolean find_nic(const Agent *agent, End *end, const char *field, GError **error)
 {
@@ -51,7 +51,7 @@ static gboolean find_nic(const Agent *agent, End *end, const char *field, GError
     g_autofree char *number = g_strdup_printf("%d", end->target.number);
     if (spec)
         firewall_add_nics(nics, "", spec);
-    else /* it is so new that the store has no definition yet */
+    else /* a new guest without a stored definition yet */
         json_array_append_new(nics, json_object());
     JSON_EACH (nic, nics) {
         if (end->iface && guest_nic_index(end->iface) != firewall_nic(nic).index)
@@ -65,7 +65,7 @@ static gboolean find_nic(const Agent *agent, End *end, const char *field, GError
                            end->iface ? end->iface : "network card");
 }
 
-/* address: the one that is given for it, or NULL. */
+/* address is the one given explicitly for this end, or NULL. */
 static gboolean find_end(const Agent *agent, const char *field, const char *text,
                          const char *address, End *end, GError **error)
 {
@@ -99,7 +99,7 @@ static void address_guest(const Agent *agent, End *end, int family)
     take_address(end, seen, family);
 }
 
-/* Other nodes are taken to have the same interfaces as this one. */
+/* Other nodes are assumed to have the same interfaces as this one. */
 static void address_node(const Agent *agent, End *end, const End *other, int family)
 {
     g_autofree char *iface = NULL, *own = NULL;
@@ -155,7 +155,7 @@ static gboolean read_service(const char *text, FirewallPacket *packet, GError **
                                    text);
 }
 
-/* ---- the way ---- */
+/* ---- the path ---- */
 
 typedef struct {
     const Agent *agent;
@@ -163,12 +163,12 @@ typedef struct {
     FirewallSite site;
     FirewallPacket packet;
     json_t *steps;
-    json_t *deciding; /* the last of them at which something filters, else the first */
+    json_t *deciding; /* the last step that filters, else the first */
     gboolean rejects_incoming;
 } Walk;
 
-/* step: NULL when nothing filters there, for that reason. Returns whether the packet goes on.
- */
+/* If step is NULL, nothing filters there and reason says why. Returns whether the packet
+ * passes. */
 static gboolean add_step(Walk *walk, const char *at, FirewallDirection direction,
                          const FirewallStep *step, const char *reason)
 {

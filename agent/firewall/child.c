@@ -100,7 +100,8 @@ gboolean firewall_detach(void)
     return TRUE;
 }
 
-/* If the change was confirmed or replaced meanwhile, loading changes nothing. */
+/* Reloads the rules after a delay, in a detached process. That has no effect if the trial has
+ * been confirmed or replaced by then. */
 static void undo_after(gint64 seconds)
 {
     if (!firewall_detach())
@@ -188,7 +189,7 @@ int firewall_main(int argc, char **argv)
         json_t *(*answer)(const json_t *params, GError **error);
     } questions[] = {{"apply", apply},       {"verify", verify}, {"probe", probe},
                      {"counters", counters}, {"drops", drops},   {"logins", logins}};
-    /* The hooks of libvirt and LXC come with hardly any. */
+    /* The hooks of libvirt and LXC run with a minimal PATH. */
     g_autofree char *path = g_strconcat(g_getenv("PATH") ? g_getenv("PATH") : "/usr/bin:/bin",
                                         ":/usr/sbin:/sbin", NULL);
     (void)g_setenv("PATH", path, TRUE);

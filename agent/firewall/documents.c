@@ -46,7 +46,7 @@ static FirewallTarget of_guest(GuestKind kind, int number, const char *name, con
                             .number = number};
 }
 
-/* A guest of another node, or one that is still being made. */
+/* Finds a guest in the store: one on another node, or one still being created. */
 static gboolean find_stored(const Agent *agent, const char *text, FirewallTarget *target,
                             GError **error)
 {
@@ -148,7 +148,7 @@ void firewall_put(const Store *store, StoreTransaction *transaction, const char 
     else
         (void)json_object_del(document, member_at(path));
     if (!g_str_has_prefix(path, FIREWALL_FOLDER "/")) {
-        g_autofree char *claim = g_path_get_dirname(path); /* the guest may be going */
+        g_autofree char *claim = g_path_get_dirname(path); /* the guest may be being deleted */
         document_require(store, transaction, claim);
         json_object_set_new(document, "changed", json_integer(wire_now()));
     }
@@ -182,7 +182,7 @@ static json_t *member_or(json_t *object, const char *name, json_t *empty)
     return json_object_get(object, name);
 }
 
-/* Its path ends with the address. */
+/* The document's path ends with the address. */
 static gboolean add_allotted(const StoreDocument *document, gpointer all)
 {
     g_autoptr(json_t) entry = document_parse(document->content);

@@ -1,4 +1,5 @@
-/* What each change does to its file. Whether the result may be stored is for change.c. */
+/* The edit that each change makes to its file. change.c decides whether the result may be
+ * stored. */
 #include "agent/firewall/methods.h"
 
 #include "backend/base/error.h"
@@ -9,7 +10,7 @@
 
 enum { PROBLEMS_TOLD = 5 };
 
-/* Makes the error one of that parameter. */
+/* Attributes the error to that parameter. */
 static gboolean blame(const char *field, const char *text, GError **failure, GError **error)
 {
     return wire_fail_field(error, wire_error_code(*failure), field, "'%s': %s", text,
@@ -139,7 +140,7 @@ static gboolean refuse_taken(const char *name, GError **error)
     return wire_fail_field(error, WIRE_ERROR_STATE, "rename", "'%s' exists already", name);
 }
 
-/* Replaces the line that has that name, which keeps its comment unless one is given. */
+/* Replaces or appends the named line. An existing comment is kept unless one is given. */
 static void put_line(FirewallEdit *edit, FirewallSection *section, const char *name,
                      FirewallLine line, const char *comment)
 {

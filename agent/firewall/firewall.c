@@ -17,14 +17,15 @@
 
 #define ALARM "firewall"
 
-/* Asking drivers for guests' ports holds up the node's own rules, so it is done in portions. */
+/* Querying the drivers for guests' ports delays the node's own rules, so it is done in
+ * batches. */
 enum { VERIFY_SECONDS = 10, ASK_PORTION = 1000, ASK_DEADLINE = 10000 /* ms */ };
 
 /* A guest of the cluster that has rules. */
 typedef struct {
     char *text;
     gboolean enabled;
-    char *asked; /* how it was when its ports were last asked for; see stamp_of() */
+    char *asked; /* its state at the last port query; see stamp_of() */
 } Ruled;
 
 typedef struct {
@@ -37,19 +38,19 @@ struct Firewall {
     guint watches[3];
     GTree *guests; /* Ruled by number */
 
-    gboolean active; /* the kernel or the disk may have rules of ours */
+    gboolean active; /* our rules may be in the kernel or on disk */
     gboolean dirty, busy, failed;
     guint idle, verifying;
     NetMonitor *monitor;
-    json_t *site;             /* NULL: to be read */
-    json_t *nics;             /* that no child has taken yet */
+    json_t *site;             /* NULL: must be reread */
+    json_t *nics;             /* not yet passed to a child */
     json_t *report;           /* of the last apply */
-    json_t *problems;         /* sentences */
-    guint filtered;           /* guests of this node */
-    gboolean switches_off;    /* the apply under way */
-    GArray *waiting, *served; /* of Waiter: for the next apply, and for the one under way */
+    json_t *problems;         /* messages */
+    guint filtered;           /* number of filtered local guests */
+    gboolean switches_off;    /* the current apply turns all off */
+    GArray *waiting, *served; /* of Waiter: for the next and the current apply */
 
-    json_t *trial;                                /* as the store has it */
+    json_t *trial;                                /* as in the store */
     gint64 trial_seen, trial_end, trial_in_force; /* monotonic */
     guint trial_timer;
 };
@@ -111,13 +112,13 @@ static gboolean on_trial_over(gpointer user)
     firewall->trial_in_force = firewall->trial_end = 0;
     store_commit(agent->store, document_replace(agent->store, FIREWALL_TRIAL_PATH, NULL), NULL,
                  NULL);
-    /* Until the store has taken that. */
+    /* Retry until the store has accepted the deletion. */
     firewall->trial_timer = g_timeout_add_seconds(VERIFY_SECONDS, on_trial_over, firewall);
     return G_SOURCE_REMOVE;
 }
 
-/* One that a node finds when it starts or returns has begun long before. Clocks that differ a
- * little only shorten it. */
+/* Uses the trial's absolute deadline: one found when a node starts or rejoins began long
+ * before. Small clock differences can only shorten it. */
 static void read_trial(Firewall *firewall)
 {
     g_autoptr(json_t) trial = document_read(firewall->agent->store, FIREWALL_TRIAL_PATH, NULL);
@@ -142,7 +143,7 @@ static gint by_number(gconstpointer a, gconstpointer b, gpointer unused)
     return GPOINTER_TO_INT(a) - GPOINTER_TO_INT(b);
 }
 
-/* Whether its rules are others now. */
+/* Returns whether the guest's rules have changed. */
 static gboolean read_guest(Firewall *firewall, int number, const StoreDocument *document)
 {
     g_autoptr(json_t) words = document ? document_parse(document->content) : NULL;
@@ -176,7 +177,7 @@ static gboolean add_guest_document(const StoreDocument *document, gpointer user)
     return TRUE;
 }
 
-/* Rules are judged by the site as it is now, so they are loaded with that. */
+/* Rules are validated against the current site, so reread it for loading them. */
 static void on_rules(const char *path, const StoreDocument *document, guint64 revision,
                      gpointer user)
 {
@@ -204,7 +205,7 @@ void firewall_each_guest(const Firewall *firewall,
 
 /* ---- the plan ---- */
 
-/* The texts that hold for this node, and what they switch on. */
+/* The rule texts that apply to this node, and what they enable. */
 typedef struct {
     char *cluster, *host;
     gboolean node, guests;
@@ -251,7 +252,7 @@ static void plan_guest(const Agent *agent, int number, const char *text, const j
                                                              : "name"));
 }
 
-/* A new FirewallUpdate; it has no plan when all is off. */
+/* Returns a new FirewallUpdate, without a plan if all filtering is off. */
 static json_t *make_update(Firewall *firewall)
 {
     const Agent *agent = firewall->agent;
@@ -283,7 +284,7 @@ static json_t *make_update(Firewall *firewall)
     return firewall_update_json(&(FirewallUpdate){plan, trial, firewall->nics});
 }
 
-/* ---- putting it in force ---- */
+/* ---- applying ---- */
 
 static void answer(GArray **waiters, const GError *error)
 {
@@ -329,7 +330,7 @@ static gboolean needs_ports(Firewall *firewall, GPtrArray *asks);
 static gboolean on_verify(gpointer user)
 {
     Firewall *firewall = user;
-    /* Nothing tells of a changed route, or of a new member. */
+    /* Poll, since there is no notification of a changed route or a new member. */
     g_autoptr(json_t) site = firewall_site_read(firewall->agent);
     if (firewall->failed || !json_equal(site, firewall->site))
         on_links(firewall);
@@ -391,7 +392,7 @@ static void apply(Firewall *firewall)
     firewall_child_ask(firewall->agent, "apply", update, on_applied, firewall);
 }
 
-/* ---- the ports of running guests: hooks tell of them too, but only at a start ---- */
+/* ---- ports of running guests: hooks also report them, but only at start ---- */
 
 typedef struct {
     const GuestDriver *driver;
@@ -422,14 +423,15 @@ static void asking_free(gpointer data)
     g_free(asking);
 }
 
-/* Differs whenever its ports may. */
+/* Returns a stamp that changes whenever the guest's ports may have changed. */
 static char *stamp_of(const GuestSummary *summary)
 {
     return g_strdup_printf("%" G_GINT64_FORMAT " %" G_GUINT64_FORMAT " %d %d", summary->started,
                            summary->definition, summary->state, summary->pending);
 }
 
-/* asks gets an Ask for each such guest; it may be NULL. */
+/* Returns whether any guest's ports must be queried. Adds an entry for each to asks, which may
+ * be NULL. */
 static gboolean needs_ports(Firewall *firewall, GPtrArray *asks)
 {
     const GuestTable *table = firewall->agent->guests;
@@ -454,8 +456,8 @@ static gboolean needs_ports(Firewall *firewall, GPtrArray *asks)
     return asks && asks->len;
 }
 
-/* nics: FirewallNic each. stamps: by number, of those that have answered. more: there was no
- * time for all. */
+/* nics: FirewallNic each. stamps: by number, for the guests that answered. more: time ran out
+ * before all were queried. */
 #define PORTS(X) X(JSON, nics) X(JSON, stamps) X(BOOLEAN, more)
 WIRE_STRUCT(Ports, ports_of, PORTS)
 
@@ -505,7 +507,7 @@ static void on_ports(gpointer result, const GError *error, gpointer user)
     apply(firewall);
 }
 
-/* Documents that cannot be read say nothing: the kernel keeps what it has. */
+/* Starts the next apply. If the store cannot be read, the kernel keeps its current rules. */
 static void go_on(Firewall *firewall)
 {
     const Agent *agent = firewall->agent;

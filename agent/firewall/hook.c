@@ -1,9 +1,9 @@
-/* What conf/before-start runs for a guest that starts or arrives, whoever starts it: see
- * backend/firewall/apply.h.
+/* The hook that conf/before-start runs for a guest that starts or migrates in, no matter who
+ * starts it: see backend/firewall/apply.h.
  *
- * libvirt calls again when a VM has its ports, or has failed. LXC would need a further hook,
- * which every container of every node would pay for; so a process stays behind and asks the
- * container's monitor, which answers as soon as the start is over. */
+ * libvirt calls it again when a VM has its ports or has failed. LXC would need a second hook,
+ * which would cost every container on every node. Instead a background process queries the
+ * container's monitor, which answers as soon as the start completes. */
 #include "agent/firewall/child.h"
 
 #include "agent/task/ask.h"
@@ -18,8 +18,9 @@
 
 enum { XML_MAX = 1 << 24 };
 
-/* The agent learns of a guest that migrates or fails over here before that can start. A
- * container of this node may have the same name, and must start without an agent too. */
+/* Has the agent apply the rules of a guest that migrates or fails over here; it learns of the
+ * guest before that can start. A local container may have the same name, and must also start
+ * without an agent. */
 static gboolean fetch_rules(const char *native, const char *name, GError **error)
 {
     g_autoptr(AgentConfig) config = conf_agent_load(NULL, NULL);
@@ -31,7 +32,7 @@ static gboolean fetch_rules(const char *native, const char *name, GError **error
     return answer != NULL;
 }
 
-/* name: of a guest whose native identifier differs between nodes; else NULL. */
+/* name is set for a guest whose native identifier differs between nodes, otherwise NULL. */
 static gboolean hold(const char *native, const char *name, gboolean *held, GError **error)
 {
     if (!fetch_rules(native, name, error))

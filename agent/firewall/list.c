@@ -1,5 +1,5 @@
-/* firewall.list and firewall.drops: a target's rules, and what this node's kernel has counted.
- */
+/* firewall.list and firewall.drops: a target's rules, and the counters of this node's
+ * kernel. */
 #include "agent/firewall/methods.h"
 
 #include "agent/firewall/child.h"
@@ -49,7 +49,8 @@ static gboolean is_incoming_reject(const FirewallLine *rule)
     return g_str_equal(rule->type, "in") && g_str_equal(rule->action, "REJECT");
 }
 
-/* One of these rules, or of the groups that they name. */
+/* Returns whether one of these rules, or of the groups they refer to, rejects incoming
+ * packets. */
 static gboolean rejects_incoming(const FirewallFile *cluster, const FirewallSection *rules)
 {
     FIREWALL_EACH_LINE (rule, rules)
@@ -92,7 +93,7 @@ static json_t *key_json(guint32 key)
     return json_sprintf(FIREWALL_KEY_FORMAT, key);
 }
 
-/* What stands beside a REJECT for incoming packets; may be NULL. */
+/* Returns the note shown beside a REJECT for incoming packets, or NULL. */
 static const char *reject_note(const FirewallTarget *target)
 {
     return target->scope == FIREWALL_GUEST ? "drops"
@@ -280,7 +281,7 @@ static gint newest_first(gconstpointer a, gconstpointer b)
     return (other > one) - (other < one);
 }
 
-/* A node drops by the cluster's rules and policy too. */
+/* A node's drops include those caused by the cluster's rules and policy. */
 static gboolean is_of(const Request *request, const char *target)
 {
     const char *wanted = request->object;

@@ -34,7 +34,8 @@ static gboolean is_in(const char *network, const char *address)
            firewall_ranges_contain(g_array_append_val(ranges, range), &one);
 }
 
-/* The link in whose network the address is, and in *network its own address with the prefix. */
+/* Returns the link whose subnet contains address, and sets *network to the link's own address
+ * with prefix. */
 static const NetLink *find_link(const GPtrArray *links, const char *address,
                                 const char **network)
 {
@@ -62,7 +63,7 @@ static const NetLink *find_default_route(const GPtrArray *links)
     return NULL;
 }
 
-/* That of a node without a cluster. */
+/* Returns the main link, as a node without a cluster would choose it. */
 static const NetLink *find_own_link(const Agent *agent, const GPtrArray *links)
 {
     const NetLink *link = links ? find_default_route(links) : NULL;
@@ -77,7 +78,8 @@ static const NetLink *find_own_link(const Agent *agent, const GPtrArray *links)
     return NULL;
 }
 
-/* The first of that family which is not link-local, with its prefix; or NULL. */
+/* Returns the link's first address of that family that is not link-local, with its prefix, or
+ * NULL. */
 static const char *address_of(const NetLink *link, int family)
 {
     for (char **address = link ? link->addresses : NULL; address && *address; address++)
@@ -98,7 +100,8 @@ static void add_link(json_t *networks, const NetLink *link)
     add_network(networks, address_of(link, 6));
 }
 
-/* A cluster only adds to them: nobody confirms what it does to the rules. */
+/* Cluster links only add local networks, never remove any: the resulting rule change is not
+ * confirmed by anyone. */
 static json_t *local_networks(const Agent *agent, const GPtrArray *links)
 {
     const CorosyncText *conf = cluster_part_conf(agent->cluster);
@@ -121,7 +124,7 @@ json_t *firewall_site_read(const Agent *agent)
     JSON_EACH (member, members) {
         const char *network = NULL;
         FirewallRange unused;
-        /* A host name may lead anywhere. */
+        /* A host name may resolve to any address. */
         if (!firewall_range_parse(json_string_value(member), &unused)) {
             json_array_append_new(networks, json_string("0.0.0.0/0"));
             json_array_append_new(networks, json_string("::/0"));
@@ -134,7 +137,7 @@ json_t *firewall_site_read(const Agent *agent)
                                               agent->config->cluster_port});
 }
 
-/* The own address from which the routes reach that one, or NULL. No packet is sent. */
+/* Returns the local source address for routing to address, or NULL. No packet is sent. */
 static char *routed_from(const char *address)
 {
     g_autoptr(GSocketAddress) far =

@@ -11,7 +11,7 @@
 
 #include <string.h>
 
-#define ORIGIN "" /* among the nodes' names: the node that the request comes from */
+#define ORIGIN "" /* pseudo node name for the node that the request comes from */
 #define ADVICE "Add a rule for it first, or put it into the IP set management"
 
 enum { ASK_DEADLINE = 20000 /* ms */, SSH_PORT = 22 };
@@ -20,9 +20,9 @@ enum { ASK_DEADLINE = 20000 /* ms */, SSH_PORT = 22 };
 #define WAYS(X) X(JSON, site) X(JSON, logins)
 WIRE_STRUCT(Ways, ways_of, WAYS)
 
-/* ---- asking ---- */
+/* ---- querying the nodes ---- */
 
-/* dest may be NULL. A socket of both families shows IPv4 behind ::ffff:. */
+/* dest may be NULL. A dual-stack socket shows IPv4 addresses with the prefix ::ffff:. */
 static json_t *login_here(const Agent *agent, const char *source, const char *dest, gint64 port)
 {
     g_autofree char *iface = NULL, *own = NULL;
@@ -38,8 +38,8 @@ static gboolean is_loopback(const json_t *login)
     return g_str_has_prefix(source, "127.") || g_str_equal(source, "::1");
 }
 
-/* A login from another node counts only where there is no other: it may be a detour around the
- * very rule that shuts a person out. */
+/* Logins from other nodes count only if there are no direct ones: such a login may bypass the
+ * very rule that locks a user out. */
 json_t *firewall_ways_describe(const Agent *agent, const json_t *logins)
 {
     g_autoptr(json_t) site = firewall_site_read(agent), direct = json_array(),
@@ -121,7 +121,8 @@ static void node_clear(Node *node)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Node, node_clear)
 
-/* The same login at that node, whose interfaces are taken to be named alike: a new object. */
+/* Returns a new object with the same login on that node, assuming that its interfaces have the
+ * same names. */
 static json_t *move_login(const Node *node, const json_t *here)
 {
     FirewallLogin login = firewall_login(here);
@@ -157,7 +158,7 @@ static Node node_of(const Agent *agent, const json_t *ways, const json_t *trial,
     return node;
 }
 
-/* The step that refuses such a connection at that time, or NULL. */
+/* Returns the step that refuses this login BEFORE or AFTER the change, or NULL. */
 static const FirewallStep *refusal(const Node *node, int time, const json_t *json)
 {
     const FirewallLogin login = firewall_login(json);
@@ -179,7 +180,7 @@ static gboolean is_shut_out(const Node *node, const json_t *login)
     return refusal(node, AFTER, login) && !refusal(node, BEFORE, login);
 }
 
-/* ---- for a person ---- */
+/* ---- for an interactive user ---- */
 
 static gboolean keeps_a_login(const Node *node, GError **error)
 {

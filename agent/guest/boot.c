@@ -16,10 +16,10 @@
 #include <unistd.h>
 
 #define OWNER "start of the node"
-/* In place of the list of guests that are due, until that is known. */
+/* Placeholders in the boot list until the guests to start are known. */
 #define DUE_ALL     "all"
 #define DUE_ORDERED "ordered"
-#define DUE_LIST    ".boot" /* after the name of the socket */
+#define DUE_LIST    ".boot" /* suffix to the socket path */
 #define UNORDERED   G_MAXINT64
 
 enum { DRIVERS_PATIENCE = 300 /* s */ };
@@ -31,20 +31,21 @@ typedef struct {
 
 struct GuestBoot {
     Agent *agent;
-    char *path;    /* of the file that lists the guests that are due */
-    GStrv listed;  /* its lines when the agent began */
+    char *path;    /* of the file that lists the guests to start */
+    GStrv listed;  /* the file's lines at agent startup */
     GArray *due;   /* of Due, in order; NULL until all guests are known */
-    guint timer;   /* ticks each second; the following are counted in ticks */
-    int unknown;   /* how long the drivers have been waited for */
-    int held;      /* how long waiting guests have held up the others */
-    int starting;  /* how much longer the last start is waited for */
-    gint64 delay;  /* what is left of the pause after it */
-    char *started; /* the guest of that start */
+    guint timer;   /* fires every second; the fields below count ticks */
+    int unknown;   /* time spent waiting for the drivers */
+    int held;      /* time that blocked guests have delayed the others */
+    int starting;  /* remaining timeout for the last start */
+    gint64 delay;  /* remaining delay after the last start */
+    char *started; /* the guest started last */
 };
 
-/* ---- whether it has booted ---- */
+/* ---- detecting a node boot ---- */
 
-/* "BOOT START": what /proc/sys/kernel/random/boot_id says, and when process 1 began. */
+/* Returns "BOOT START": the content of /proc/sys/kernel/random/boot_id and the start time of
+ * PID 1. */
 static char *read_boot(void)
 {
     g_autofree char *kernel = proc_boot_id(), *first = NULL;
@@ -57,7 +58,7 @@ static char *read_boot(void)
                                              : NULL;
 }
 
-/* It is in memory, like the socket, so this does not wait for a disk. */
+/* The file is in memory, like the socket, so writing it does not block on a disk. */
 static void write_list(const GuestBoot *boot, const char *text)
 {
     g_autoptr(GError) error = NULL;
@@ -67,8 +68,9 @@ static void write_list(const GuestBoot *boot, const char *text)
         g_warning("cannot write the list of guests to start at boot: %s", error->message);
 }
 
-/* With no boot on record the agent is new on a running node, where a guest with the autostart
- * flag is stopped because somebody stopped it. */
+/* Writes the boot list after a new boot. If no earlier boot is recorded, the agent was just
+ * installed on a running node, so a stopped guest with the autostart flag was stopped on
+ * purpose. */
 static void note_boot(const GuestBoot *boot)
 {
     g_autofree char *path = g_build_filename(boot->agent->config->state, "boot", NULL);
@@ -105,7 +107,8 @@ static void due_clear(gpointer data)
     g_free(((Due *)data)->id);
 }
 
-/* Whether it is marked, and nobody else has started it or will. Sets order and delay. */
+/* Returns TRUE if the guest is set to start at boot, is not running and is not managed by HA.
+ * Sets order and delay in due. */
 static gboolean is_due(const Agent *agent, const Guest *guest, Due *due)
 {
     if (!guest || guest_state_is_active(guest_state(guest)) ||
@@ -161,8 +164,8 @@ static gboolean holds_any(const json_t *catalog, const char *storage, GStrv path
     return FALSE;
 }
 
-/* In words, to be freed; NULL: it may start. Where the store does not know the guest's files,
- * any storage may have them. */
+/* Returns the condition that the guest waits for, as text that the caller frees, or NULL if it
+ * can start. If the store does not list the guest's files, any storage may hold them. */
 static char *find_obstacle(const GuestBoot *boot, const Guest *guest)
 {
     const Agent *agent = boot->agent;
@@ -200,7 +203,7 @@ static void raise_alarm(const GuestBoot *boot, const Guest *guest, const char *o
                  guest->id, guest->summary->name, obstacle, guest->id);
 }
 
-/* ---- one after the other ---- */
+/* ---- starting in order ---- */
 
 static gboolean has_task(const GuestBoot *boot, const char *id)
 {
@@ -215,7 +218,7 @@ static void drop(GuestBoot *boot, guint index)
     save_due(boot);
 }
 
-/* A start that is refused leaves no failed task to tell of it. */
+/* Logs an event for a refused start, which leaves no failed task behind. */
 static void on_answer(const json_t *result, const GError *error, gpointer user)
 {
     const Agent *agent = user;
@@ -236,8 +239,8 @@ static void start(GuestBoot *boot, const Due *due)
     boot->delay = due->delay;
 }
 
-/* Starts the next guest with an order, or all without one. A guest that a task works on, such
- * as one that is recovered after a power cut, would be refused, so it waits too. */
+/* Starts the next guest that has a start order, or all guests that have none. A guest with an
+ * active task, such as a recovery after a power failure, would be refused, so it waits too. */
 static void start_next(GuestBoot *boot)
 {
     const Agent *agent = boot->agent;

@@ -10,7 +10,7 @@
 #include "backend/guest/driver.h"
 #include "backend/wire/message.h"
 
-#define OWNED "owned_volumes" /* in the note, beside what the guest's driver keeps there */
+#define OWNED "owned_volumes" /* journal key, next to the driver's own keys */
 #define GONE  "the guest is deleted all the same"
 
 static char *read_definition(const TaskRequest *request, const GuestDriver **driver,
@@ -34,7 +34,7 @@ static json_t *make_plan(const TaskRequest *request, GError **error)
     return guest_removal_plan(&guest, request->params, error);
 }
 
-/* What is no longer there may have left snapshots. */
+/* Releases the volume even if it no longer exists, because it may have left snapshots. */
 static gboolean release(const TaskRequest *request, const json_t *volume, const Job *job,
                         GError **error)
 {
@@ -72,7 +72,8 @@ static void release_all(const TaskRequest *request, const json_t *owned, const J
     }
 }
 
-/* A container whose definition alone is deleted answers with its directory as "kept". */
+/* If only a container's definition is deleted, its driver has already set "kept" to its
+ * directory. */
 static void report_kept(json_t *kept, const Job *job, json_t **result)
 {
     JSON_EACH (one, kept)
@@ -84,13 +85,13 @@ static void report_kept(json_t *kept, const Job *job, json_t **result)
         json_object_set(*result, "kept", kept);
 }
 
-/* ---- the job that the guest's driver gets: the volumes stay in the note when its part goes
+/* ---- the driver's job: keeps the volumes in the journal when the driver clears its part
  * ---- */
 
 typedef struct {
     const Job *job;
     json_t *owned;
-    gboolean begun; /* the driver has a part in the note */
+    gboolean begun; /* the journal has an entry of the driver */
 } Deletion;
 
 static void pass_progress(double percent, const char *doing, gpointer user)
@@ -114,7 +115,7 @@ static gboolean keep_note(const json_t *part, gpointer user, GError **error)
     g_autoptr(json_t) note = part ? json_deep_copy(part) : json_object();
     json_object_set(note, OWNED, deletion->owned);
     deletion->begun = part != NULL;
-    /* A disk that is full must not keep the volumes that fill it from going. */
+    /* A full disk must not prevent deleting the volumes that fill it. */
     return job_note(deletion->job, note, part ? error : NULL) || !part;
 }
 

@@ -38,7 +38,8 @@ static gboolean gets_runs(const json_t *replicas, const char *id)
     return FALSE;
 }
 
-/* Whether it is over. One that is refused for another task of the guest is asked for again. */
+/* Starts or polls the run; returns TRUE once it has ended. A run refused because the guest has
+ * another task is retried. */
 static gboolean advance(Run *run, GError **error)
 {
     if (run->begun)

@@ -21,7 +21,7 @@ static gboolean is_lost(const GuestTable *table, const char *node)
     return g_hash_table_contains(cluster_part_lost(table->agent->cluster), node);
 }
 
-/* As guest_documents_find(): a guest of another node, or NULL. */
+/* Returns another node's guest, as guest_documents_find() does, or NULL. */
 static json_t *find_other(const GuestTable *table, const char *text)
 {
     g_autofree char *node = NULL;
@@ -56,7 +56,7 @@ gboolean guest_left_explain(const GuestTable *table, const char *text, GError **
     return TRUE;
 }
 
-/* ---- taking ---- */
+/* ---- taking over a guest ---- */
 
 char *guest_left_join(GPtrArray *disks)
 {
@@ -163,7 +163,8 @@ gboolean guest_take_check(TaskStart *start, GError **error)
     return TRUE;
 }
 
-/* What can't start here is no gain, and its number stays with its disks. */
+/* Checks that the guest's disks are reachable. Otherwise it could not start here, and its
+ * number should stay with its disks. */
 static gboolean has_disks(const TaskRequest *request, const GuestSettings *settings,
                           GError **error)
 {
@@ -192,14 +193,14 @@ gboolean guest_take_run(const TaskRequest *request, const Job *job, json_t **res
     GuestSettings settings = {0};
     g_autoptr(GPtrArray) paths = guest_task_settings_read(request->settings, &settings);
     GuestPresence here = {0};
-    /* A replica has brought the definition that fits its disks. */
+    /* A replica has already defined the guest to match its disks. */
     return guest_driver_of_id(request->object)
                ->mover->look(&settings, request->native, &here, error) &&
            (here.defined || has_disks(request, &settings, error)) &&
            guest_task_define(request, &settings, error) != NULL;
 }
 
-/* Once more does no harm. */
+/* The task is idempotent, so run it again. */
 gboolean guest_take_recover(const TaskRequest *request, const json_t *note, const Job *job,
                             char **outcome, GError **error)
 {
@@ -209,7 +210,8 @@ gboolean guest_take_recover(const TaskRequest *request, const json_t *note, cons
     return TRUE;
 }
 
-/* Before it is seen here, or it would get a number of its own. */
+/* Reserves the number before the driver reports the guest, which would otherwise get a new
+ * one. */
 void guest_take_changed(Agent *agent, const TaskInfo *info)
 {
     GuestKind kind;
@@ -226,7 +228,7 @@ void guest_take_ended(Agent *agent, const TaskInfo *info)
         guest_table_part(agent->guests, info->object);
 }
 
-/* ---- all of a node ---- */
+/* ---- recovering all guests of a node ---- */
 
 static gboolean may_recover(const TaskStart *start, const char *node, GError **error)
 {

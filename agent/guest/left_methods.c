@@ -1,5 +1,5 @@
-/* recovery.*: what guest.recover (agent/drain/drain.h) has the agents of all nodes do for the
- * guests of a node that was lost. */
+/* recovery.*: the calls that guest.recover (agent/drain/drain.h) makes to each node's agent for
+ * the guests of a lost node. */
 #include "agent/guest/change/mappings.h"
 #include "agent/guest/inventory/guests_private.h"
 #include "agent/guest/left.h"
@@ -83,8 +83,8 @@ static gboolean is_managed(const Agent *agent, const char *id)
     return store_get(agent->store, path) != NULL;
 }
 
-/* FALSE: it is not asked about. *obstacle: what keeps the guest where it is whatever this node
- * reaches; or NULL. */
+/* Returns FALSE if the request does not cover this guest. Sets *obstacle to a reason why no
+ * node can take it, or NULL. */
 static gboolean is_meant(const Request *request, const char *id, const char **obstacle)
 {
     const char *one = recovery_look_params(request->params).guest;
@@ -140,8 +140,8 @@ static void serve_take(Request *request)
     task_start_serve_as(request, "guest.take");
 }
 
-/* Of two nodes that take a guest at once the store makes it that of one. Only there may it
- * start. */
+/* If two nodes take a guest at once, the store assigns it to one of them. Only that node may
+ * start it. */
 static void serve_start(Request *request)
 {
     GError *error = NULL;

@@ -1,4 +1,4 @@
-/* guest.*: asked of the driver in a worker, done by it in a task. */
+/* guest.*: queries call the driver in a worker; changes run in a task. */
 #include "agent/agent.h"
 #include "agent/core/figure.h"
 #include "agent/core/inventory.h"
@@ -35,7 +35,7 @@ static Guest *asked_guest(Request *request, GError **error)
     return guest;
 }
 
-/* Each a field that guests have, and named once. */
+/* Checks that each name is a guest field and appears only once. */
 static gboolean check_fields(const json_t *fields, GError **error)
 {
     const ObjectField *known = object_kind_fields(OBJECT_GUEST);
@@ -124,8 +124,8 @@ static void read_in_worker(Request *request, const Guest *guest, WorkerFunction 
     reading->differs = guest->summary->pending;
     reading->is_admin = wire_role_permits(request->role, WIRE_ROLE_ADMIN);
     reading->catalog = run == run_spec ? storage_catalog(request->agent) : NULL;
-    /* A container, a storage or a guest's agent that hangs must not keep the others from being
-     * read. */
+    /* Separate keys, so that a hung container, storage or guest agent does not block other
+     * reads. */
     g_autofree char *key = guest_agent_params(request->params).command
                                ? g_strdup_printf("the agent in %s", guest->id)
                            : reading->catalog ? g_strdup_printf("the storage of %s", guest->id)
@@ -142,7 +142,7 @@ static void read_in_worker(Request *request, const Guest *guest, WorkerFunction 
                                                         .user = request});
 }
 
-/* A definition may also have been edited in what no spec says. */
+/* Lists pending changes. The definition may also differ in ways that a spec cannot express. */
 static json_t *read_pending(const Reading *reading, GError **error)
 {
     const GuestDriver *driver = reading->driver;
@@ -176,14 +176,15 @@ static gpointer run_definition(gpointer data, GError **error)
     return json_pack("{s:s,s:o}", "driver", reading->driver->name, "text", wire_string(text));
 }
 
-/* Programs are given passwords there; who may run programs in the guest sees them anyway. */
+/* Command lines may contain passwords. Users who can run programs in the guest can see them
+ * anyway. */
 static void hide_command_lines(json_t *detail)
 {
     JSON_EACH (process, json_object_get(detail, "processes"))
         json_object_set(process, "command", json_object_get(process, "name"));
 }
 
-/* What is known anyway comes even when the driver is silent. */
+/* Answers with the cached data even if the driver did not respond. */
 static void on_described(gpointer result, const GError *error, gpointer user)
 {
     Request *request = user;
@@ -246,7 +247,7 @@ static void serve_show(Request *request)
     g_error_free(error);
 }
 
-/* ---- what it is set to ---- */
+/* ---- settings ---- */
 
 /* User data may have passwords and keys. */
 static void hide_secrets(json_t *fields, gboolean is_admin)
@@ -300,7 +301,7 @@ static void serve_fields(Request *request)
         request_fail(request, error);
 }
 
-/* {KEY: list, "offers": {PARAMETER: each entry's member}}; the list is taken over. */
+/* Returns {KEY: list, "offers": {PARAMETER: each entry's member}}. Takes ownership of list. */
 static json_t *list_with_offers(const char *key, json_t *list, const char *member,
                                 const char *parameter)
 {
@@ -345,8 +346,8 @@ static void serve_pending(Request *request)
     serve_list_of(request, run_pending);
 }
 
-/* People keep passwords in a container's other lines. Of the field `lxc`, those that everybody
- * may read are told with them. */
+/* Returns the spec as JSON, redacted for non-admins: a container's unknown lines may hold
+ * passwords. The public lines of the field `lxc` are added to the public unknown lines. */
 static json_t *show_spec(const GuestDriver *driver, GuestSpec *spec, const json_t *catalog,
                          gboolean is_admin)
 {
@@ -376,7 +377,7 @@ static gboolean copy_spec(GuestSpec *spec, const GArray *origins, gpointer copy,
     return TRUE;
 }
 
-/* Its volumes are not measured: they may have grown since. */
+/* A snapshot's volumes are not measured, because they may have grown since. */
 static json_t *read_snapshot(const Reading *reading, const char *snapshot, GError **error)
 {
     g_autoptr(GuestSpec) spec = NULL;
@@ -420,7 +421,7 @@ static void on_spec(gpointer result, const GError *error, gpointer user)
     on_fields(result, error, user);
 }
 
-/* Of another node's guest, what the store has of its definition. */
+/* For a guest of another node, answers from the definition in the store. */
 static void serve_spec(Request *request)
 {
     GError *error = NULL;
@@ -447,7 +448,7 @@ static void serve_spec(Request *request)
     }
 }
 
-/* What the driver lists, whatever it knows of each. */
+/* Answers with the driver's snapshot list, unfiltered. */
 static void on_snapshots(gpointer result, const GError *error, gpointer user)
 {
     json_t *list = json_incref(json_object_get(result, "snapshots"));
@@ -466,7 +467,8 @@ static void serve_snapshots(Request *request)
         request_fail(request, error);
 }
 
-/* Only administrators read all of it: people keep passwords in environments and such. */
+/* Only administrators get the full definition: environment variables and the like may hold
+ * passwords. */
 static json_t *definition_answer(const Request *request, const GuestDriver *driver,
                                  const char *text)
 {
@@ -514,7 +516,7 @@ static void serve_definition(Request *request)
     }
 }
 
-/* ---- the agent inside ---- */
+/* ---- QEMU guest agent ---- */
 
 static gpointer run_agent(gpointer data, GError **error)
 {
@@ -608,7 +610,7 @@ static void serve_exec(Request *request)
     open_stream(request, GUEST_STREAM_EXEC);
 }
 
-/* Its work is the record that every change leaves in the audit log. */
+/* The only effect of this method is its entry in the audit log. */
 static void serve_attach(Request *request)
 {
     GError *error = NULL;

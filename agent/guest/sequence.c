@@ -1,10 +1,9 @@
 /* guest/sequence - several calls as one task, for clients that can follow only one.
  *
- * All steps are checked before the first begins: their parameters, and that the person may call
- * each. A step that starts a task, or waits for one, is over when that task is. The first step
- * that fails ends the sequence; the ones before it stay done, unless it has `undo`: a call that
- * is made then. To cancel the sequence cancels a task that it has begun.
- */
+ * The parameters and permissions of all steps are checked before the first one runs. A step
+ * that starts or waits for a task ends with that task. The first failed step ends the sequence.
+ * Earlier steps stay done, unless the failed step has an `undo` call, which is then made.
+ * Cancelling the sequence cancels a task that it has started. */
 #include "agent/guest/change/configure.h"
 #include "agent/task/ask.h"
 #include "agent/task/kind.h"
@@ -15,7 +14,7 @@
 
 enum { STEPS_MAX = 256 };
 
-/* What a sequence knows of the parameters of a step. */
+/* The step parameters that the sequence itself inspects. */
 #define STEP_PARAMS(X) X(STRING, task) X(STRING, password)
 WIRE_STRUCT(StepParams, step_params, STEP_PARAMS)
 
@@ -50,7 +49,7 @@ static gboolean check_step(const Request *request, const json_t *step, GError **
         wire_error_set(error, WIRE_ERROR_NOT_ALLOWED, "%s needs the role %s, %s is %s", name,
                        wire_role_name(method->role), request->user,
                        wire_role_name(request->role));
-    else /* the steps go to the disk, where a password is a hash */
+    else /* steps are written to disk, so hash any password */
         return wire_method_check(method, params, error) &&
                (!step_params(params).password || guest_configure_prepare(params, error));
     return FALSE;
@@ -72,7 +71,7 @@ static gboolean check(TaskStart *start, GError **error)
     return steps != NULL;
 }
 
-/* own: the sequence has begun that task, and may cancel it. */
+/* own: the sequence started this task, and may cancel it. */
 static gboolean await_task(const TaskRequest *request, const char *id, gboolean own,
                            const Job *job, GError **error)
 {

@@ -75,7 +75,7 @@ static GArray *find_guests(const StopAll *all, const json_t *list, const json_t 
 
 /* ---- stopping them ---- */
 
-/* A paused guest would not hear the request, so it is resumed first. */
+/* A paused guest cannot react to a shutdown request, so it is resumed first. */
 static gboolean request(const StopAll *all, Stopping *one, GuestState state, GError **error)
 {
     g_autoptr(json_t) answer =
@@ -93,8 +93,8 @@ static gboolean request(const StopAll *all, Stopping *one, GuestState state, GEr
     return answer != NULL;
 }
 
-/* One step for one guest. FALSE: there is no use in going on. A refusal because of another
- * task, or of a state that has just changed, is tried again. */
+/* Advances the shutdown of one guest. Returns FALSE on a permanent error. A refusal due to
+ * another task or a recent state change is retried. */
 static gboolean advance(const StopAll *all, Stopping *one, GError **error)
 {
     g_autoptr(GError) failure = NULL;
@@ -107,7 +107,7 @@ static gboolean advance(const StopAll *all, Stopping *one, GError **error)
     if (guest && (one->asked || request(all, one, state_of(guest), &failure)))
         return TRUE;
     WireErrorCode code = wire_error_code(failure);
-    one->finished = code == WIRE_ERROR_NOT_FOUND; /* a transient VM goes when it stops */
+    one->finished = code == WIRE_ERROR_NOT_FOUND; /* a transient VM vanishes on stop */
     if (one->finished || code == WIRE_ERROR_BUSY || code == WIRE_ERROR_STATE)
         return TRUE;
     return wire_pass(error, &failure);

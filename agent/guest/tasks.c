@@ -22,7 +22,7 @@
 
 #include <string.h>
 
-/* What checks add to a task's parameters. */
+/* Parameters that checks add to a task. */
 #define ADDED(X) X(STRING, definition) X(BOOLEAN, managed)
 WIRE_STRUCT(Added, added, ADDED)
 
@@ -146,7 +146,7 @@ gboolean guest_task_run(const GuestDriver *const *drivers, const TaskRequest *re
     if (task.act == GUEST_ACT_ROLLBACK &&
         !guest_tenant_check_rollback(request, task.driver, &task.settings, error))
         return FALSE;
-    /* One that ran, or whose memory is there, runs after a rollback. */
+    /* A rollback starts the guest if it was running, or if the snapshot includes memory. */
     gboolean starts = task.act == GUEST_ACT_START || task.act == GUEST_ACT_ROLLBACK;
     const GuestHooked guest = guest_task_hooked(request, task.driver, &task.settings);
     g_autoptr(GuestSpec) before =
@@ -160,7 +160,7 @@ gboolean guest_task_run(const GuestDriver *const *drivers, const TaskRequest *re
         guest_warn_reconnected(task.driver, &task.settings, request->native, before, job);
         return TRUE;
     }
-    /* The driver knows it by its native identifier only, which tells people little. */
+    /* Add the id and name: the driver's message has only the native identifier. */
     if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND) &&
         g_strcmp0(wire_error_field(failure), "snapshot") != 0)
         g_prefix_error(&failure, "%s %s no longer exists: ", request->object, request->name);
@@ -190,8 +190,8 @@ static gboolean recover_act(const TaskRequest *request, const json_t *note, cons
 
 /* ---- in the agent ---- */
 
-/* What the driver would refuse is refused here already, so that no task is made for it; the
- * driver looks again, with the state that the guest then has. */
+/* Refuses early what the driver would refuse, so that no task is created. The driver checks
+ * again against the guest's state at that time. */
 static gboolean check_act(TaskStart *start, GError **error)
 {
     const Guest *guest = guest_of_task(start);
@@ -200,7 +200,7 @@ static gboolean check_act(TaskStart *start, GError **error)
     if (!guest_act_from_name(strchr(start->kind->method, '.') + 1, &act))
         return wire_fail(error, WIRE_ERROR_INTERNAL, "%s is not a guest action",
                          start->kind->method);
-    /* High availability first: it would start again what is stopped to be deleted. */
+    /* Check HA first: it would restart a guest that was stopped for deletion. */
     if ((act == GUEST_ACT_DELETE &&
          !start->agent->supervisor->lets_go(start->agent, guest, error)) ||
         !guest_permits(guest, act, error) ||
@@ -226,7 +226,7 @@ static gboolean check_define(TaskStart *start, GError **error)
     return guest_check_digest(start, error) && check_act(start, error);
 }
 
-/* One that high availability keeps restarting can be stopped between two starts, too. */
+/* A guest that HA keeps restarting can also be stopped while it is down between two starts. */
 static gboolean check_stop(TaskStart *start, GError **error)
 {
     if (!start->agent->supervisor->wants(start->agent, guest_of_task(start)))
@@ -235,7 +235,7 @@ static gboolean check_stop(TaskStart *start, GError **error)
     return guest_answers(guest_of_task(start), error);
 }
 
-/* Also a shutdown. */
+/* Handles both stop and shutdown. */
 static gboolean run_stop(const TaskRequest *request, const Job *job, json_t **result,
                          GError **error)
 {

@@ -18,14 +18,14 @@ WIRE_STRUCT(Pair, pair, PAIR)
 #define HOLD(X) X(INTEGER, seconds) X(INTEGER, until)
 WIRE_STRUCT(Hold, hold, HOLD)
 
-/* Of the keeper's answer: backend/ha/keeper.h. */
+/* Part of the keeper's answer: see backend/ha/keeper.h. */
 #define STANDING(X)                                                                            \
     X(INTEGER, version)                                                                        \
     X(BOOLEAN, settled)                                                                        \
     X(BOOLEAN, paired) X(BOOLEAN, unanswered) X(BOOLEAN, sole) X(INTEGER, hold) X(INTEGER, time)
 WIRE_STRUCT(Standing, standing, STANDING)
 
-/* Another node's hold, as it was read here. */
+/* Another node's hold, timed from when this node read it. */
 typedef struct {
     guint64 revision;
     gint64 end;
@@ -44,9 +44,9 @@ static char *hold_path(const char *node)
     return g_strconcat("ha/hold/", node, NULL);
 }
 
-/* ---- the others' holds ---- */
+/* ---- other nodes' holds ---- */
 
-/* NULL: that node has never had one. */
+/* Returns the node's hold, or NULL if it has never had one. */
 static const Seen *see(const HaManager *manager, const char *node)
 {
     const Store *store = manager->agent->store;
@@ -99,7 +99,7 @@ gboolean ha_alone_has_device(const HaManager *manager)
     return corosync_conf_is_pair(cluster_part_conf(manager->agent->cluster));
 }
 
-/* One that has left the cluster is nobody. */
+/* A sole voter that has left the cluster counts as none. */
 static HaSole find_sole(const HaManager *manager, const char *name)
 {
     if (!name || ha_manager_place(manager, name) == LEASE_NODES_MAX)
@@ -146,7 +146,7 @@ static void tell_sole(HaManager *manager, gboolean is_sole)
             : "no longer runs high availability alone");
 }
 
-/* ---- this node's acts ---- */
+/* ---- this node's actions ---- */
 
 static void on_written(guint64 revision, const GError *error, gpointer user)
 {
@@ -160,7 +160,7 @@ static void on_written(guint64 revision, const GError *error, gpointer user)
         ha_manager_ask_soon(manager);
 }
 
-/* Steals content and grant, which may be NULL. */
+/* Takes ownership of content and grant, which may be NULL. */
 static void commit(HaManager *manager, const char *path, json_t *content, json_t *grant)
 {
     Store *store = manager->agent->store;
@@ -189,7 +189,7 @@ void ha_alone_review(HaManager *manager)
 {
     const Agent *agent = manager->agent;
     const Standing said = standing(json_object_get(manager->answer, "standing"));
-    /* A keeper of version 0.1.0 says nothing of it. */
+    /* A keeper of version 0.1.0 does not report its standing. */
     if (!said.version || manager->alone->is_writing || manager->alone->grant ||
         !ha_manager_is_current(manager))
         return;
@@ -243,7 +243,8 @@ void ha_alone_tell(const HaManager *manager, json_t *question)
         json_object_update(question, manager->alone->grant);
 }
 
-/* Should it not arrive, the keeper's next answer shows that, and it is written again. */
+/* Drops the grant once sent. If it is lost, the keeper's next answer shows that and the write
+ * is repeated. */
 void ha_alone_told(HaManager *manager)
 {
     if (!manager->alone->is_writing)

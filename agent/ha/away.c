@@ -47,7 +47,7 @@ HaAway ha_away_find(const Store *store, const char *node)
     return g_get_real_time() / G_USEC_PER_SEC < since + HA_AWAY_MAX ? HA_RETURNS : HA_STAYS;
 }
 
-/* ---- what is said ---- */
+/* ---- announcing a shutdown ---- */
 
 static gboolean has_policy(const Agent *agent, const char *policy)
 {
@@ -55,7 +55,8 @@ static gboolean has_policy(const Agent *agent, const char *policy)
     return g_str_equal(wire_get_string(settings, "ha_shutdown", ""), policy);
 }
 
-/* As the cluster wants it: a restart is short, and whoever shuts a machine down may be long. */
+/* Returns TRUE if the guests should wait for this node, by the ha_shutdown policy. By default
+ * they do for a reboot, which is short, but not for a shutdown, which may last long. */
 static gboolean returns(const Agent *agent, const char *how)
 {
     return has_policy(agent, "freeze") ||
@@ -105,7 +106,7 @@ void ha_away_serve(Request *request)
         request_answer(request, json_object());
 }
 
-/* ---- last runs ---- */
+/* ---- final replication runs ---- */
 
 typedef struct {
     HaManager *manager;
@@ -152,7 +153,7 @@ gboolean ha_away_awaits_run(HaEntry *entry)
     return TRUE;
 }
 
-/* ---- back ---- */
+/* ---- after the node is back ---- */
 
 static void on_back(const json_t *result, const GError *error, gpointer user)
 {

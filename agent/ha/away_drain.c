@@ -1,9 +1,9 @@
-/* The policy "migrate": a node that goes down is drained of its running guests under high
- * availability first, and undrained when it is back.
+/* The policy "migrate": a node is drained of its running HA guests before it shuts down, and
+ * undrained when it is back.
  *
- *   ha/return/NAME  {"tries":N,"began":SECONDS,"task":ID}: that node was drained for a
- *                   shutdown, not by a person. How often it has been undrained since, and the
- *                   last time
+ *   ha/return/NAME  {"tries":N,"began":SECONDS,"task":ID}: the node was drained for a
+ *                   shutdown, not by a user. Holds the number of undrain attempts since,
+ *                   and the time and task of the last one
  */
 #include "agent/core/events.h"
 #include "agent/ha/away.h"
@@ -27,7 +27,7 @@ static char *return_path(const Agent *agent)
     return g_strconcat("ha/return/", agent->node, NULL);
 }
 
-/* Those that run here, as a new array of ids. */
+/* Returns a new array with the ids of the HA guests that run here. */
 static json_t *list_running(const Agent *agent)
 {
     json_t *ids = json_array();
@@ -43,7 +43,7 @@ static json_t *list_running(const Agent *agent)
     return ids;
 }
 
-/* ---- away ---- */
+/* ---- draining ---- */
 
 static void on_drain_begun(const json_t *result, const GError *error, gpointer user)
 {
@@ -79,7 +79,7 @@ void ha_away_drain(Request *request)
     if (json_array_size(ids) == 0 || ha_freeze_left(agent->store) > 0)
         request_answer(request, json_object());
     else if (ha_maintenance_since(agent->store, agent->node))
-        on_noted(0, NULL, request); /* whoever began that ends it */
+        on_noted(0, NULL, request); /* a user's maintenance: do not undrain later */
     else
         document_change(agent->store, NULL, build_note, on_noted, request);
 }
@@ -97,7 +97,7 @@ void ha_away_tell_left(const Agent *agent, HaAway away)
                                          : "starts elsewhere if it can");
 }
 
-/* ---- and back ---- */
+/* ---- undraining ---- */
 
 static void forget(const Agent *agent)
 {
@@ -124,7 +124,7 @@ static void try_again(Agent *agent)
     const Return last = way_back(stored);
     if (wire_now() < last.began + PAUSE || ha_freeze_left(agent->store) > 0)
         return;
-    /* An undrain ends the maintenance, so a later one is a person's. */
+    /* An undrain ends maintenance mode, so a later maintenance was started by a user. */
     gboolean is_overruled =
         last.tries > 0 && ha_maintenance_since(agent->store, agent->node) > last.began;
     if (last.tries >= TRIES)

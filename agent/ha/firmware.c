@@ -1,12 +1,13 @@
-/* A VM's UEFI variables and TPM state are files of its node, and would be lost with it. So the
+/* A VM's UEFI variables and TPM state are local files and would be lost with its node. So the
  * node copies them into the store within about a second of each change:
  *
  *   ha/firmware/NUMBER
- * {"native","node","stamp","files":[{"path","inode","mtime","size","data"}]}
+ *     {"native","node","stamp","files":[{"path","inode","mtime","size","data"}]}
  *
- * node saved them, stamp tells whether its files are still those, and data is compressed by
- * zlib, in base64. The node that gets the guest puts them in their places before it defines it.
- * They hold keys, so they go through no task's parameters and no method's answer. */
+ * node is the node that saved them, stamp detects changes of its files, and data is
+ * zlib-compressed, in base64. The node that takes over the guest restores the files before it
+ * defines the guest. They contain keys, so they never appear in task parameters or method
+ * results. */
 #include "agent/core/events.h"
 #include "agent/guest/inventory/documents.h"
 #include "agent/ha/manager/private.h"
@@ -22,7 +23,7 @@
 
 enum {
     DEADLINE = 20000 /* ms */,
-    FILE_MAX = 64 << 20 /* as the variables of Arm's firmware */
+    FILE_MAX = 64 << 20 /* the size of Arm's UEFI variable store */
 };
 
 static char *path_of(int number)
@@ -30,7 +31,7 @@ static char *path_of(int number)
     return g_strdup_printf(HA_FIRMWARE_FOLDER "/%d", number);
 }
 
-/* A new object, empty if nothing is saved of this guest. */
+/* Returns a new object, empty if nothing is saved for this guest. */
 static json_t *read_saved(const HaEntry *entry)
 {
     g_autofree char *path = path_of(entry->document->number);
@@ -49,7 +50,7 @@ static const StoreDocument *find_definition(const HaEntry *entry)
                : NULL;
 }
 
-/* What a worker needs to know of a guest: {"number","kind","definition"}. */
+/* Returns a worker's input for a guest: {"number","kind","definition"}. */
 static json_t *describe(const HaEntry *entry, const StoreDocument *definition)
 {
     g_autoptr(GBytes) bytes = store_content_bytes(definition->content);
@@ -70,7 +71,8 @@ static json_t *find_paths(const json_t *guest)
     return paths;
 }
 
-/* They came with a migration or were made here, rather than being left from an earlier stay. */
+/* Returns TRUE if the local files are current: migrated or created here, not left over from an
+ * earlier stay. */
 static gboolean has_newest(const HaEntry *entry, const json_t *saved)
 {
     return entry->document->moved == 0 || entry->starts.is_defined ||
@@ -92,7 +94,7 @@ void ha_firmware_forget(HaEntry *entry)
 
 /* ---- saving ---- */
 
-/* Those of the files that exist, without their data. */
+/* Lists the files that exist, without their data. */
 static json_t *list_files(const json_t *paths)
 {
     json_t *files = json_array();
@@ -124,8 +126,8 @@ static gboolean add_data(json_t *file, GError **error)
     return TRUE;
 }
 
-/* Sets "paths", and "files" with "stamp", or "error", when they are not as the stamp says. What
- * changes while it is read waits for the next round. */
+/* Sets "paths". If the files no longer match the stamp, also sets "stamp" and either "files" or
+ * "error". Files that change while being read are left for the next round. */
 static void read_guest(json_t *guest)
 {
     g_autoptr(GError) error = NULL;
@@ -178,7 +180,7 @@ static void set_error(HaEntry *entry, const char *why)
         why ? g_strconcat("its UEFI variables or TPM state can't be saved: ", why, NULL) : NULL;
 }
 
-/* Only while the guest is still this node's. */
+/* Saves the files, provided that this node still owns the guest. */
 static void save(HaEntry *entry, const json_t *guest)
 {
     const Agent *agent = entry->manager->agent;
@@ -220,7 +222,8 @@ static void on_read(gpointer result, const GError *error, gpointer user)
     }
 }
 
-/* NULL: it has no such files, or those that are here are not the newest. */
+/* Returns the worker's input, or NULL if the guest has no such files or the local ones are
+ * outdated. */
 static json_t *prepare(HaEntry *entry)
 {
     const Guest *here =
@@ -228,7 +231,7 @@ static json_t *prepare(HaEntry *entry)
     const StoreDocument *definition = here ? find_definition(entry) : NULL;
     if (!definition)
         return NULL;
-    /* libvirt names the file of the variables at the first start. */
+    /* libvirt assigns the NVRAM file's path at the first start. */
     gboolean runs = here->summary->state == GUEST_STATE_RUNNING;
     if (definition->revision != entry->firmware.revision || runs != entry->firmware.ran)
         g_clear_pointer(&entry->firmware.paths, json_decref);
@@ -278,7 +281,8 @@ void ha_firmware_save(HaManager *manager)
 
 /* ---- restoring ---- */
 
-/* What has the name already is kept beside it. libvirt sets the owner at the start. */
+/* Writes a file, keeping an existing one as a backup. libvirt sets the owner when the VM
+ * starts. */
 static gboolean put_file(const json_t *file, GError **error)
 {
     const char *path = wire_get_string(file, "path", "");
@@ -301,7 +305,7 @@ static gboolean put_file(const json_t *file, GError **error)
            wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
 }
 
-/* On shared storage it is the very file that was saved. */
+/* On shared storage the existing file is the same one that was saved. */
 static gboolean is_same_file(const json_t *file, const struct stat *status)
 {
     return (gint64)status->st_ino == wire_get_integer(file, "inode", 0) &&
@@ -309,7 +313,7 @@ static gboolean is_same_file(const json_t *file, const struct stat *status)
            !g_str_has_prefix(wire_get_string(file, "path", ""), "/var/lib/libvirt/");
 }
 
-/* The result says whether it has files of which nothing was saved. */
+/* The result is TRUE if the guest has state files of which there is no saved copy. */
 static gpointer run_restoring(gpointer guest, GError **error)
 {
     const json_t *files = json_object_get(guest, "files");

@@ -1,5 +1,5 @@
-/* ha.freeze and ha.thaw, and the alarm that nothing fails over. ha.freeze is answered when
- * every node keeps its lease alone: from then on the network may go. */
+/* ha.freeze and ha.thaw, and the alarm that failover is suspended. ha.freeze returns once every
+ * node can keep its lease without the others; the network may then be taken down. */
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/nodes.h"
 #include "agent/cluster/store/store.h"
@@ -101,7 +101,8 @@ void ha_freeze_serve(Request *request)
     document_change(agent->store, NULL, build_freeze, on_written, request);
 }
 
-/* The first node that has not confirmed, or NULL. One that is off has nothing to keep. */
+/* Returns the first node that has not confirmed, or NULL. Skips a node that is down and has no
+ * guests to keep. */
 static const char *find_laggard(const HaManager *manager)
 {
     const Agent *agent = manager->agent;
@@ -140,7 +141,7 @@ void ha_freeze_review(HaManager *manager)
     if (manager->freezing.deadline)
         answer_freeze(manager);
     g_autoptr(json_t) freeze = ha_freeze_describe(agent->store);
-    /* Without a majority nobody leads, and each node is asked by itself. */
+    /* Without a majority there is no leader, so each node raises the alarm itself. */
     if (freeze && (cluster_store_leads(cluster_part_store(agent->cluster)) ||
                    !ha_manager_is_current(manager)))
         alarms_raise(agent->alarms, EVENT_WARNING, "ha/freeze", agent->node,

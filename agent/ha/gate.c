@@ -30,10 +30,10 @@ gboolean ha_gate_await(const char *native, GError **error)
     }
 }
 
-/* ---- who asks ---- */
+/* ---- the libvirt and LXC hook ---- */
 
-/* The first element of that name is the domain's: only its name stands before it, and that is
- * escaped. */
+/* Reads the domain XML from stdin. The first <uuid> is the domain's: only the name comes before
+ * it, and that is escaped. */
 static char *read_uuid(void)
 {
     g_autofree char *text = g_malloc(XML_MAX + 1);
@@ -64,9 +64,9 @@ int ha_gate_main(int argc, char **argv)
     return 1;
 }
 
-/* ---- a person's word ---- */
+/* ---- manual override ---- */
 
-/* The native identifier of one of these guests; borrowed, or NULL. */
+/* Returns the native identifier of the listed guest with this id or name; borrowed, or NULL. */
 static const char *find_listed(const json_t *list, const char *text)
 {
     JSON_EACH (guest, json_object_get(list, "guests"))
@@ -81,7 +81,7 @@ static gboolean waits_as_replicated(const char *native)
     return native && !guest_replicas_let_start(native, FALSE, NULL);
 }
 
-/* By its name, its identifier, or its native one. */
+/* Resolves a guest's name, id or native identifier to the native identifier. */
 static char *find_native(const char *text, GError **error)
 {
     if (ha_roll_has(text) || waits_as_replicated(text))

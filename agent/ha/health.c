@@ -1,5 +1,5 @@
-/* Each guest's state in words. It follows from the store and the membership alone, so that all
- * nodes say the same. */
+/* Describes each guest's HA state. It depends only on the store and the membership, so that all
+ * nodes report the same. */
 #include "agent/cluster/cluster.h"
 #include "agent/core/alarms.h"
 #include "agent/ha/freeze.h"
@@ -27,7 +27,7 @@ static HaHealth verdict(const char *state, gboolean alarms, const char *format, 
     return (HaHealth){state, reason, alarms};
 }
 
-/* Its node is lost, or can't run it. */
+/* Evaluates a guest whose node is lost or cannot run it. */
 static HaHealth judge_stranded(const HaEntry *entry, const HaView *view, const HaGuest *guest,
                                const char *what)
 {
@@ -51,7 +51,7 @@ static HaHealth judge_stranded(const HaEntry *entry, const HaView *view, const H
     return verdict(state, TRUE, "%s %s, and %s", node, what, why);
 }
 
-/* What would become of it if its node were lost now. */
+/* Evaluates what would happen to the guest if its node were lost now. */
 static HaHealth judge_protection(const HaEntry *entry, const HaView *view, HaGuest guest)
 {
     guint present = 0;
@@ -66,7 +66,7 @@ static HaHealth judge_protection(const HaEntry *entry, const HaView *view, HaGue
     }
     if (*entry->document->risk)
         return verdict(UNPROTECTED, TRUE, "%s", entry->document->risk);
-    if (view->frozen) /* which has an alarm of its own */
+    if (view->frozen) /* the freeze has its own alarm */
         return verdict(UNPROTECTED, FALSE, "high availability is frozen");
     /* The nodes that are missing have an alarm of their own. */
     gboolean is_pair = present == 2 && ha_alone_has_device(entry->manager);
@@ -130,7 +130,8 @@ static char *alarm_key(const HaEntry *entry)
     return g_strdup_printf("ha/guest/%d", entry->document->number);
 }
 
-/* Its own node, or the leader for one that can't speak. */
+/* Returns TRUE if this node raises the guest's alarm: as its owner, or as the leader if the
+ * owner cannot. */
 static gboolean is_speaker(const HaEntry *entry, const HaView *view)
 {
     guint place = ha_manager_place(entry->manager, entry->document->node);
@@ -156,7 +157,8 @@ void ha_health_review(HaManager *manager, const HaView *view)
             continue;
         }
         HaHealth health = ha_health_judge(entry, view);
-        /* Only a new alarm is an event, and notifies. */
+        /* Clear the alarm when the state changes: only a new alarm logs an event and
+         * notifies. */
         if (health.state != UNKNOWN && (!health.alarms || health.state != entry->state))
             alarms_clear(manager->agent->alarms, key);
         if (health.alarms)

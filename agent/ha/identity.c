@@ -1,10 +1,10 @@
-/* Which of this node's guests are the cluster's guests under high availability.
+/* Matches this node's local guests to the cluster's HA guests.
  *
- * A VM is known by its UUID. A container's native identifier is a path, which containers of
- * different nodes may share: there the guest's identity is its number. A node that was lost
- * learns that the number has moved on before it has looked at its containers, so the roll
- * remembers under which number it held each. Any other container at that path is a namesake:
- * it is left alone, and the guest is not placed beside it. */
+ * A VM is identified by its UUID. A container's native identifier is a path, which may be the
+ * same on different nodes, so its identity is its number. A node that was lost learns that the
+ * number has moved before it has scanned its containers, so the roll records the number under
+ * which it held each one. Any other container at that path is a namesake: it is left alone, and
+ * the HA guest is not placed on its node. */
 #include "agent/cluster/cluster.h"
 #include "agent/core/alarms.h"
 #include "agent/guest/inventory/documents.h"
@@ -153,7 +153,8 @@ static void set_held(HaEntry *entry, gboolean is_held)
     entry->copy.is_held = is_held;
 }
 
-/* Version 0.1.0 kept no record: the guest was taken from here, and this is its definition. */
+/* Version 0.1.0 kept no record, so check that the guest was taken from this node and that the
+ * definition matches. */
 static gboolean was_taken_from_here(const HaEntry *entry, const GuestSummary *summary)
 {
     const Agent *agent = entry->manager->agent;
@@ -166,7 +167,7 @@ static gboolean was_taken_from_here(const HaEntry *entry, const GuestSummary *su
     return text && guest_definition_hash(text, strlen(text)) == summary->definition;
 }
 
-/* The end of a migration that failed may have dropped the number. */
+/* Reserves the guest's number again: a failed migration may have released it. */
 static void expect(const HaEntry *entry)
 {
     const HaGuestDocument *document = entry->document;
@@ -195,7 +196,7 @@ gboolean ha_manager_takes_leftover(HaManager *manager, const GuestSummary *summa
     return FALSE;
 }
 
-/* ---- what is here of another node's guest ---- */
+/* ---- local leftovers of other nodes' guests ---- */
 
 static void on_removed(int number, gboolean is_gone, gpointer user)
 {
@@ -212,8 +213,8 @@ gboolean ha_entry_is_stray(const HaEntry *entry)
            ha_clock_now() > entry->copy.astray + STRAY_AFTER * G_TIME_SPAN_SECOND;
 }
 
-/* Not while a migration clears up, nor where a person may have started it in place of a node
- * that is gone (gate.h). */
+/* Returns TRUE if another node's guest runs here. Exempts migration cleanup, and a guest whose
+ * node is gone, which an administrator may have started here (gate.h). */
 static gboolean runs_astray(const HaEntry *entry, const Guest *guest)
 {
     const Agent *agent = entry->manager->agent;
@@ -227,7 +228,7 @@ static gboolean runs_astray(const HaEntry *entry, const Guest *guest)
            !cluster_part_has_left(agent->cluster, document->node);
 }
 
-/* The keeper kills it, too, unless it is of version 0.1.0. */
+/* Stops a stray guest. The keeper kills it too, unless the keeper is of version 0.1.0. */
 static void stop_stray(HaEntry *entry, const Guest *guest)
 {
     Agent *agent = entry->manager->agent;
@@ -265,7 +266,8 @@ static void review_other(HaEntry *entry, gboolean current)
         entry->copy.astray = 0;
     else if (!entry->copy.astray)
         entry->copy.astray = ha_clock_now();
-    /* A number whose last state is still being written would not be freed. */
+    /* Delay the removal: the number would not be freed while the guest's last state is being
+     * written. */
     if (ha_guest_is_active(guest) && entry->copy.removal != G_MAXINT64)
         entry->copy.removal = ha_clock_now() + GUEST_SETTLE_MS * G_TIME_SPAN_MILLISECOND;
     if (current && (guest ? !ha_guest_is_active(guest) : entry->copy.is_leftover) &&
@@ -314,8 +316,8 @@ static void write_roll(HaManager *manager)
         if (entry->copy.is_held && !is_unique(entry))
             g_ptr_array_add(made, held_line(entry));
     }
-    /* A guest may have failed over and left high availability while this node was off. Its old
-     * definition here must not start. */
+    /* A guest may have failed over and been removed from HA while this node was down. Its old
+     * local definition must not start. */
     g_auto(GStrv) before = ha_roll_list(manager->roll);
     for (char **native = before; *native; native++)
         if (guest_table_may_have_copy(manager->agent->guests, *native) &&

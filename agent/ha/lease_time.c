@@ -15,14 +15,14 @@ enum {
 
 struct HaLeaseTime {
     Agent *agent;
-    gint64 stored, writing; /* seconds; writing is 0 while nothing is under way */
+    gint64 stored, writing; /* seconds; writing is 0 unless a write is in flight */
     gboolean has_file;
     gint64 retry;   /* no write before then, monotonic */
-    gint64 differs; /* the lease is not as wanted since then; 0: it is */
+    gint64 differs; /* since when the lease differs from the setting; 0: it matches */
 };
 
-/* One of two nodes keeps its guests until the device has voted for it, and the store has that.
- */
+/* Returns the minimum lease. In a two-node cluster it must last until the quorum device has
+ * voted for this node and the store has recorded that. */
 static gint64 least(const HaLeaseTime *time)
 {
     const CorosyncText *conf = cluster_part_conf(time->agent->cluster);
@@ -39,7 +39,7 @@ static gint64 wanted(const HaLeaseTime *time)
     return MAX(setting ? setting : time->agent->config->ha_lease, floor);
 }
 
-/* Nodes of version 0.1.0 go on asking for the lease of gantryd.yaml. */
+/* Nodes of version 0.1.0 still request the lease time from gantryd.yaml. */
 static gint64 allowed(const HaLeaseTime *time)
 {
     gint64 seconds = wanted(time);

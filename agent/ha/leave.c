@@ -1,4 +1,5 @@
-/* `gantryd leave`: says that this machine goes down, and waits for the guests that leave it. */
+/* `gantryd leave`: announces this machine's shutdown, and waits for its HA guests to move
+ * away. */
 #include "agent/ha/away.h"
 
 #include "agent/guest/last_runs.h"
@@ -12,8 +13,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Together they leave `gantryd stop-guests` nearly half of the 30 minutes that systemd gives a
- * shutdown. */
+/* These timeouts leave `gantryd stop-guests` nearly half of the 30 minutes that systemd allows
+ * for a shutdown. */
 enum {
     MIGRATING = 600 /* s */,
     CANCELLING = 60 /* s */,
@@ -29,7 +30,7 @@ static char *ask_systemd(const char *verb)
     return program_read(words, SYSTEMCTL_SECONDS, &said, NULL) ? said : g_strdup("");
 }
 
-/* NULL: the machine goes on. */
+/* Returns "reboot" or "shutdown", or NULL if the machine is not stopping. */
 static const char *find_out(void)
 {
     g_autofree char *state = ask_systemd("is-system-running");
@@ -40,7 +41,7 @@ static const char *find_out(void)
                                                                          : "shutdown";
 }
 
-/* Those that are to run, and have not been given to another node yet. */
+/* Counts the guests that should run and are not yet assigned to another node. */
 static guint count_left(const json_t *list, const char *node)
 {
     guint count = 0;
@@ -74,7 +75,8 @@ static json_t *call_agent(const TaskWatch *watch, const char *method, json_t *pa
     return agent_ask(watch->user, method, params, error);
 }
 
-/* With ha_shutdown=migrate. Whatever goes wrong, the machine goes down. */
+/* Applies to ha_shutdown=migrate. Errors are only reported, since the machine shuts down
+ * regardless. */
 static void migrate_guests(const char *socket)
 {
     g_autoptr(GError) error = NULL;

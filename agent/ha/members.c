@@ -36,8 +36,8 @@ static json_t *member_json(const PeerMember *member)
                      addresses);
 }
 
-/* A keeper of version 0.1.0 takes another length for the lease that it already holds, and so
- * outlives it: it keeps the one that it was told first. */
+/* Keeps the lease time that the keeper was first given. A keeper of version 0.1.0 would apply a
+ * new time to the lease it already holds, and so outlive that lease. */
 static void keep_lease(json_t *members)
 {
     g_autoptr(json_t) told = json_load_file(KEEPER_TOLD, 0, NULL);

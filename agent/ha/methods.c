@@ -1,4 +1,4 @@
-/* ha.*: what people see of high availability and set for it. */
+/* ha.*: user-facing methods that show and configure high availability. */
 #include "agent/agent.h"
 #include "agent/ha/away.h"
 #include "agent/ha/maintenance.h"
@@ -45,7 +45,7 @@ static void serve_add(Request *request)
         ha_manager_add(request->agent->ha, request, guest);
 }
 
-/* Of this node's own task: see ha_manager_let_move(). */
+/* Called by this node's migration task: see ha_manager_let_move(). */
 static void serve_move(Request *request)
 {
     GError *error = NULL;

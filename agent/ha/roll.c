@@ -7,7 +7,7 @@ enum { DEADLINE = 20000 /* ms */ };
 
 struct HaRoll {
     Agent *agent;
-    char *written, *writing; /* what stands there; what is under way, or NULL */
+    char *written, *writing; /* the file's content; the write in flight, or NULL */
     char *wished;
 };
 

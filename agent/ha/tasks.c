@@ -1,5 +1,5 @@
-/* ha/tasks - ha.start: defines a guest here if it is not, from the store's copy, and starts it
- * if it is to run. */
+/* ha/tasks - ha.start: defines a guest on this node from the store's copy, if necessary, and
+ * starts it if it should run. */
 #include "agent/guest/tasks.h"
 #include "agent/agent.h"
 #include "agent/guest/change/vnets.h"

@@ -152,7 +152,7 @@ void history_keeper_free(HistoryKeeper *keeper)
     g_free(keeper);
 }
 
-/* ---- what goes in and comes out ---- */
+/* ---- adding and querying metrics ---- */
 
 void history_keeper_add_node(HistoryKeeper *keeper, const NodeFigures *f)
 {
@@ -189,7 +189,7 @@ void history_keeper_add_guest(HistoryKeeper *keeper, const char *id, HistoryPlac
         [HISTORY_GUEST_NET_IN] = f->net_in,
         [HISTORY_GUEST_NET_OUT] = f->net_out,
     };
-    /* HistoryKeeper the limit of objects the newest guests have no history. */
+    /* Beyond the limit on objects, the newest guests get no history. */
     (void)history_add(keeper->history, HISTORY_GUEST, id, place, history_time_now(), values,
                       NULL);
 }
@@ -208,7 +208,7 @@ json_t *history_keeper_hour(HistoryKeeper *keeper, const char *id)
     if (keeper->history && history_query(keeper->history, id ? id : keeper->agent->node,
                                          HISTORY_HOUR, 0, history_time_now(), &answer, NULL)) {
         history_answer_widen(&answer, 60);
-        /* The processors' series is the first of both kinds. */
+        /* CPU is the first series for both nodes and guests. */
         for (size_t i = 0; i < answer.points; i++) {
             if (isnan(answer.values[i]))
                 continue;

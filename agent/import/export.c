@@ -1,8 +1,7 @@
 /* The task export.guest.
  *
- * The VM is read as for a backup, into a datastore that exists only for this task, and the OVA
- * is written from there. So it works on every storage and while the VM runs, and the VM is not
- * held for as long as a slow client takes. */
+ * The VM is backed up into a temporary datastore, and the OVA is written from there. This works
+ * on every storage and while the VM runs, and a slow client does not keep the VM held. */
 #include "backend/wire/params/export.h"
 #include "agent/backup/tasks.h"
 #include "agent/guest/inventory/marks.h"
@@ -28,11 +27,11 @@
 
 enum { FREEZE_SECONDS = 60, READING = 30 /* percent of the progress */ };
 
-/* What check() adds to the parameters. marks: fields of the spec that the store has. */
+/* What check() adds to the parameters. marks: the spec's fields that are kept in the store. */
 #define EXPORT_EXTRAS(X) X(JSON, marks) X(STRING, firewall)
 WIRE_STRUCT(ExportExtras, export_extras, EXPORT_EXTRAS)
 
-/* The driver adds to it. part: the OVA on the node, before it has its name. */
+/* The journal, which the driver extends. part: the OVA's temporary file on the node. */
 #define EXPORT_JOURNAL(X) X(STRING, stage) X(STRING, part)
 WIRE_STRUCT(ExportJournal, export_journal, EXPORT_JOURNAL)
 
@@ -40,9 +39,9 @@ typedef struct {
     const TaskRequest *request;
     const Job *job;
     char *stage;
-    char *path, *part; /* of a file of the node; */
+    char *path, *part; /* for a file on the node; */
     int file;
-    ImportFrom client; /* else its relay leads to the file */
+    ImportFrom client; /* otherwise a relay to the client's file */
 } Export;
 
 static void export_clear(Export *export)
@@ -57,9 +56,9 @@ static void export_clear(Export *export)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Export, export_clear)
 
-/* ---- where it goes ---- */
+/* ---- the destination ---- */
 
-/* In a storage it lies where an import looks for it. */
+/* Returns the OVA's path. In a storage, that is the folder where imports look for it. */
 static char *find_path(const TaskRequest *request, const char *file, GError **error)
 {
     if (*file == '/')
@@ -85,7 +84,7 @@ static char *find_path(const TaskRequest *request, const char *file, GError **er
         return NULL;
     g_autofree char *top = storage_files_path(&place);
     g_autofree char *folder = g_build_filename(top, "import", NULL);
-    (void)mkdir(folder, 0755); /* writing to it tells what is wrong */
+    (void)mkdir(folder, 0755); /* the write reports errors */
     return g_build_filename(folder, strchr(file, ':') + 1, NULL);
 }
 
@@ -170,7 +169,7 @@ static gboolean ignore_pause(const GuestBackup *backup, gboolean begins, GError 
     return TRUE;
 }
 
-/* The job of the reading, whose progress is the first part of the task's. */
+/* The job for reading the VM, whose progress is the first part of the task's. */
 static void reading_progress(double percent, const char *doing, gpointer job)
 {
     job_progress(job, percent < 0 ? percent : percent * READING / 100, doing);
@@ -191,7 +190,7 @@ static gboolean reading_note(const json_t *note, gpointer job, GError **error)
     return job_note(job, note, error);
 }
 
-/* The name of its backup in the stage. */
+/* Backs up the VM into the staging store and returns the backup's name. */
 static char *read_vm(const Export *export, BackupStore *stage, const json_t *journal,
                      GError **error)
 {
@@ -230,7 +229,7 @@ static char *read_vm(const Export *export, BackupStore *stage, const json_t *jou
                : NULL;
 }
 
-/* ---- a disk in the stage ---- */
+/* ---- a disk in the staging store ---- */
 
 typedef struct {
     ImportFile base;
@@ -245,7 +244,7 @@ static gboolean staged_read(ImportFile *file, guint64 offset, void *data, size_t
     return chunk_reader_read(((Staged *)file)->chunks, offset, data, length, error);
 }
 
-/* A chunk at a time: the next may still have data. */
+/* Advances one chunk at a time: the next one may have data. */
 static gboolean staged_find_data(ImportFile *file, guint64 offset, guint64 *begin, guint64 *end,
                                  GError **error)
 {
@@ -289,7 +288,8 @@ static gboolean write_ova(Export *export, const json_t *journal, guint64 *size, 
         backup ? backup_source_open(stage, backup, export->job, error) : NULL;
     g_autoptr(GHashTable) contents =
         g_hash_table_new_full(NULL, NULL, NULL, (GDestroyNotify)import_file_unref);
-    /* The VM is on its own again, and a later backup of it is not this task's to end. */
+    /* The VM is released. Reset the journal, so that recovery does not end a later backup of
+     * it. */
     if (!source || !job_note(export->job, journal, error) ||
         !backup_source_read_state(source, error))
         return FALSE;
@@ -304,7 +304,7 @@ static gboolean write_ova(Export *export, const json_t *journal, guint64 *size, 
                      &(OvaOutput){write_piece, export, export->job, READING, 99}, size, error);
 }
 
-/* After a failure, the recovery removes the stage and the part. */
+/* On failure, recovery removes the staging store and the partial file. */
 static gboolean run(const TaskRequest *request, const Job *job, json_t **result, GError **error)
 {
     g_auto(Export) export = {request, job, .file = -1};

@@ -132,7 +132,7 @@ static const char *who(const char *id)
     return *id ? id : "another guest of this import";
 }
 
-/* "Win 10 (Liz)" is Win-10-Liz. */
+/* Converts text to a host name: "Win 10 (Liz)" becomes Win-10-Liz. */
 static char *host_name_of(const char *text, GuestKind kind)
 {
     g_autofree char *valid = g_utf8_make_valid(text, -1), *plain = g_str_to_ascii(valid, "C");

@@ -24,7 +24,7 @@ typedef struct {
     GuestSource *source;
     GuestSpec *spec;
     const json_t *catalog;
-    GHashTable *rows;    /* of the plan, for each disk and NIC that the source has */
+    GHashTable *rows;    /* a plan row for each source disk and NIC */
     json_t *left;        /* the rows of NICs that are left out */
     const json_t *vnets; /* the virtual networks by their names; may be NULL */
 } Planning;
@@ -44,10 +44,10 @@ static void refuse(const Planning *plan, const char *format, ...)
 
 /* ---- mappings ---- */
 
-/* The members of a row that OLD may be. The first that fits goes before the others. */
+/* The members of a row that OLD can match, in order of precedence. */
 static const char *const old_names[] = {"device", "from", "was"};
 
-/* The NEW of OLD=NEW if that is about the name, or NULL. */
+/* Returns NEW if mapping is OLD=NEW and OLD matches name, otherwise NULL. */
 static const char *target_for(const char *mapping, const char *name)
 {
     const char *equals = strrchr(mapping, '=');
@@ -57,7 +57,7 @@ static const char *target_for(const char *mapping, const char *name)
                : NULL;
 }
 
-/* A later one goes before an earlier. */
+/* A later mapping overrides an earlier one. */
 static const char *find_mapping(WireStrings mappings, const json_t *row)
 {
     for (size_t i = 0; i < G_N_ELEMENTS(old_names); i++)
@@ -136,7 +136,7 @@ static void choose_storage(const Planning *plan, const GuestDiskSpec *disk, json
                place.name);
 }
 
-/* An ISO is not copied, but this node may have one of its name. */
+/* An ISO is not copied, but this node may have one of the same name. */
 static void choose_medium(const Planning *plan, GuestDiskSpec *disk, json_t *row)
 {
     g_auto(StorageAddress) address = {0};
@@ -172,8 +172,8 @@ static void plan_disk(const Planning *plan, GuestDiskSpec *disk)
         choose_storage(plan, disk, row);
 }
 
-/* A label such as scsi0 is the disk's key in Proxmox VE's API, and must say its bus. Returns
- * whether that has changed. */
+/* Updates the label to match the disk's bus: a label such as scsi0 is its key in Proxmox VE's
+ * API. Returns whether the bus has changed. */
 static gboolean follow_bus(const Planning *plan, GuestDiskSpec *disk)
 {
     GuestSpec *spec = plan->spec;
@@ -194,7 +194,8 @@ static gboolean follow_bus(const Planning *plan, GuestDiskSpec *disk)
     return TRUE;
 }
 
-/* Only data takes space on most kinds of storage, and how much that is, few sources know. */
+/* Only warns about free space: on most storages only data takes space, and few sources know how
+ * much they have. */
 static void check_room(const Planning *plan, const json_t *disks)
 {
     g_autoptr(json_t) sums = json_object();
@@ -270,7 +271,7 @@ static void plan_nic(const Planning *plan, GuestNicSpec *nic)
     guest_spec_remove(plan->spec, nic);
 }
 
-/* A card of the DMZ would be in the LAN. */
+/* Warns if a guessed bridge merges networks: a NIC from the DMZ could end up in the LAN. */
 static void warn_of_guess(const Planning *plan, const GuestNicSpec *nic, json_t *row)
 {
     const char *was = wire_get_string(row, "was", NULL);
@@ -325,7 +326,7 @@ static void finish_nic(const Planning *plan, const GuestNicSpec *nic)
 
 /* ---- settings ---- */
 
-/* The source's own sentences are about the hardware that it has chosen. */
+/* The source's own notes refer to the hardware that it chose, not to these overrides. */
 static void apply_settings(const Planning *plan)
 {
     GuestSpec *spec = plan->spec;
@@ -353,7 +354,7 @@ static void plan_conversion(const Planning *plan)
                                       "removes the old hypervisor's tools");
 }
 
-/* What a person would learn only from a guest that does not come up. */
+/* Reports problems that the user would otherwise discover only when the guest fails to boot. */
 static void tell_cautions(const Planning *plan)
 {
     GuestSource *source = plan->source;
@@ -384,7 +385,7 @@ static void tell_cautions(const Planning *plan)
                             "them by name, not by MAC address, needs their new names");
 }
 
-/* ---- the whole ---- */
+/* ---- the whole plan ---- */
 
 static json_t *list_of(const GPtrArray *sentences)
 {
@@ -491,7 +492,7 @@ json_t *import_plan_make(const GuestRestore *restore, const TaskRequest *request
     guint64 size = 0;
     prepare(&plan);
     import_rules_plan(request, source);
-    /* A card without a bridge has its obstacle already. */
+    /* A NIC without a bridge already has an obstacle. */
     if (!guest_restore_describe(restore, &failure) &&
         !(source->refusals->len && wire_error_field(failure) &&
           g_str_has_suffix(wire_error_field(failure), ".bridge")))

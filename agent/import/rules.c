@@ -9,14 +9,14 @@
 
 #include <string.h>
 
-enum { TRIES = 10 /* when others change the cluster's firewall meanwhile */ };
+enum { TRIES = 10 /* for concurrent changes to the cluster's firewall */ };
 
 typedef struct {
     json_t *listed;            /* this cluster's firewall.list */
     FirewallFile *own, *there; /* the guest's file, and its old cluster's */
-    FirewallFile *here;        /* borrows the texts of what it gets from `there` */
+    FirewallFile *here;        /* borrows copied texts from `there` */
     GHashTable *seen;          /* sections and aliases of `there` */
-    GPtrArray *added, *other;  /* names with their nouns; other: it is not the same here */
+    GPtrArray *added, *other;  /* "noun name"; other: differs here */
 } Merge;
 
 static void merge_clear(Merge *merge)
@@ -31,7 +31,7 @@ static void merge_clear(Merge *merge)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Merge, merge_clear)
 
-/* Proxmox VE gives these a meaning for nodes, or for all guests. */
+/* Returns whether Proxmox VE gives the name a special meaning for nodes or for all guests. */
 static gboolean is_special(FirewallSectionKind kind, const char *name)
 {
     if (kind == FIREWALL_ALIASES)
@@ -40,7 +40,8 @@ static gboolean is_special(FirewallSectionKind kind, const char *name)
                                       g_ascii_strcasecmp(name, "blacklist") == 0);
 }
 
-/* Its lines without comments, to be freed. section may be NULL. */
+/* Returns the section's lines without comments; the caller frees the result. section may be
+ * NULL. */
 static char *meaning_of(const FirewallSection *section)
 {
     GString *text = g_string_new(NULL);
@@ -96,7 +97,7 @@ static void need_section(Merge *merge, FirewallSectionKind kind, const char *nam
     need_names_of(merge, NULL, theirs);
 }
 
-/* An address, an alias or a +set. own: the file that is looked in first, or NULL. */
+/* word is an address, an alias or a +set. own is the file searched first, or NULL. */
 static void need_word(Merge *merge, const FirewallFile *own, const char *word)
 {
     if (!word)
@@ -127,7 +128,7 @@ static void need_names_of(Merge *merge, const FirewallFile *own, const FirewallS
     }
 }
 
-/* unread: gets the lines of `there` that can't be taken; may be NULL. */
+/* unread receives the lines of `there` that cannot be parsed; it may be NULL. */
 static gboolean merge_make(Merge *merge, const TaskRequest *request, const GuestSource *source,
                            GPtrArray *unread, GError **error)
 {

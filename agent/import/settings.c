@@ -9,7 +9,8 @@
 static const char *const marks[] = {"tags",        "description", "onboot", "start_order",
                                     "start_delay", "protection",  NULL};
 
-/* Those of 'guest set' and its kin that need no file, and what else a plan shows. */
+/* Accepts the settings of 'guest set' and related commands that need no file, and the others
+ * that a plan shows. */
 static const WireParameter *find_setting(const char *name)
 {
     static const char *const own[] = {"guest",  "digest", "seed", "disk",

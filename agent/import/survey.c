@@ -1,5 +1,5 @@
-/* The tasks import.list and import.plan, which change nothing. They are tasks because a source
- * is not trusted, and may take long to answer. */
+/* The read-only tasks import.list and import.plan. They are tasks because a source is untrusted
+ * and may be slow to answer. */
 #include "agent/guest/tasks.h"
 #include "agent/import/from.h"
 #include "agent/import/identity.h"
@@ -76,7 +76,7 @@ static const ImportEntry *find_entry(const GPtrArray *entries, const char *sourc
                                 source);
 }
 
-/* Borrowed from the entries. */
+/* Returns the selected entries, borrowed from entries. */
 static GPtrArray *choose_entries(const GPtrArray *entries, const ImportPlanParams *params,
                                  GError **error)
 {
@@ -163,7 +163,7 @@ static json_t *plan_entry(const Survey *survey, const ImportEntry *entry, GError
     return plan;
 }
 
-/* A mistyped one would put a card into another network than was meant. */
+/* Refuses unused mappings: a typo would put a NIC into the wrong network. */
 static gboolean check_mappings(const json_t *plans, const char *parameter, WireStrings mappings,
                                const char *list, GError **error)
 {
@@ -185,7 +185,8 @@ static gboolean check_mappings(const json_t *plans, const char *parameter, WireS
     return TRUE;
 }
 
-/* Of a file with one guest, that is one NULL. *all must outlive it. */
+/* Returns the selected entries: a single NULL for a file with one guest. *all must outlive the
+ * result. */
 static GPtrArray *list_chosen(const Survey *survey, GPtrArray **all, GError **error)
 {
     const ImportPlace *place = survey->place;

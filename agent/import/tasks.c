@@ -16,7 +16,8 @@
 #include "backend/import/convert.h"
 #include "backend/wire/message.h"
 
-/* What guest_create_serve_as() and guest_creation_end() read besides the method's. */
+/* Parameters that guest_create_serve_as() and guest_creation_end() read besides the method's
+ * own. */
 #define ADDED(X) X(STRING, native) X(BOOLEAN, onboot) X(INTEGER, preferred_number)
 WIRE_STRUCT(Added, added, ADDED)
 
@@ -27,7 +28,7 @@ static void serve_taken(Request *request)
     request_answer(request, json_pack("{s:o}", "taken", import_taken(request->agent)));
 }
 
-/* Time has passed since the plan. */
+/* Checks again, since the cluster may have changed since the plan. */
 static gboolean check_identity(const json_t *taken, const ImportGuestParams *params,
                                GError **error)
 {
@@ -123,7 +124,7 @@ static gboolean complete(const GuestRestore *restore, GuestSpec *spec, GError **
     if (importing->params.convert && importing->creation.driver->seeded &&
         !import_convert_run(spec, restore->job, error))
         return FALSE;
-    /* Last, since what the cluster gets is not taken back. */
+    /* Last, because additions to the cluster's firewall are not rolled back. */
     return import_rules_bring(importing->creation.request, restore->source, restore->job,
                               error);
 }
@@ -134,7 +135,7 @@ GuestRestore import_restore(const GuestSettings *settings, GuestSource *source,
     return (GuestRestore){.settings = settings,
                           .source = source,
                           .name = params->name,
-                          .same_macs = TRUE, /* the plan has dropped those that are taken */
+                          .same_macs = TRUE, /* the plan has dropped duplicates */
                           .trusted = params->trust,
                           .imported = TRUE,
                           .shut_down = params->shutdown,
@@ -143,7 +144,7 @@ GuestRestore import_restore(const GuestSettings *settings, GuestSource *source,
                           .job = job};
 }
 
-/* What the plan has said goes into the log. Only what turns up later is a warning. */
+/* Notes already shown in the plan go into the log. Only later findings are warnings. */
 static gboolean follow_plan(Importing *importing, const GuestRestore *restore, GError **error)
 {
     GuestSource *source = restore->source;
@@ -168,8 +169,8 @@ static gboolean follow_plan(Importing *importing, const GuestRestore *restore, G
     return TRUE;
 }
 
-/* An address that is taken must stop the import before the copy, and before the original is
- * shut down. complete() writes them into the guest, and logs them. */
+/* Reserves the addresses early: a conflict must stop the import before the copy, and before the
+ * original is shut down. complete() writes them into the guest and logs them. */
 static gboolean reserve_addresses(const Importing *importing, const GuestSpec *spec,
                                   GError **error)
 {
@@ -203,8 +204,8 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
     importing.files = place.from.file ? place.from.file->origin : NULL;
     restore.journal = creation->volumes.note;
     restore.remarks = remarks;
-    /* Rules that need names of their cluster would raise an alarm until complete() adds those.
-     */
+    /* Rules that refer to names from their old cluster would raise an alarm until complete()
+     * adds those names. */
     if (!follow_plan(&importing, &restore, error) ||
         !reserve_addresses(&importing, source->spec, error) ||
         (!source->cluster_firewall && !backup_bring_rules(request, source, job, error)) ||

@@ -21,7 +21,7 @@ const char *const local_migrations[] = {
     NULL,
 };
 
-/* Rows that a release before 0.3.0 wrote have no counterpart here. */
+/* Rows written by releases before 0.3.0 have no matching row in these tables. */
 static const char additions[] =
     "CREATE TABLE IF NOT EXISTS task_caller (task TEXT PRIMARY KEY NOT NULL,"
     "  caller TEXT NOT NULL) STRICT;"
@@ -72,7 +72,8 @@ static gboolean delete_rows(sqlite3 *handle, const char *sql, double before, gin
     return database_execute(statement, error);
 }
 
-/* Older releases marked no refusals; theirs are the results that are sentences. */
+/* Older releases did not flag refusals: for their rows, a result that contains a space counts
+ * as one. */
 static gboolean run_trim_audit(sqlite3 *handle, gpointer unused, GError **error)
 {
     static const char excess[] =

@@ -1,4 +1,5 @@
-/* Which nodes of the cluster were not seen, and since when: a row each. */
+/* Stores the unreachable nodes of the cluster and since when they are lost, one row per
+ * node. */
 #include "agent/local/file.h"
 
 #include "backend/store/database_statement.h"

@@ -1,7 +1,7 @@
 #include "agent/local/file.h"
 
-/* A row to be added: its texts in the order of the statement's parameters, after
- * the time (1) and, where there is one, the number (2). */
+/* A row to insert. Its texts are bound in order, after the time (parameter 1) and the optional
+ * number (parameter 2). */
 #define TEXTS_MAX 5
 
 enum { TRIM_AUDIT_EVERY = 5000 /* entries */ };
@@ -37,7 +37,7 @@ static void addition_free(gpointer data)
     g_free(addition);
 }
 
-/* Texts come from outside: valid UTF-8 and of a bounded size. */
+/* Returns a copy of untrusted text, truncated and made valid UTF-8. */
 static char *bounded_text(const char *text)
 {
     return text ? g_utf8_make_valid(text, (gssize)MIN(strlen(text), LOCAL_TEXT_MAX)) : NULL;
@@ -145,7 +145,7 @@ static json_t *column_value(sqlite3_stmt *statement, int column)
     }
 }
 
-/* The number in twelve digits, so that identifiers sort as text too. */
+/* Returns the row id padded to twelve digits, so that ids also sort as text. */
 static json_t *row_id(sqlite3_stmt *statement)
 {
     g_autofree char *id =

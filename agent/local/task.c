@@ -91,7 +91,7 @@ void local_task_save(Local *local, const TaskInfo *info, DatabaseDone done, gpoi
 /* Reading. */
 
 typedef struct {
-    const char *sql; /* ?1 is key, ?2 is limit, where it has them */
+    const char *sql; /* ?1 is key and ?2 is limit, if used */
     char *key;
     guint limit;
     GPtrArray *tasks;

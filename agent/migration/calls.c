@@ -10,7 +10,8 @@ enum {
     LENGTH_MAX = 64 << 20
 };
 
-/* Calls and replies exist with file descriptors, too, which no other machine can pass. */
+/* libvirt also has call and reply types that carry file descriptors, but those cannot come from
+ * another host. */
 typedef enum { TYPE_CALL = 0, TYPE_REPLY = 1, TYPE_MESSAGE = 2 } Type;
 
 static guint32 read_number(const MoveCallsWay *way, guint index)
@@ -73,7 +74,8 @@ void move_calls_keep_alive(const MoveCalls *calls, int libvirt)
         MOVE_CALLS_HEAD, KEEPALIVE_PROGRAM, KEEPALIVE_VERSION, KEEPALIVE_PONG, TYPE_MESSAGE};
     for (size_t i = 0; i < G_N_ELEMENTS(pong); i++)
         pong[i] = GUINT32_TO_BE(pong[i]);
-    /* In the middle of a message, the bytes would become part of the client's last call. */
+    /* Do not write in the middle of a message: the pong would become part of the client's last
+     * call. */
     if (calls->asked.got == 0)
         (void)!write(libvirt, pong, sizeof pong);
 }

@@ -1,8 +1,8 @@
-/* guest.clone_to, the task of guest.clone with a target: the clone is made here, and migrates.
+/* guest.clone_to, the task behind guest.clone with a target node: clones locally, then migrates
+ * the clone.
  *
- * Both steps are tasks of their own. A clone that cannot migrate is deleted. If this task is
- * killed, the step under way goes on, and the clone stays whole on one of the two nodes.
- */
+ * Each step is a separate task. A clone that cannot migrate is deleted. If this task is killed,
+ * the current step continues, and the clone ends up intact on one of the two nodes. */
 #include "agent/agent.h"
 #include "agent/guest/subject.h"
 #include "agent/migration/route.h"
@@ -19,7 +19,7 @@ enum { CLAIM_TRIES = 120, CLAIM_PAUSE = 500000 /* microseconds */, SILENCE_SECON
 #define MADE(X) X(STRING, task) X(STRING, guest) X(STRING, node)
 WIRE_STRUCT(Made, made_from, MADE)
 
-/* The steps hold the guests. */
+/* The subtasks lock the guests, so this task does not. */
 static gboolean check(TaskStart *start, GError **error)
 {
     const GuestCloneParams params = guest_clone_params(start->params);
@@ -32,7 +32,7 @@ static gboolean check(TaskStart *start, GError **error)
     return guest_permits(source, GUEST_ACT_CLONE, error);
 }
 
-/* Runs a task of this node to its end. Takes params over. *result may be NULL. */
+/* Runs a local task to completion. Takes ownership of params. *result may be NULL. */
 static gboolean run_step(const TaskRequest *request, const char *method, json_t *params,
                          const Job *job, json_t **result, GError **error)
 {
@@ -55,7 +55,8 @@ static json_t *call_there(const TaskWatch *watch, const char *method, json_t *pa
     return move_route_call(watch->user, method, params, error);
 }
 
-/* The other node is busy until the cluster knows the guest as its own. */
+/* Starts the clone on the target, which reports busy until the cluster records it as the
+ * guest's owner. */
 static gboolean start_there(const MoveRoute *route, const char *guest, GError **error)
 {
     g_autoptr(json_t) answer = NULL;
@@ -74,7 +75,8 @@ static gboolean start_there(const MoveRoute *route, const char *guest, GError **
     return task_await(&watch, 0, route->job, error);
 }
 
-/* A storage that is not shared means the target's. */
+/* Returns whether the storage is shared. If it is not, its name refers to a storage of the
+ * target. */
 static gboolean is_shared(const MoveRoute *route, const char *storage)
 {
     StoragePlace place;
@@ -113,7 +115,7 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
     const GuestCloneParams params = guest_clone_params(request->params);
     g_auto(MoveRoute) route = {0};
     g_autoptr(json_t) made = NULL;
-    /* Nothing is copied for a node that does not answer. */
+    /* Check that the target responds before copying anything. */
     g_autoptr(json_t) tasks =
         move_route_open(&route, request, job, params.target, error)
             ? move_route_call(&route, "task.list", json_pack("{s:i}", "limit", 1), error)

@@ -12,12 +12,13 @@
 #include <unistd.h>
 
 enum {
-    INCOMING_SECONDS = 60, /* for a migration that was just asked for to be there */
+    INCOMING_SECONDS = 60, /* wait for a newly requested migration to appear */
     LOOK_MS = 50,
-    ANSWER_SECONDS = 300, /* for libvirt to answer somebody who has gone */
+    ANSWER_SECONDS = 300, /* wait for libvirt to answer a disconnected client */
 };
 
-/* Its task may still be waiting for its turn, or be in its first steps. */
+/* Connects to an incoming migration. Waits for its socket, since the task may still be queued
+ * or starting. */
 static int open_incoming(const PeerPurpose *purpose, GError **error)
 {
     g_autofree char *path = move_place_path(purpose->id, MOVE_DOOR);
@@ -31,7 +32,7 @@ static int open_libvirt(const PeerPurpose *purpose, GError **error)
 {
     static const char *const sockets[] = {"/run/libvirt/libvirt-sock",
                                           "/run/libvirt/virtqemud-sock"};
-    /* Held until this process ends. */
+    /* The lock is held until this process exits. */
     if (move_place_hold(purpose->id) < 0)
         return wire_fail_negative(error, WIRE_ERROR_NOT_FOUND,
                                   "there is no incoming migration %s (any more)", purpose->id);
@@ -57,7 +58,8 @@ static void on_passed(gboolean in, const void *data, gsize size, gpointer calls)
     move_calls_pass(calls, in, data, size);
 }
 
-/* What libvirt was asked to do it does, whether or not somebody waits for it. */
+/* Waits for libvirt's outstanding replies: it completes a call even after the client has
+ * disconnected. */
 static void await_answers(MoveCalls *calls, int libvirt)
 {
     gint64 deadline = g_get_monotonic_time() + (gint64)ANSWER_SECONDS * G_USEC_PER_SEC;

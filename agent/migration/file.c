@@ -60,7 +60,7 @@ typedef struct {
     const MoveFile *file;
     int stream;
     EVP_MD_CTX *hash;
-    guint64 bytes; /* data that went */
+    guint64 bytes; /* payload transferred */
     gint64 began;
     JobLimit limit;
     guint8 *buffer;
@@ -87,7 +87,7 @@ static void transfer_clear(Transfer *transfer)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Transfer, transfer_clear)
 
-/* Until it can be read or written; an end by cancellation or silence is an error. */
+/* Waits until the stream is readable or writable. Fails on cancellation or timeout. */
 static gboolean wait_for(const Transfer *transfer, short events, GError **error)
 {
     for (int waited = 0;; waited += SLICE_MS) {
@@ -197,7 +197,7 @@ static gboolean send_all(Transfer *transfer, int from, guint64 size, GError **er
         if (data < 0 && errno == ENXIO)
             break; /* a hole up to the end */
         off_t hole = data < 0 ? -1 : lseek(from, data, SEEK_HOLE);
-        if (hole < 0) { /* no such thing here: all is data */
+        if (hole < 0) { /* holes are not supported: treat everything as data */
             data = at;
             hole = (off_t)size;
         }

@@ -13,8 +13,8 @@
     "upgrade that node first: its guests keep running meanwhile, and can migrate to upgraded " \
     "nodes"
 
-/* It has its sockets elsewhere, and knows neither a container's volumes nor the files that go
- * along with a VM. */
+/* The preview release has its sockets elsewhere, and supports neither container volumes nor a
+ * VM's auxiliary files. */
 gboolean legacy_preview_takes(const MigrationOffer *offer, const char *node,
                               MigrationVerdict *verdict)
 {
@@ -41,7 +41,7 @@ void legacy_check_target(const GuestDriver *driver, const MigrationOffer *offer,
         migration_verdict_add(verdict, UPGRADE,
                               "%s runs Gantry 0.1.0, which would ignore its %s", node, ignored);
     gboolean has_snapshots = json_array_size(offer->snapshots) > 0;
-    /* A container's record of them is not in its definition. */
+    /* A container's snapshot records are not part of its definition. */
     gboolean loses_snapshots = has_snapshots && migration_offer_tree(offer);
     PTR_EACH (const MigrationDisk, disk, offer->disks) {
         if (!migration_verdict_copy(verdict, disk->target))
@@ -76,7 +76,7 @@ gboolean legacy_check_extras(const MoveRoute *route, const MigrationDisk *disk,
     return TRUE;
 }
 
-/* Later sources name their host. */
+/* Sources newer than the preview set offer->host. */
 gboolean legacy_admit_preview(const MoveRoute *route, const MigrationOffer *offer, gid_t gid,
                               GError **error)
 {
@@ -86,7 +86,8 @@ gboolean legacy_admit_preview(const MoveRoute *route, const MigrationOffer *offe
                            (!preview || move_place_share(offer->id, gid, error)));
 }
 
-/* It noted the inode before it wrote anything: without one, only what is empty is its own. */
+/* The old version journaled the inode before writing any data. Without an inode, only an empty
+ * file or directory belongs to the migration. */
 gboolean legacy_find_volume(const json_t *catalog, JournalVolume volume, StorageHandle *handle,
                             GError **error)
 {

@@ -1,5 +1,5 @@
-/* migration.*: what the agents of other nodes ask, and tasks of this one. What libvirt must be
- * asked is asked in a worker. */
+/* migration.*: methods called by other nodes' agents and by local tasks. libvirt is queried in
+ * a worker. */
 #include "agent/agent.h"
 #include "agent/guest/change/mappings.h"
 #include "agent/guest/inventory/guests.h"
@@ -31,8 +31,8 @@ static void send_guest(Request *request, PlacementCompany company)
         request_fail(request, error);
 }
 
-/* A node may have guests brought to it, and this one's own task may send them away; no
- * node sends another's to a third. */
+/* A peer may have guests migrated to itself, and a local task may send them to any node. No
+ * peer may send this node's guests to a third node. */
 static void serve_send(Request *request)
 {
     const MigrationSendParams params = migration_send_params(request->params);
@@ -48,8 +48,8 @@ static void serve_send(Request *request)
     send_guest(request, PLACEMENT_WITH_NODE);
 }
 
-/* A step of a plan for the whole cluster, which any member may run. Its rules are checked when
- * it is run, since an earlier step may have to make room for it. */
+/* Serves one step of a cluster-wide plan, which any member may run. Placement rules are checked
+ * only when the step runs, since an earlier step may have to make room for it. */
 static void serve_arrange(Request *request)
 {
     if (migration_send_params(request->params).plan)
@@ -78,9 +78,9 @@ typedef struct {
     GuestSettings settings;
     char *uri;
     GStrv paths;
-    MigrationOffer *offer; /* of a check */
+    MigrationOffer *offer; /* for migration.check */
     json_t *catalog, *mappings;
-    GuestKind kind; /* of a look */
+    GuestKind kind; /* for migration.outcome */
     char *native, *state, *migration;
 } Question;
 
@@ -165,7 +165,8 @@ static gpointer run_look(gpointer data, GError **error)
                                                       .given = {true, true, true, true}});
 }
 
-/* Whether a task is at work on it is looked at after where it is: see incoming/incoming.c. */
+/* Checks for a running task only after the guest's presence has been probed: see
+ * incoming/incoming.c. */
 static void on_looked(gpointer result, const GError *error, gpointer user)
 {
     Request *request = user;
@@ -223,7 +224,7 @@ static void serve_receive(Request *request)
         request_fail(request, error);
         return;
     }
-    /* Before it comes, or it would get a number of its own. */
+    /* Register the guest's number before it arrives, or it would be assigned a new one. */
     Receiving *receiving = g_new(Receiving, 1);
     receiving->request = request;
     receiving->number = offer->number;

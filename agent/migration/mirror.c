@@ -14,7 +14,7 @@ enum { OPTION_EXPORT_NAME = 1, OPTION_GO = 7 };
 enum { WRITE = 1, TRIM = 4, WRITE_ZEROES = 6 };
 enum {
     PAYLOAD_MAX = 32 << 20, /* QEMU's own limit */
-    BLOCK_BITS = 16,        /* what was written is known by blocks of 64 KiB, */
+    BLOCK_BITS = 16,        /* writes are tracked in blocks of 64 KiB, */
     DISK_BITS = 46,         /* for disks of up to 64 TiB */
     CONNECTIONS_MAX = 1024
 };
@@ -23,16 +23,16 @@ struct MirrorFilter {
     char *upstream;
     int listening;
     GThread *thread;
-    GPtrArray *connections; /* of Connection; the listening thread's until it has ended */
+    GPtrArray *connections; /* of Connection; owned by the listening thread until it exits */
     GMutex lock;
-    GHashTable *exports; /* of GBytes: those that a client has asked for */
+    GHashTable *exports; /* of GBytes: exports that clients have requested */
 };
 
 typedef struct {
     MirrorFilter *filter;
     int client, server;
     GThread *requests, *replies;
-    gboolean fresh;      /* no connection before it had the same disk */
+    gboolean fresh;      /* first connection to this disk */
     GByteArray *written; /* a bit for each block */
     GByteArray *payload;
 } Connection;
@@ -51,7 +51,7 @@ static void cut(const Connection *connection)
     (void)shutdown(connection->server, SHUT_RDWR);
 }
 
-/* ---- what was written ---- */
+/* ---- write tracking ---- */
 
 static gboolean is_untouched(const Connection *connection, guint64 first, guint64 last)
 {
@@ -74,7 +74,8 @@ static void mark_written(const Connection *connection, guint64 first, guint64 la
         bits->data[block / 8] |= (guint8)(1u << block % 8);
 }
 
-/* Whether the disk is the same without this write, whose data is the payload. */
+/* Returns whether this write would leave the disk unchanged. Its data is in
+ * connection->payload. */
 static gboolean is_needless(Connection *connection, guint64 offset, guint64 length)
 {
     const GByteArray *data = connection->payload;

@@ -16,7 +16,7 @@
 #define MEMORY "memory"
 #define DISKS  "disks"
 
-/* By what move_place_socket() makes of a kind. */
+/* Recognizes QEMU's sockets by the kind that move_place_socket() puts first in the name. */
 static gboolean is_of_qemu(const char *name)
 {
     return name && (g_str_has_prefix(name, MEMORY) || g_str_has_prefix(name, DISKS));
@@ -95,7 +95,8 @@ int move_place_connect(const char *id, const char *name, GError **error)
 int move_place_hold(const char *id)
 {
     int place = open_place(id);
-    /* The door is looked at when it is held: who shuts it looks for holders after. */
+    /* Check for the socket only after locking: move_place_shut() unlinks it first and then
+     * tests the lock. */
     if (place >= 0 && lock_descriptor(place, LOCK_SH | LOCK_NB) &&
         faccessat(place, MOVE_DOOR, F_OK, 0) == 0)
         return place;

@@ -71,7 +71,7 @@ gboolean move_route_outcome(const MoveRoute *route, GuestKind kind, const char *
     return answer != NULL;
 }
 
-/* move_route_call() of this node's agent. */
+/* Like move_route_call(), but calls this node's agent. */
 static json_t *call_own(const MoveRoute *route, const char *method, json_t *params,
                         GError **error)
 {

@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* Of libvirt's remote protocol, where numbers never change. */
+/* Constants of libvirt's remote protocol, whose numbers are stable. */
 enum { REMOTE_PROGRAM = 0x20008086, MIGRATE_FINISH3_PARAMS = 306, MESSAGE_MAX = 64 << 20 };
 
 struct Switchover {
@@ -17,7 +17,7 @@ struct Switchover {
     SwitchoverStep step;
     gpointer user;
     GThread *calls, *stepping;
-    GMutex writing; /* to the server */
+    GMutex writing; /* serializes writes to the server */
     GByteArray *held;
     GError *failure;
 };
@@ -54,7 +54,8 @@ static gpointer pass_replies(gpointer data)
     return NULL;
 }
 
-/* *finishes: it asks the target to finish, and its last argument, `cancelled`, is 0. */
+/* Reads one message. Sets *finishes if it is the Finish call and its last argument,
+ * `cancelled`, is 0. */
 static GByteArray *read_message(int client, gboolean *finishes)
 {
     guint32 head[MOVE_CALLS_HEAD / sizeof(guint32)], cancelled = 0;
@@ -73,7 +74,8 @@ static GByteArray *read_message(int client, gboolean *finishes)
     return g_steal_pointer(&message);
 }
 
-/* Pings pass the call that is held, or both ends would give the connection up. */
+/* Forwards the client's calls. Keepalive pings overtake the held call, or both ends would drop
+ * the connection. */
 static gpointer pass_calls(gpointer data)
 {
     Switchover *switchover = data;

@@ -14,10 +14,10 @@
 #include "backend/base/error.h"
 #include "backend/wire/params/guest.h"
 
-enum { PACE_TASKS = 200, PACE_BYTES = 1 << 20 /* less says nothing of the network */ };
+enum { PACE_TASKS = 200, PACE_BYTES = 1 << 20 /* minimum for a useful measurement */ };
 
-/* Bytes a second of the last move there over the same link that had something to carry and no
- * limit; 0: there was none. */
+/* Returns the rate in bytes per second of the last migration to that node over the same link
+ * that transferred enough data and had no bandwidth limit, or 0 if there was none. */
 static double measured_pace(const TaskStart *start, const GuestMigrateParams *params)
 {
     const TaskEngine *engine = task_board_engine(start->agent->tasks);
@@ -44,7 +44,7 @@ static gboolean check_migration(TaskStart *start, GError **error)
                                guest->id, guest->summary->name, params.node);
     if (!guest_permits(guest, GUEST_ACT_MIGRATE, error))
         return FALSE;
-    /* What a peer asks for is part of a larger plan: see methods.c. */
+    /* A peer's request is part of a larger plan: see methods.c. */
     if (!start->request->peer && !ha_manager_lets_place(start->agent->ha, guest->id,
                                                         params.node, PLACEMENT_ALONE, error))
         return FALSE;
@@ -63,7 +63,8 @@ static gboolean check_migration(TaskStart *start, GError **error)
     return TRUE;
 }
 
-/* A guest that has moved away is known there; one that did not arrive is not here. */
+/* A guest that migrated away is now tracked by the target; one that failed to arrive is not on
+ * this node. */
 static void end_outgoing(Agent *agent, const TaskInfo *info)
 {
     if (!guest_table_find(agent->guests, info->object))

@@ -20,7 +20,7 @@
 
 enum { SLICE_MS = 200, SAID_MAX = 16384 };
 
-#define PROGRAM 9 /* the descriptor of /join in the cell */
+#define PROGRAM 9 /* the descriptor of /join in the sandbox */
 
 gboolean move_tree_options_valid(const char *options)
 {
@@ -29,11 +29,11 @@ gboolean move_tree_options_valid(const char *options)
            strspn(options + 1, "vlogDtprSHAXWxe.iLsfxCIu") == length - 1;
 }
 
-/* ---- a child that is followed ---- */
+/* ---- monitoring a child process ---- */
 
 typedef struct {
     GPid pid;
-    int output, errors; /* -1: not asked for */
+    int output, errors; /* -1: not captured */
     GString *said;
 } Child;
 
@@ -49,7 +49,7 @@ static void read_said(Child *child)
     }
 }
 
-/* "  1,234,567  45%   12.34MB/s    0:00:12": the last of a piece. */
+/* Parses the last progress line of a chunk: "  1,234,567  45%   12.34MB/s    0:00:12". */
 static void read_progress(Child *child, const MoveTree *tree)
 {
     char piece[4096];
@@ -92,7 +92,8 @@ static gboolean follow(Child *child, const MoveTree *tree, const Job *job, GErro
         (void)close(child->output);
     if (cancelled)
         return FALSE;
-    /* 24: files vanished while it looked, as they do where a container runs. */
+    /* Exit status 24: files vanished during the transfer, which is normal in a running
+     * container. */
     if (WIFEXITED(status) && (WEXITSTATUS(status) == 0 || WEXITSTATUS(status) == 24))
         return TRUE;
     g_strdelimit(g_strchomp(child->said->str), "\n", ' ');
@@ -101,10 +102,10 @@ static gboolean follow(Child *child, const MoveTree *tree, const Job *job, GErro
                      *child->said->str ? child->said->str : "no error output");
 }
 
-/* ---- rsync in its cell ---- */
+/* ---- the rsync sandbox ---- */
 
-/* Sees what is under path as /tree, and of /proc its own processes: rsync sets the modes of
- * device nodes through /proc/self/fd. */
+/* Returns the argv of a sandbox that sees path as /tree and has its own /proc: rsync sets the
+ * modes of device nodes through /proc/self/fd. */
 static GPtrArray *cell_new(const char *path)
 {
     static const char *const words[] = {"bwrap",
@@ -137,7 +138,7 @@ static GPtrArray *cell_new(const char *path)
     return argv;
 }
 
-/* Until NULL, which is added too. */
+/* Appends the arguments, including the terminating NULL. */
 static void cell_add(GPtrArray *argv, const char *const *words)
 {
     for (; *words; words++)
@@ -177,7 +178,8 @@ gboolean move_tree_send(const MoveTree *tree, GError **error)
     cell_add(argv, words);
     if (!storage_rsync_check(error))
         return FALSE;
-    /* This very program, to be run as /join; it needs no copy of itself for that (act.h). */
+    /* This executable is run as /join; it need not re-execute a copy of itself for that
+     * (act.h). */
     rsync.extra = open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
     gboolean started = subprocess_start(&rsync, (const char *const *)argv->pdata,
                                         SUBPROCESS_NULL, SUBPROCESS_PIPE, error);
@@ -210,7 +212,7 @@ int move_join_main(int argc, char **argv)
 
 /* ---- receiving ---- */
 
-/* Byte by byte: what follows is rsync's. */
+/* Reads the option line byte by byte, since the data after it belongs to rsync. */
 static gboolean read_options(int stream, char *options, GError **error)
 {
     size_t length = 0;
@@ -232,8 +234,8 @@ gboolean move_tree_receive(const char *path, const json_t *extras, int stream, c
         return FALSE;
     if (!tree_extras_prepare(path, extras, error))
         return FALSE;
-    /* Times to the nanosecond, or the second pass skips what changed in the first one's second.
-     */
+    /* Compare times to the nanosecond, or the second pass would skip files changed in the same
+     * second as the first. */
     const char *const words[] = {"rsync",    "--server",      options,
                                  "--delete", "--numeric-ids", "--modify-window=-1",
                                  ".",        "/tree/",        NULL};

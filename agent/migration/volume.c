@@ -15,7 +15,8 @@ void journal_volume_identify(JournalVolume *volume)
     volume->inode = (gint64)status.st_ino;
 }
 
-/* It need not exist, so no storage is asked for it. No driver: its directory is gone. */
+/* Builds a handle without querying the storage, since the volume need not exist. handle->driver
+ * stays NULL if its directory is gone. */
 static gboolean find(const json_t *catalog, JournalVolume volume, StorageHandle *handle,
                      GError **error)
 {
@@ -32,7 +33,7 @@ static gboolean find(const json_t *catalog, JournalVolume volume, StorageHandle 
     return handle->driver && handle->driver->activate(&handle->place, error);
 }
 
-/* The device's number is not compared: NFS and btrfs have another one after a reboot. */
+/* The device number is not compared: on NFS and btrfs it changes after a reboot. */
 gboolean journal_volume_release(const json_t *catalog, JournalVolume volume, GError **error)
 {
     g_auto(StorageHandle) handle = {0};
@@ -50,7 +51,7 @@ gboolean journal_volume_release(const json_t *catalog, JournalVolume volume, GEr
         return wire_fail(error, WIRE_ERROR_CONFLICT,
                          "%s was kept: it is no longer the file that was to be deleted",
                          volume.path);
-    /* Those of a directory are copies beside it, which release() leaves. */
+    /* A directory's snapshots are sibling copies, which release() does not remove. */
     for (gsize i = 0; (snapshot = wire_strings_at(volume.snapshots, i)); i++)
         if (!handle.driver->snapshot_release(&handle, snapshot, error))
             return FALSE;

@@ -28,8 +28,8 @@ static gboolean is_at(const CorosyncNode *node, const char *const *addresses)
     return FALSE;
 }
 
-/* Corosync, too, goes by the addresses. They say nothing where the file has names, or the
- * network has got other ones. */
+/* Identifies the node by its addresses, as Corosync does. That fails if the file has host names
+ * or the node's addresses have changed. */
 char *node_identity_name(const CorosyncText *conf, const char *wanted, const char *known,
                          const char *const *addresses)
 {

@@ -1,4 +1,4 @@
-/* node.*, link.*, event.*, alarm.*: what this node shows of itself. */
+/* node.*, link.*, event.*, alarm.*: information about this node. */
 #include "agent/agent.h"
 #include "agent/core/inventory.h"
 #include "agent/guest/inventory/guests.h"

@@ -8,8 +8,8 @@
 #include "backend/node/figures.h"
 #include "backend/wire/message.h"
 
-/* Links that nobody watches are read now and then, so that the rate of one that is asked
- * for is the average of no longer than that. */
+/* Unwatched links are still polled at this interval, so that a requested rate is never averaged
+ * over a longer time. */
 enum { LINKS_EVERY = 10 };
 
 struct NodeMonitor {

@@ -10,7 +10,7 @@
 
 enum { SHORTEST = 8 /* characters */, LONGEST = 256 /* bytes */, SECONDS = 120 };
 
-/* To be g_freed; NULL when it can't be read. */
+/* Returns root's password hash, or NULL if it cannot be read. Free it with g_free(). */
 static char *read_hash(void)
 {
     char buffer[4096];
@@ -52,7 +52,8 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
 {
     static const char *const words[] = {"chpasswd", NULL};
     const char *password = node_password_params(request->params).password;
-    /* No parameter of this type has a line break, which would begin another user's line. */
+    /* Parameters of this type cannot contain a newline, which would start a line for another
+     * user. */
     g_autofree char *line = g_strconcat("root:", password, "\n", NULL);
     gboolean good = program_feed(words, line, SECONDS, NULL, error);
     explicit_bzero(line, strlen(line));

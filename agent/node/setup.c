@@ -1,5 +1,5 @@
-/* node.setup and what changes it: the machine's name, its keyboard and time, and root's keys.
- */
+/* node.setup and the methods that change its settings: host name, keyboard, time, and root's
+ * SSH keys. */
 #include "backend/node/setup.h"
 #include "agent/agent.h"
 #include "agent/cluster/cluster.h"
@@ -15,7 +15,7 @@
 
 #include <fcntl.h>
 
-enum { DEADLINE = 40000 /* ms */, ANSWER = 300 /* ms for the answer to leave */ };
+enum { DEADLINE = 40000 /* ms */, ANSWER = 300 /* ms for the reply to be sent */ };
 
 static gpointer read_setup(gpointer data, GError **error)
 {
@@ -37,7 +37,7 @@ static gpointer read_setup(gpointer data, GError **error)
     return setup;
 }
 
-/* A fingerprint is chosen by what stands behind it. */
+/* Lists each fingerprint with its comment, by which users recognize the key. */
 static gpointer offer_keys(gpointer data, GError **error)
 {
     g_autoptr(GPtrArray) keys = node_keys_read(NODE_ROOT_KEYS);
@@ -121,7 +121,7 @@ static gboolean on_answered(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-/* The agent takes the name when it starts. */
+/* Restarts the agent, which reads the name only at startup. */
 static void on_renamed(gpointer result, const GError *error, gpointer user)
 {
     if (!error)

@@ -16,7 +16,7 @@ typedef struct {
     guint deadline; /* milliseconds */
     gboolean shown; /* in the inventory; else in node.show only */
     WorkerFunction ask;
-    gboolean costly; /* not asked at the start, when there is enough to do */
+    gboolean costly; /* not run during the busy startup */
 } Question;
 
 typedef struct {
@@ -50,10 +50,10 @@ enum {
     MEASURE_DEADLINE = 5000,
     COSTLY_AFTER = 60, /* seconds after the start, at the earliest, */
     COSTLY_SPREAD =
-        240 /* and so much later, so that nodes that start together don't ask at once */
+        240 /* plus up to this jitter, so that nodes that start together do not query at once */
 };
 
-/* ---- the questions, each run in a worker ---- */
+/* ---- the queries, each run in a worker ---- */
 
 static gpointer ask_machine(gpointer data, GError **error)
 {
@@ -104,7 +104,8 @@ static gpointer ask_disks(gpointer data, GError **error)
     return json_pack("{s:o}", "disks", list);
 }
 
-/* The one in every table of nodes, whatever it is: not all roots are listed below. */
+/* Measures the root file system, which every node table shows, whatever its type: the list
+ * below omits some. */
 static gpointer ask_root(gpointer data, GError **error)
 {
     NodeUse use;
@@ -197,7 +198,7 @@ static void on_measured(gpointer result, const GError *error, gpointer user)
             filesystem->use = *use;
             filesystem->known = TRUE;
             filesystem->answered = g_get_real_time() / G_USEC_PER_SEC;
-            /* Root counts what only root may use as used: so do others' tools. */
+            /* Blocks reserved for root count as used, as in other tools. */
             if (!filesystem->mount->read_only)
                 alarms_check_space(survey->agent->alarms, filesystem->path,
                                    use->total - use->available, use->total);

@@ -8,13 +8,14 @@ enum { SUBJECT_MAX = 200, MAIL_LINE_MAX = 900, ENCODED_WORD_BYTES = 39 };
 
 struct NotifyFormat {
     const char *name;
-    const char *url; /* a regular expression for the URLs that take it; or NULL */
-    gsize limit;     /* bytes of subject and text, after escaping */
-    void (*escape)(GString *out, char byte); /* NULL: text goes as it is */
+    const char *url;                         /* regular expression for its URLs, or NULL */
+    gsize limit;                             /* bytes of subject and text, after escaping */
+    void (*escape)(GString *out, char byte); /* NULL: no escaping */
     void (*fill)(NotifyPost *post, const NotifyMessage *message);
 };
 
-/* The longest beginning of text that has whole characters and at most `most` bytes. */
+/* Returns the length of the longest prefix of text that has whole characters and at most `most`
+ * bytes. */
 static gsize whole_characters(const char *text, gsize most)
 {
     gsize length = strnlen(text, most);
@@ -23,7 +24,7 @@ static gsize whole_characters(const char *text, gsize most)
     return length;
 }
 
-/* A header's value: anything but plain ASCII is encoded as RFC 2047 wants it. */
+/* Encodes a header value per RFC 2047, unless it is plain ASCII. */
 static char *encode_header(const char *text, const char *between)
 {
     if (g_str_is_ascii(text) && !strstr(text, "=?"))
@@ -53,7 +54,7 @@ static void escape_slack(GString *out, char byte)
         g_string_append_c(out, byte);
 }
 
-/* Takes the object. */
+/* Takes ownership of the object. */
 static void set_json(NotifyPost *post, json_t *object)
 {
     char *body = json_dumps(object, JSON_COMPACT);
@@ -63,8 +64,8 @@ static void set_json(NotifyPost *post, json_t *object)
     json_decref(object);
 }
 
-/* For a receiver that is not known: "text" is what Slack and Mattermost show, "content" what
- * Discord does, "title" and "message" what Gotify does. */
+/* The format for unknown receivers: Slack and Mattermost show "text", Discord "content", and
+ * Gotify "title" and "message". */
 static void fill_json(NotifyPost *post, const NotifyMessage *message)
 {
     g_autofree char *all = g_strdup_printf("%s\n%s", message->subject, message->text);

@@ -1,4 +1,4 @@
-/* notify.*: who is told of what needs attention. */
+/* notify.*: manages the recipients of notifications. */
 #include "agent/agent.h"
 #include "agent/notify/message.h"
 #include "agent/notify/notifier.h"
@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-/* A service knows its client by a URL's user, path or query: https://host/... */
+/* Shortens a URL to https://host/..., since its user, path or query may be a credential. */
 static char *show_address(const char *to)
 {
     const char *start = strstr(to, "://");
@@ -56,7 +56,7 @@ static char *path_of(const char *name, GError **error)
     return NULL;
 }
 
-/* It goes to programs, and into the head of a mail. */
+/* Validates the address, which is passed to programs and put into a mail header. */
 static gboolean is_address(const char *to)
 {
     gboolean web = g_str_has_prefix(to, "https://") || g_str_has_prefix(to, "http://");

@@ -14,24 +14,25 @@
 
 #include <string.h>
 
-/* LOOK: what happens within it is one message. SETTLE: until then alarms of before the agent's
- * start may come back. AGAIN and AGAIN_MAX: until what could not be sent is tried again. */
+/* LOOK: events within this interval are batched into one message. SETTLE: how long alarms from
+ * before the agent's start may take to reappear. AGAIN and AGAIN_MAX: the initial and maximum
+ * retry delay after a failed send. */
 enum { LOOK = 5, SETTLE = 90, AGAIN = 60, AGAIN_MAX = 3600 /* s */ };
 enum { LINE_BYTES = 8000, WAITING_MAX = 500 /* lines for one recipient */ };
 
 /* A line begins with its time. */
 #define CLOCK_LENGTH strlen("2026-12-21 02:30 ")
 
-/* Somebody who is told; the document is in the store. */
+/* A recipient. Its document is in the store. */
 typedef struct {
     char *name;
     guint64 revision; /* of the document */
-    json_t *lines;    /* what waits for being sent, oldest first, without newlines */
-    guint sent;       /* of them are on their way */
-    guint singly;     /* of them go one to a message, as they were refused together */
-    guint lost;       /* lines were dropped, which the recipient has not heard yet */
-    guint lost_sent;  /* the message on its way says so of so many */
-    char *task;       /* NULL: none is on its way */
+    json_t *lines;    /* queued, oldest first, without newlines */
+    guint sent;       /* number of lines being sent */
+    guint singly;     /* lines to send singly after a refused batch */
+    guint lost;       /* dropped lines not yet reported */
+    guint lost_sent;  /* those reported in the current message */
+    char *task;       /* NULL: nothing is being sent */
     gboolean is_asking;
     gint64 not_before; /* monotonic */
     guint failures;
@@ -43,8 +44,8 @@ struct Notifier {
     InventoryWatch *watch;
     GHashTable *targets; /* by name */
     guint timer;
-    gboolean is_changed; /* lines have come or gone since they were written down */
-    gboolean is_ready;   /* what comes now is new */
+    gboolean is_changed; /* the queues have changed since saving */
+    gboolean is_ready;   /* the initial inventory has been received */
 };
 
 static void target_free(gpointer data)
@@ -61,7 +62,7 @@ static char *state_path(const Notifier *notifier, const char *file)
     return g_build_filename(notifier->agent->config->state, file, NULL);
 }
 
-/* ---- what the inventory says ---- */
+/* ---- inventory changes ---- */
 
 static gboolean note_one(const StoreDocument *document, gpointer user)
 {
@@ -76,7 +77,7 @@ static gboolean has_recipients(const Notifier *notifier)
     return found;
 }
 
-/* A failure is news only at the time: a recipient that is added later does not get it. */
+/* Reports a failed task only to the current recipients, not to ones added later. */
 static void take_task(const Notifier *notifier, const json_t *task)
 {
     const char *method = wire_get_string(task, "method", "");
@@ -131,10 +132,10 @@ static size_t no_backlog(gpointer user)
     return 0;
 }
 
-/* ---- who is told ---- */
+/* ---- recipients ---- */
 
-/* What all nodes see of the cluster is told by one of them; what a node sees of itself, by it.
- */
+/* Returns whether this node reports the key. Cluster-wide alarms are reported by one node only;
+ * a node reports its own. */
 static gboolean is_ours(const Notifier *notifier, const char *key)
 {
     static const char *const own[] = {"cluster/conf",  "cluster/corosync", "cluster/quorum",
@@ -146,7 +147,8 @@ static gboolean is_ours(const Notifier *notifier, const char *key)
            !view->quorate;
 }
 
-/* The key of the alarm that a recipient can't be reached. It is told to the others. */
+/* Returns the key of the alarm for an unreachable recipient, which is sent to the other
+ * recipients. */
 static char *alarm_key(const Target *target)
 {
     return g_strconcat(NOTIFY_FOLDER "/", target->name, NULL);
@@ -189,7 +191,7 @@ static Target *take_target(const Notifier *notifier, const char *name)
 
 /* ---- sending ---- */
 
-/* problem: NULL when it has arrived. is_final: it would be refused again. */
+/* problem is NULL if the message was delivered. is_final: a retry would be refused too. */
 static void end_sending(Notifier *notifier, Target *target, const char *problem,
                         gboolean is_final)
 {
@@ -243,7 +245,7 @@ static void on_asked(const json_t *result, const GError *error, gpointer user)
         end_sending(asking->notifier, target, error->message, FALSE);
 }
 
-/* As many lines as fit into one message, and at least one. */
+/* Sends as many lines as fit into one message, and at least one. */
 static void send_lines(Notifier *notifier, Target *target, const NotifyFormat *format)
 {
     const char *first = json_string_value(json_array_get(target->lines, 0));
@@ -288,7 +290,7 @@ void notifier_note_sent(Notifier *notifier, const TaskInfo *info)
                     g_strcmp0(info->field, NOTIFY_REFUSED) == 0);
 }
 
-/* ---- once in a while ---- */
+/* ---- the periodic tick ---- */
 
 typedef struct {
     Notifier *notifier;
@@ -370,7 +372,7 @@ static void remember(Notifier *notifier)
     notifier->is_changed = FALSE;
 }
 
-/* Nothing counts as told while there is nobody to tell. */
+/* Nothing is marked as sent while there are no recipients. */
 static gboolean on_tick(gpointer user)
 {
     Notifier *notifier = user;
@@ -387,7 +389,7 @@ static gboolean on_tick(gpointer user)
     return G_SOURCE_CONTINUE;
 }
 
-/* A small file of the agent's own, once. */
+/* Reads synchronously: it is a small local file, read only once. */
 static json_t *read_state(const Notifier *notifier, const char *file)
 {
     g_autofree char *path = state_path(notifier, file);

@@ -5,10 +5,10 @@
 enum { FORGET_S = 3600 };
 
 typedef struct {
-    char *text; /* what holds now; NULL: nothing */
-    char *said; /* what was said to hold; NULL: that it is over, or nothing yet */
+    char *text; /* the current condition; NULL: none */
+    char *said; /* last reported; NULL: cleared or unreported */
     gboolean grave, is_failure;
-    gint64 last; /* when something was said of it; 0: never */
+    gint64 last; /* time of the last report; 0: never */
 } Thing;
 
 struct Outbox {
@@ -73,7 +73,7 @@ void outbox_raise(Outbox *outbox, const char *key, gboolean grave, const char *t
     Thing *thing = take_thing(outbox, key);
     g_free(thing->text);
     thing->text = g_strdup(text);
-    if (grave && !thing->grave) /* it has become worse: that is news */
+    if (grave && !thing->grave) /* report again when it gets worse */
         g_clear_pointer(&thing->said, g_free);
     thing->grave = grave;
 }

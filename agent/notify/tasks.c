@@ -1,6 +1,6 @@
-/* notify/tasks - the tasks notify.send and notify.test, a message to one recipient or to all,
- * and notify.ping, a sign of life to a schedule's monitor. Mail goes by the node's own
- * sendmail(1), the rest by curl(1). A message that was refused for good fails with the field
+/* notify/tasks - the tasks notify.send and notify.test, which send a message to one recipient
+ * or to all, and notify.ping, a heartbeat to a schedule's monitor. Mail is sent with the node's
+ * sendmail(1), everything else with curl(1). A permanently refused message fails with the field
  * NOTIFY_REFUSED. */
 #include "agent/notify/message.h"
 #include "agent/notify/notifier.h"
@@ -18,7 +18,7 @@
 
 enum { SECONDS = 120 };
 
-/* ---- who: found in the store, where the process does not look ---- */
+/* ---- recipients: read from the store, which the task's process does not access ---- */
 
 /* What check() adds to the parameters: addresses, which are secret, and a {name, format} for
  * each. */
@@ -48,7 +48,7 @@ static gboolean check_send(TaskStart *start, GError **error)
             name ? "there is no notification target %s"
                  : "there are no notification targets: add one with gantry notify add%s",
             name ? name : "");
-    task_start_set_object(start, "", name ? name : "all", ""); /* none waits for another */
+    task_start_set_object(start, "", name ? name : "all", ""); /* no lock */
     return TRUE;
 }
 
@@ -107,9 +107,9 @@ static void append_quoted(GString *config, const char *key, const char *value)
     g_string_append_printf(config, "%s = \"%s\"\n", key, quoted->str);
 }
 
-/* A GET when post is NULL. The URL may hold a secret, so it is not among the program's
- * arguments, and what the server answers, which may quote it, is not kept. curl itself waits
- * out a short rate limit or outage. */
+/* Sends a GET if post is NULL. The URL may contain a secret, so it is kept out of argv, and the
+ * response, which may quote it, is discarded. curl itself retries after a short rate limit or
+ * outage. */
 static gboolean request_url(const char *url, const NotifyPost *post, GError **error)
 {
     const char *const argv[] = {"curl", "--config", "-", NULL};
@@ -149,7 +149,8 @@ static gboolean send_to(const char *address, const char *format, const NotifyMes
     return TRUE;
 }
 
-/* A program may quote the address, and all who see the task read its error. */
+/* Redacts the address: a program may quote it, and everyone who sees the task can read its
+ * error. */
 static void append_problem(GString *problems, const GError *failure, const char *address)
 {
     g_autoptr(GString) text = g_string_new(failure->message);

@@ -1,6 +1,7 @@
-/* The process behind one connection of another node: reads its settings from standard input,
- * proves and hears who is there over descriptor 3, says so by a byte on standard output, and
- * joins the connection to what it is for. Or the other way: forward.h. */
+/* The process that serves one connection from a peer. It reads its settings from standard
+ * input, performs mutual authentication on descriptor 3, signals success with a byte on
+ * standard output, and connects the peer to the requested service. For outgoing connections,
+ * see forward.h. */
 #include "agent/peer/forward.h"
 #include "agent/peer/peers.h"
 #include "agent/peer/purpose.h"
@@ -18,8 +19,8 @@
 enum { CHILD_SOCKET = 3 };
 
 typedef struct {
-    const char *node, *socket; /* this one's */
-    const json_t *removed;     /* names of those who were members */
+    const char *node, *socket; /* of this node */
+    const json_t *removed;     /* names of former members */
     PeerBook *book;
     PeerStream *stream;
     char *client;
@@ -52,13 +53,13 @@ static int open_rpc(Connection *caller, GError **error)
                   caller->purpose.role, "stream", caller->purpose.stream, "pool_role",
                   caller->purpose.pool_role, "token_mark", caller->purpose.token));
     if (io_send_line(agent, hello))
-        return agent; /* its answer is the first line that the other node reads */
+        return agent; /* the peer reads the reply as its first line */
     wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "gantryd hung up: %s", g_strerror(errno));
     (void)close(agent);
     return -1;
 }
 
-/* -1 for a question that the answer is all of, too; *error is not set then. */
+/* Also returns -1, without setting *error, for a query that needs only the reply. */
 static int open_wanted(Connection *caller, const json_t *line, GError **error)
 {
     if (!peer_purpose_parse(line, &caller->purpose, error) ||
@@ -99,7 +100,7 @@ static gboolean serve(Connection *caller, GError **error)
     caller->stream = peer_stream_server(CHILD_SOCKET, caller->node, find_key, caller,
                                         &caller->client, error);
     if (caller->stream)
-        (void)!write(STDOUT_FILENO, "", 1); /* to the agent: no stranger any more */
+        (void)!write(STDOUT_FILENO, "", 1); /* tells the agent: authenticated */
     g_autoptr(json_t) line =
         caller->stream ? peer_stream_receive(caller->stream, PEER_HANDSHAKE, NULL, error)
                        : NULL;

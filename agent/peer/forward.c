@@ -30,7 +30,7 @@ int peer_forward(PeerBook *book, const char *own, const json_t *settings, int cl
     g_autoptr(json_t) greeting =
         stream ? peer_stream_receive(stream, PEER_HANDSHAKE, NULL, &error) : NULL;
     if (greeting) {
-        /* The door there has asked under a number of its own. */
+        /* The peer's listener sent hello with its own request id; use the client's. */
         json_object_set_new(greeting, "id", json_integer(hello));
         (void)(io_send_line(client, json_dumps(greeting, WIRE_DUMP)) &&
                peer_stream_pump(stream, client, NULL, NULL));

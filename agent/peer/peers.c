@@ -15,26 +15,26 @@
 #include <unistd.h>
 
 enum {
-    BACKLOG = 1024, /* strangers must not fill it while the agent is at something else */
+    BACKLOG = 1024, /* unauthenticated clients must not fill it while the agent is busy */
     RESOLVE_DEADLINE = 20000, /* ms */
     CHILD_SOCKET = 3,
     RETRY = 10,        /* s */
-    ROOT_PORTS = 1024, /* those below are root's (ip(7), ip_unprivileged_port_start) */
+    ROOT_PORTS = 1024, /* lower ports need root (ip(7), ip_unprivileged_port_start) */
 };
 
 #define ANY_USER ", any user"
 
 struct Peers {
     Agent *agent;
-    guint serial;      /* of the question to the resolver that counts */
+    guint serial;      /* of the latest resolver query */
     GPtrArray *doors;  /* of Door */
-    GArray *wanted;    /* of PeerAddress: where doors should be */
-    GHashTable *known; /* members' addresses, and of those who were, as text */
-    json_t *removed;   /* the names of the latter */
+    GArray *wanted;    /* of PeerAddress: where to listen */
+    GHashTable *known; /* addresses of current and former members, as text */
+    json_t *removed;   /* names of former members */
     guint retry;
     GHashTable *children;  /* set of Child */
-    GHashTable *strangers; /* how many children of each place have proved nothing yet */
-    guint incoming;        /* children that have */
+    GHashTable *strangers; /* unauthenticated children, counted by origin */
+    guint incoming;        /* authenticated incoming children */
     guint outgoing;        /* children that carry sessions to other nodes */
 };
 
@@ -42,9 +42,9 @@ struct Peers {
 
 typedef struct {
     Peers *peers;
-    guint *counted; /* where it counts when it is no stranger */
-    char *place;    /* where it comes from, while it is a stranger; else NULL */
-    int proof;      /* a byte comes when it has proved who it is */
+    guint *counted; /* its counter once authenticated */
+    char *place;    /* its origin while unauthenticated; else NULL */
+    int proof;      /* receives a byte on authentication */
     guint process, proof_source, release;
 } Child;
 
@@ -98,7 +98,8 @@ static gboolean on_release(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-/* Who has proved nothing keeps the place a while longer: each costs a process. */
+/* A connection that never authenticated keeps its slot a little longer, as a rate limit: each
+ * one costs a process. */
 static void on_child_ended(GPid process, int status, gpointer user)
 {
     Child *child = user;
@@ -110,7 +111,8 @@ static void on_child_ended(GPid process, int status, gpointer user)
         g_hash_table_remove(child->peers->children, child);
 }
 
-/* Nothing of the request shows in the process list. */
+/* Passes the settings in an in-memory file, so that nothing of the request appears in the
+ * process list. */
 static int settings_file(const Peers *peers, const PeersForward *forward)
 {
     const AgentConfig *config = peers->agent->config;
@@ -130,12 +132,12 @@ static int settings_file(const Peers *peers, const PeersForward *forward)
     return file;
 }
 
-/* place: of a connection that another node has made; forward: of one that goes there. */
+/* place is set for an incoming connection, forward for an outgoing one. */
 static void spawn_child(Peers *peers, int connection, const char *place,
                         const PeersForward *forward)
 {
     static const char *const arguments[] = {"/proc/self/exe", "peer", NULL};
-    /* It enters no container, and needs no copy of the program for that. */
+    /* The child enters no container, so it need not re-execute a copy of the program. */
     g_auto(GStrv) environment = g_environ_unsetenv(g_get_environ(), "LXC_MEMFD_REXEC");
     g_autoptr(GError) error = NULL;
     Subprocess process = {.errors = SUBPROCESS_ERRORS_INHERIT,
@@ -180,10 +182,11 @@ void peers_forward(Peers *peers, const PeersForward *forward, int descriptor)
     (void)close(descriptor);
 }
 
-/* ---- doors ---- */
+/* ---- listeners ---- */
 
-/* An agent calls from a port that only root can have (backend/peer/book.c), so that the other
- * users of its machine can't take its places; NULL: it is no member's address. */
+/* Returns the connection's origin, or NULL if the address is not a member's. Agents connect
+ * from a privileged port (backend/peer/book.c), so that other users of their host cannot use up
+ * their slots. */
 static char *place_of(const Peers *peers, int connection)
 {
     PeerAddress from = {.size = sizeof from.bytes};
@@ -198,7 +201,7 @@ static char *place_of(const Peers *peers, int connection)
     return g_strconcat(text, port < ROOT_PORTS ? "" : ANY_USER, NULL);
 }
 
-/* Nothing is logged of strangers: they could fill the log. */
+/* Unauthenticated connections are not logged: they could flood the log. */
 static void on_opened(int connection, gpointer user)
 {
     Peers *peers = user;
@@ -295,7 +298,7 @@ static gboolean same_addresses(const GArray *a, const GArray *b)
     return same;
 }
 
-/* Who may come, and where: at all addresses of this node. */
+/* Updates the addresses allowed to connect, and listens on all addresses of this node. */
 static void take_ring(Peers *peers, const GPtrArray *ring)
 {
     GArray *wanted = g_array_new(FALSE, TRUE, sizeof(PeerAddress));
@@ -331,7 +334,7 @@ static void on_looked_up(gpointer result, const GError *error, gpointer user)
         take_ring(asked->peers, ring);
 }
 
-/* Takes nodes. */
+/* Resolves the nodes' addresses in a worker. Takes ownership of nodes. */
 static void ask(Peers *peers, GPtrArray *nodes)
 {
     Question *question = g_new(Question, 1);

@@ -12,7 +12,7 @@ char *peer_id_new(void)
 {
     guint8 bytes[PEER_ID_BYTES];
     if (getrandom(bytes, sizeof bytes, 0) != sizeof bytes)
-        abort(); /* the kernel always has that much */
+        abort(); /* a request this small never fails */
     GString *id = g_string_new(NULL);
     for (size_t i = 0; i < sizeof bytes; i++)
         g_string_append_printf(id, "%02x", bytes[i]);
@@ -33,7 +33,7 @@ gboolean peer_socket_name_is_valid(const char *name)
                length;
 }
 
-/* What each says beside what it wants. */
+/* The fields that each kind has besides "want". */
 static const struct {
     const char *want;
     gboolean person, id, fresh, name;

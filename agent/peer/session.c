@@ -5,9 +5,9 @@
 #include "backend/wire/message.h"
 #include "backend/wire/version.h"
 
-enum { CALL_SECONDS = 60, HELLO = 1 /* its number */ };
+enum { CALL_SECONDS = 60, HELLO = 1 /* its request id */ };
 
-/* The response with that number; what else comes is not for a caller that waits. */
+/* Waits for the response with that id, ignoring all other messages. */
 static json_t *await_response(const PeerSession *session, gint64 id, gboolean *refused,
                               GError **error)
 {
@@ -33,7 +33,7 @@ static json_t *await_response(const PeerSession *session, gint64 id, gboolean *r
     }
 }
 
-/* The door says hello itself, for the person. */
+/* The peer's listener sends hello itself, on behalf of the user. */
 static gboolean open_session(PeerSession *session, gboolean *refused, GError **error)
 {
     const PeerTarget *to = &session->to;

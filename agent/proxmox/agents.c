@@ -13,18 +13,18 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-enum { HELLO = 1 /* its number */, MEMBERS_AGE = 1 /* s */ };
+enum { HELLO = 1 /* its request id */, MEMBERS_AGE = 1 /* s */ };
 
 typedef struct {
-    char *node; /* NULL: the one here */
+    char *node; /* NULL: the local agent */
     int descriptor;
     gint64 opened;    /* monotonic */
     json_t *greeting; /* NULL until hello is answered */
     GString *received;
-    gint64 calls; /* the number of the last one */
+    gint64 calls; /* id of the last request */
 } Session;
 
-/* A question on its way. */
+/* A request in flight. */
 typedef struct {
     ProxmoxQuestion *question;
     Session *session;
@@ -35,11 +35,11 @@ struct ApiAgents {
     char *socket, *client;
     json_t *login; /* or NULL */
     gint64 made;   /* monotonic */
-    gint64 looked; /* when the greeting's members were, in monotonic microseconds */
+    gint64 looked; /* last refresh of the greeting's members, monotonic microseconds */
     json_t *greeting;
     GPtrArray *sessions;
     gboolean hurry;
-    gboolean listing; /* the present questions go to several nodes */
+    gboolean listing; /* the current requests go to several nodes */
     ProxmoxAgents way;
 };
 
@@ -62,7 +62,7 @@ static int connect_agent(const char *path, GError **error)
         return wire_fail_negative(error, WIRE_ERROR_CONFIG, "the socket's path is too long: %s",
                                   path);
     int made = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    /* Else connect() waits for ever once a hung agent's backlog is full. */
+    /* Otherwise connect() blocks forever once a hung agent's backlog is full. */
     const struct timeval patience = {.tv_sec = API_CALL_SECONDS};
     (void)setsockopt(made, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
     if (made >= 0 && connect(made, (struct sockaddr *)&address, sizeof address) == 0)
@@ -104,13 +104,14 @@ static Session *open_session(ApiAgents *agents, const char *node, GError **error
                          .received = g_string_new(NULL),
                          .calls = HELLO};
     g_ptr_array_add(agents->sessions, session);
-    /* An agent that hangs up at once has said why: that is read next. */
+    /* Ignore a send error: an agent that disconnects at once has sent the reason, which is read
+     * next. */
     (void)io_send_line(session->descriptor,
                        wire_message_request(HELLO, "hello", hello_of(agents, node)));
     return session;
 }
 
-/* The one with the agent here, once it is greeted. */
+/* Returns the session with the local agent once its hello is answered, else NULL. */
 static const Session *own_session(const ApiAgents *agents)
 {
     PTR_EACH (const Session, session, agents->sessions)
@@ -119,7 +120,8 @@ static const Session *own_session(const ApiAgents *agents)
     return NULL;
 }
 
-/* Between questions nothing comes but the end, as when an agent was restarted. */
+/* Drops closed sessions. Between requests the only possible input is EOF, as after an agent
+ * restart. */
 static void drop_ended(ApiAgents *agents)
 {
     for (guint i = agents->sessions->len; i-- > 0;) {
@@ -130,7 +132,7 @@ static void drop_ended(ApiAgents *agents)
     }
 }
 
-/* Nobody waits for a node that was silent just now. */
+/* Finds or opens a session. Fails at once for a node that recently did not answer. */
 static Session *find_session(ApiAgents *agents, const char *node, GError **error)
 {
     const Session *own = own_session(agents);
@@ -144,7 +146,7 @@ static Session *find_session(ApiAgents *agents, const char *node, GError **error
     return wire_fail_null(error, WIRE_ERROR_TIMEOUT, "%s does not answer", node);
 }
 
-/* ---- questions ---- */
+/* ---- requests ---- */
 
 static void answer(Pending *pending, json_t *result, const GError *error)
 {
@@ -153,7 +155,7 @@ static void answer(Pending *pending, json_t *result, const GError *error)
     pending->session = NULL;
 }
 
-/* Everything that waits for it fails, and it is not used again. */
+/* Fails all requests pending on the session, and closes it. */
 static void drop_session(ApiAgents *agents, Session *session, const GError *error,
                          Pending *pending, guint count)
 {
@@ -177,7 +179,7 @@ static gboolean send_questions(Session *session, Pending *pending, guint count)
     return TRUE;
 }
 
-/* Whether the session can go on. */
+/* Handles one message. Returns whether the session is still usable. */
 static gboolean take_message(Session *session, const WireMessage *message, Pending *pending,
                              guint count, GError **error)
 {
@@ -234,7 +236,7 @@ static guint waiting(const Pending *pending, guint count)
     return number;
 }
 
-/* Reads what has come, or returns at that time. */
+/* Reads available replies, waiting no longer than `until`. */
 static void await_some(ApiAgents *agents, Pending *pending, guint count, gint64 until)
 {
     g_autoptr(GArray) polls = g_array_new(FALSE, FALSE, sizeof(struct pollfd));
@@ -259,8 +261,8 @@ static void await_some(ApiAgents *agents, Pending *pending, guint count, gint64 
     }
 }
 
-/* Whoever owes an answer at the deadline is dropped, and before that a node that does not even
- * greet. */
+/* Drops sessions with unanswered requests at the deadline, and earlier those of nodes that do
+ * not answer hello. */
 static void drop_late(ApiAgents *agents, Pending *pending, guint count, gint64 deadline)
 {
     gint64 now = g_get_monotonic_time();
@@ -282,7 +284,8 @@ static void drop_late(ApiAgents *agents, Pending *pending, guint count, gint64 d
     }
 }
 
-/* Nodes that the cluster has lost while they were asked: nodes is what node.list answers. */
+/* Drops the sessions of nodes that the cluster lost while a request was pending. nodes is the
+ * result of node.list. */
 static void drop_lost(ApiAgents *agents, Pending *pending, guint count, const json_t *nodes)
 {
     const json_t *peers = json_object_get(json_array_get(nodes, 0), "peers");
@@ -307,8 +310,8 @@ static void send_all(ApiAgents *agents, Pending *pending, guint count)
     }
 }
 
-/* Every second that it takes, the agent here is asked whether the others are still there: the
- * last of pending is for that. */
+/* Waits for all replies. Every second it asks the local agent whether the other nodes are still
+ * there; the last element of pending is reserved for that. */
 static void await_all(ApiAgents *agents, Pending *pending, guint count, gint64 deadline)
 {
     Pending *look = &pending[count];
@@ -354,8 +357,7 @@ static void ask(ProxmoxQuestion *questions, guint count, gpointer user)
     await_all(agents, pending, count, deadline);
 }
 
-/* Members and the setting `compat` change while a session lasts, so they are asked for again.
- */
+/* Members and the `compat` setting can change during a session, so they are refreshed. */
 static json_t *greeting(gpointer user, GError **error)
 {
     ApiAgents *agents = user;

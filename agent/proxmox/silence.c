@@ -1,7 +1,7 @@
 #include "agent/proxmox/silence.h"
 
 typedef struct {
-    gint64 waited;            /* microseconds in which somebody waited for the node in vain */
+    gint64 waited;            /* microseconds spent waiting for the node in vain */
     gint64 counted, next_try; /* monotonic: up to when `waited` counts; the next try */
 } Silence;
 

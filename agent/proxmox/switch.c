@@ -15,7 +15,7 @@
 
 enum {
     COMMAND_SECONDS = 20,
-    FOLLOW_SECONDS = 30, /* the first start makes a key */
+    FOLLOW_SECONDS = 30, /* the first start generates a key */
     DEADLINE = 55000,    /* ms */
     LOOK_AGAIN = 100000, /* us */
     FILE_MAX = 1024,
@@ -23,7 +23,7 @@ enum {
 
 typedef struct {
     char *node;
-    char **command; /* NULL: nothing is switched */
+    char **command; /* NULL: only query the status */
     gboolean on;
 } Switch;
 
@@ -35,8 +35,8 @@ static void switch_free(gpointer data)
     g_free(wanted);
 }
 
-/* The file's lines, or NULL when no server holds it. The server's user may have put anything
- * there. */
+/* Returns the file's lines, or NULL if no server holds its lock. The file is untrusted, since
+ * the server's user can write it. */
 static char **read_serving(void)
 {
     struct flock lock = {.l_type = F_RDLCK};
@@ -78,7 +78,7 @@ static gpointer run_switch(gpointer data, GError **error)
     }
 }
 
-/* command: NULL to only look. */
+/* command: NULL to only query the status. */
 static void submit(Request *request, const char *const *command, gboolean on)
 {
     Switch *wanted = g_new(Switch, 1);

@@ -9,7 +9,7 @@
 
 typedef struct {
     int descriptor;
-    char partial[4]; /* the start of a character that the last write ended in */
+    char partial[4]; /* incomplete UTF-8 character from the last write */
     size_t length;
 } Filter;
 

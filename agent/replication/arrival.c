@@ -1,4 +1,5 @@
-/* A copy becomes the guest, the guest becomes a copy, and the end of both. */
+/* Promotes a replica to the guest, demotes the guest to a replica, and removes either when
+ * replication ends. */
 #include "agent/replication/receive.h"
 
 #include "agent/guest/create/volumes.h"
@@ -13,7 +14,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* ---- a copy becomes the guest ---- */
+/* ---- promoting a replica ---- */
 
 static gboolean roll_back(const ReplicaSite *site, ReplicatedDisk disk, const char *snapshot,
                           GError **error)
@@ -44,7 +45,8 @@ gboolean replica_roll_back(ReplicaSite *site, GError **error)
     return TRUE;
 }
 
-/* A VM of the same name has the same path for its UEFI variables. */
+/* Checks that no other guest uses path: a VM of the same name has the same path for its UEFI
+ * variables. */
 static gboolean is_free(const ReplicaSite *site, const char *path, GError **error)
 {
     const json_t *moment = replica_record(site->record).moment;
@@ -58,7 +60,7 @@ static gboolean is_free(const ReplicaSite *site, const char *path, GError **erro
                                         "%s already exists, and is used by %s", path, whom));
 }
 
-/* A copy that is gone has been put in its place already. */
+/* Installs a replicated file. If its copy is missing, it has already been installed. */
 static gboolean put_file(const ReplicaSite *site, ReplicaFile file, GError **error)
 {
     g_autofree char *copy = replica_file_copy(site->number, file), *content = NULL;
@@ -114,7 +116,8 @@ gboolean replica_arrive(ReplicaSite *site, gboolean defined, GError **error)
     replica_set_open(site->number, TRUE);
     if (!defined && !define(site, was.moment, error))
         return FALSE;
-    /* A live migration has brought the files that the VM writes to, but not its snapshots'. */
+    /* A live migration transfers the files that the VM writes to, but not those of its
+     * snapshots. */
     for (size_t i = 0; i < json_array_size(moment.files); i++) {
         const ReplicaFile file = replica_file(json_array_get(moment.files, i));
         g_autofree char *copy = replica_file_copy(site->number, file);
@@ -126,7 +129,7 @@ gboolean replica_arrive(ReplicaSite *site, gboolean defined, GError **error)
     return replica_site_write(site, &record, error);
 }
 
-/* ---- the guest becomes a copy ---- */
+/* ---- demoting the guest ---- */
 
 static gboolean undefine(const ReplicaSite *site, const json_t *moment, GError **error)
 {
@@ -165,7 +168,7 @@ gboolean replica_retire(ReplicaSite *site, GError **error)
                               error);
 }
 
-/* ---- the end ---- */
+/* ---- ending replication ---- */
 
 gboolean replica_forget(ReplicaSite *site, GError **error)
 {

@@ -24,7 +24,7 @@ enum { LISTENING = 3, LAUNCH_MS = 20000, CONNECT_MS = 30000 };
 /* ---- in the agent ---- */
 
 struct ReplicaChild {
-    int outcome; /* a file in memory */
+    int outcome; /* in-memory file */
     int process; /* a pidfd, or -1 */
     char *socket;
     guint source;
@@ -58,7 +58,7 @@ static gboolean on_ended(int process, GIOCondition condition, gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-/* The descriptors are the launch's own. */
+/* The launch owns its descriptors. */
 static void launch_free(gpointer data)
 {
     Launch *launch = data;
@@ -132,7 +132,7 @@ ReplicaChild *replica_child_start(Agent *agent, ChildOrder order, const char *so
     return child;
 }
 
-/* ---- the process ---- */
+/* ---- in the child process ---- */
 
 static volatile sig_atomic_t is_cancelled;
 
@@ -157,7 +157,7 @@ static int accept_source(GError **error)
     return connection;
 }
 
-/* The record is read once the lock is held. */
+/* Executes the order. Reads the record only after taking the lock. */
 static gboolean obey(const ChildOrder *order, ReplicaRun *run, GError **error)
 {
     static const JobEvents events = {.cancelled = job_is_cancelled};
@@ -200,7 +200,7 @@ int replica_child_main(int argc, char **argv)
     ReplicaRun run = {0};
     if (!order.act || !order.number)
         return 2;
-    /* Programs that it runs must not write into the outcome. */
+    /* Keep subprocesses from writing into the outcome file. */
     int output = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, LISTENING + 1);
     (void)dup2(STDERR_FILENO, STDOUT_FILENO);
     (void)sigaction(SIGTERM, &terminate, NULL);

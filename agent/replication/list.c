@@ -21,7 +21,7 @@ WIRE_STRUCT(ReplicaRow, replica_row, REPLICA_ROW)
 
 /* ---- one node ---- */
 
-/* What a node is asked; its own status has the runs already. */
+/* A status query to one node. For the local node, status already contains the runs. */
 typedef struct {
     char *own, *node, *person;
     guint port;
@@ -81,7 +81,7 @@ void replica_serve_status(Request *request)
 typedef struct {
     Request *request;
     json_t *documents; /* number -> document */
-    json_t *statuses;  /* node -> its answer; null until there is one */
+    json_t *statuses;  /* node -> its reply; null until received */
     guint open;
 } Round;
 

@@ -7,11 +7,13 @@
 #include <fcntl.h>
 #include <signal.h>
 
-/* These are record locks, which no child inherits: a container would hold them for ever. */
+/* Uses POSIX record locks because children do not inherit them: a container would hold an
+ * inherited lock forever. */
 enum { GUEST_BYTE, WORK_BYTE };
 enum { LOOK_US = 10000, KILL_MS = 3000, HANGS_MS = 20000 };
 
-/* To close a file would drop its locks, so each is opened once. -1: it can't be. */
+/* Returns the lock file's descriptor, or -1. Each file is opened only once, since closing it
+ * would drop its locks. */
 static int open_lock(int number)
 {
     static GHashTable *files;
@@ -32,7 +34,8 @@ static struct flock range(short type, off_t byte)
     return (struct flock){.l_type = type, .l_whence = SEEK_SET, .l_start = byte, .l_len = 1};
 }
 
-/* FALSE at once when tasks hold it. */
+/* Takes the guest's lock, terminating a run that still holds it after patience ms. Returns
+ * FALSE immediately if tasks hold it. */
 static gboolean take(int file, short type, guint patience)
 {
     gint64 began = g_get_monotonic_time();
@@ -61,7 +64,7 @@ gboolean replica_lock_run(int number, gboolean ousts, GError **error)
                      "the guest is busy with a task or another replication run");
 }
 
-/* Where no lock can be made, no run begins either. */
+/* Succeeds if the lock file cannot be created, since no run can start then either. */
 gboolean replica_lock_task(int number, guint patience, const Job *job, GError **error)
 {
     int file = open_lock(number);

@@ -80,7 +80,7 @@ gboolean replica_review_disks(ReplicaSite *site, GuestKind kind, const char *nat
         g_autoptr(GError) unread = NULL;
         if (!spec)
             spec = guest_driver_of(kind)->spec(&site->settings, native, TRUE, &unread);
-        /* A task that was killed may have deleted the guest. */
+        /* A killed task may have deleted the guest. */
         if (!spec)
             return wire_error_code(unread) == WIRE_ERROR_NOT_FOUND || wire_pass(error, &unread);
         const gboolean attached = is_attached(spec, disk);

@@ -15,41 +15,41 @@
 
 #include <stdlib.h>
 
-enum { TICK_MS = 250, SCAN_MS = 20000, RUNS_AT_ONCE = 4 /* to one node */ };
+enum { TICK_MS = 250, SCAN_MS = 20000, RUNS_AT_ONCE = 4 /* per target node */ };
 enum { /* seconds */ AGAIN = 1, AGAIN_MAX = 30, LATE_LEAST = 30, LATE_RUNS = 3 };
 
-/* The runs to one node. Times are monotonic microseconds. */
+/* State of the replication runs to one node. Times are monotonic microseconds. */
 typedef struct {
-    gint64 began;       /* the last one; 0: there was none */
-    gint64 retry;       /* after one that failed; else 0 */
-    gint64 good;        /* since then the copy ages */
+    gint64 began;       /* start of the last run; 0: none yet */
+    gint64 retry;       /* retry time after a failure; else 0 */
+    gint64 good;        /* the replica's age counts from here */
     gint64 every;       /* seconds, as last seen */
-    gint64 grace;       /* until then it gets not late: its interval has changed */
-    json_t *last;       /* its RunReport, or NULL */
-    char *alarm;        /* the key of the one that is raised, or NULL */
-    gboolean is_behind; /* the copy lacks a disk since the last one began */
+    gint64 grace;       /* not late before this (interval changed) */
+    json_t *last;       /* RunReport of the last run, or NULL */
+    char *alarm;        /* key of the raised alarm, or NULL */
+    gboolean is_behind; /* replica lacks a disk since the last run */
 } Runs;
 
 typedef struct {
     ReplicaManager *manager;
     int number;
-    json_t *document; /* empty: it is not replicated */
+    json_t *document; /* empty: the guest is not replicated */
     json_t *holding;  /* a ReplicaHolding, or NULL */
     char *files;      /* as guest_table_files() */
     GHashTable *runs; /* node -> Runs, while this node is the source */
     ReplicaChild *child;
-    char *target; /* of the child's run; NULL: it retires or forgets a copy */
-    gint64 pause; /* none of those before then */
+    char *target; /* of the child's run; NULL if it retires or forgets a replica */
+    gint64 pause; /* no retire or forget before this time */
     gboolean is_writing, is_deleted;
 } Entry;
 
 struct ReplicaManager {
     Agent *agent;
     GHashTable *entries;  /* number -> Entry */
-    GPtrArray *receivers; /* of ReplicaChild: those that serve another node's request */
+    GPtrArray *receivers; /* of ReplicaChild, serving peers' requests */
     ReplicaProbe *probe;
     guint watches[2], timer;
-    guint changes, scanned; /* the holdings are as they were after so many */
+    guint changes, scanned; /* scanned: changes at the last scan */
     gboolean is_scanning;
 };
 
@@ -123,7 +123,7 @@ static gboolean counts_as_whole(ReplicaCopy copy)
 typedef struct {
     Entry *entry;
     char *guest;
-    char *id, *node; /* of the document that was judged; the copy, or the new source */
+    char *id, *node; /* id of the evaluated document; the replica's node or the new source */
     ReplicaCopy copy;
     enum { SET_STATE, DISOWN, REMOVE, ADOPT, DELETE } what;
 } Write;
@@ -291,17 +291,18 @@ static void on_sent(ReplicaChild *child, const RunReport *outcome, gpointer user
         note_run(entry, node, runs_of(entry, node)->began, outcome);
 }
 
-/* A tick early, so that a run is never later than its interval. */
+/* Returns when the next run is due: one tick early, so that the interval is never exceeded. */
 static gint64 due_of(Entry *entry, const char *node)
 {
     const Runs *runs = runs_of(entry, node);
     const ReplicaCopy copy = replica_document_copy(entry->document, node);
     if (replica_copy_is(copy, REPLICA_KEPT))
         return G_MAXINT64;
-    /* Also for a node that is lost: the guest may need no replica any more. */
+    /* Run even for a lost node: the guest may no longer need a replica. */
     if (runs->is_behind)
         return 0;
-    /* One that was killed may have left the guest paused; the next begins by mending that. */
+    /* Skip a lost node, unless the last run was killed: that may have left the guest paused,
+     * which the next run repairs first. */
     if (g_hash_table_contains(cluster_part_lost(entry->manager->agent->cluster), node) &&
         !run_report(runs->last).busy)
         return G_MAXINT64;
@@ -348,7 +349,7 @@ static void review_source(Entry *entry, const Guest *guest, GArray *dues)
 {
     const char *node;
     json_t *copy;
-    /* The document may be another after a write. */
+    /* A write may replace entry->document. */
     g_autoptr(json_t) document = json_incref(entry->document);
     json_object_foreach(json_object_get(document, "copies"), node, copy)
         judge(entry, guest, node);
@@ -364,7 +365,7 @@ static void review_source(Entry *entry, const Guest *guest, GArray *dues)
         g_array_append_val(dues, first);
 }
 
-/* ---- what this node has ---- */
+/* ---- local holdings ---- */
 
 static void on_tidied(ReplicaChild *child, const RunReport *outcome, gpointer user)
 {
@@ -389,7 +390,8 @@ static void on_tidied(ReplicaChild *child, const RunReport *outcome, gpointer us
         guest_table_leave(agent->guests, holding.native, entry->number);
 }
 
-/* A run that had to replace a volume may have failed. Only this node can tell. */
+/* Resets the local replica to "new" if it is incomplete, as after a failed run that had to
+ * replace a volume. Only this node can detect that. */
 static void review_copy(Entry *entry)
 {
     const char *own = entry->manager->agent->node;
@@ -399,7 +401,8 @@ static void review_copy(Entry *entry)
         write_document(entry, DISOWN, own, (ReplicaCopy){REPLICA_NEW});
 }
 
-/* A node that has left its cluster keeps its copies: they may be all that is left. */
+/* Retires or removes a holding that is out of date. A node that has left its cluster keeps its
+ * replicas, which may be the only remaining copies. */
 static void review_holding(Entry *entry, gboolean owns_guest)
 {
     Agent *agent = entry->manager->agent;
@@ -452,9 +455,10 @@ static void scan(ReplicaManager *manager)
                                                         .user = manager});
 }
 
-/* ---- the turn ---- */
+/* ---- the periodic tick ---- */
 
-/* Whole, or to its replica, which the migration has opened. */
+/* Returns whether the guest migrated here, either as a full copy or onto its replica, which the
+ * migration then opened. */
 static gboolean has_migrated_here(const Entry *entry)
 {
     const ReplicaCopy copy =
@@ -502,7 +506,8 @@ static gint compare_dues(gconstpointer a, gconstpointer b)
     return one->due < other->due ? -1 : one->due > other->due;
 }
 
-/* Counted by node, so that one whose storage hangs does not stop the runs to all others. */
+/* Counts runs per target, so that a node whose storage hangs does not block the runs to the
+ * others. */
 static guint count_runs_to(const GList *entries, const char *node)
 {
     guint count = 0;
@@ -532,8 +537,7 @@ static gboolean on_tick(gpointer user)
         if (store.state == STORE_WORKING)
             review(entry, !manager->is_scanning, dues);
         else if (store.state == STORE_NO_MAJORITY && is_source(entry))
-            replica_set_open(entry->number,
-                             FALSE); /* the others may start it from its replica */
+            replica_set_open(entry->number, FALSE); /* another node may start the replica */
     }
     g_array_sort(dues, compare_dues);
     for (guint i = 0; i < dues->len; i++)
@@ -553,9 +557,10 @@ static void wake(ReplicaManager *manager)
         manager->timer = g_timeout_add(TICK_MS, on_tick, manager);
 }
 
-/* ---- what others ask and tell ---- */
+/* ---- requests and notifications ---- */
 
-/* For the list. Of a task for several copies it is not known which of them have failed. */
+/* Records a failed task for replica.list. A task for several replicas is ignored, since it is
+ * unknown which of them failed. */
 static void note_failed_task(Entry *entry, const TaskInfo *info)
 {
     const json_t *copies = replica_document(entry->document).copies;
@@ -592,7 +597,7 @@ static void on_received(ReplicaChild *child, const RunReport *outcome, gpointer 
 {
     ReplicaManager *manager = user;
     g_ptr_array_remove_fast(manager->receivers, child);
-    /* It may have made its record after the replication had ended. */
+    /* The child may have written its record after the replication ended. */
     if (outcome->error) {
         manager->changes++;
         wake(manager);
@@ -714,7 +719,8 @@ static void on_changed(const char *path, const StoreDocument *document, guint64 
         if (!runs || !replica_copy_is(replica_copy(copy), REPLICA_NEW) ||
             !counts_as_whole(replica_document_copy(before, node)))
             continue;
-        /* Its node has disowned it, so an earlier success says nothing. */
+        /* The replica's node has reported it incomplete, so an earlier success no longer
+         * counts. */
         if (!run_report(runs->last).error)
             json_decref(g_steal_pointer(&runs->last));
         runs->is_behind = TRUE;
@@ -723,7 +729,7 @@ static void on_changed(const char *path, const StoreDocument *document, guint64 
     wake(manager);
 }
 
-/* The number of one that is deleted may be another guest's before the next turn. */
+/* Notes deletions at once: a deleted guest's number may be reused before the next tick. */
 static void on_guest_changed(const char *path, const StoreDocument *document, guint64 revision,
                              gpointer user)
 {

@@ -1,5 +1,5 @@
-/* replica.*: what people and this node's tasks change of a replication. People may ask any
- * node: the guest's own may be gone. */
+/* replica.*: methods with which users and local tasks change a replication. Users may call any
+ * node, since the guest's own may be down. */
 #include "agent/cluster/cluster.h"
 #include "agent/guest/inventory/guests.h"
 #include "agent/replication/document.h"
@@ -12,9 +12,9 @@
 
 #include <string.h>
 
-/* ---- people ---- */
+/* ---- user requests ---- */
 
-/* Sets the request's object. A guest of this node comes first. */
+/* Resolves the guest, preferring a local one, and sets request->object. Returns its number. */
 static int resolve(Request *request, GError **error)
 {
     const char *text = replica_set_params(request->params).guest;
@@ -50,7 +50,7 @@ static void change(Request *request, ReplicaEdit edit)
         request_fail(request, error);
 }
 
-/* node NULL: any. */
+/* Checks that the guest has a replica on node, or on any node if that is NULL. */
 static gboolean has_copy(const json_t *document, const Request *request, const char *node,
                          GError **error)
 {
@@ -64,7 +64,8 @@ static gboolean has_copy(const json_t *document, const Request *request, const c
                            node);
 }
 
-/* A replica is as old as its interval just before a run. */
+/* Checks that max_loss exceeds every interval: just before a run, a replica is one interval
+ * old. */
 static gboolean check_loss(json_t *document, GError **error)
 {
     gint64 max_loss = replica_document(document).max_loss;
@@ -208,7 +209,7 @@ static gboolean note_add(json_t *document, const Note *note, GError **error)
     return apply_settings(document, replica_set_params(note->request->params), error);
 }
 
-/* With a node, this one is the source and gives the guest up to that one. */
+/* If params->node is set, this node is the source and hands the guest over to that node. */
 static gboolean note_take(json_t *document, const Note *note, GError **error)
 {
     const ReplicaNoteParams *params = &note->params;
@@ -251,7 +252,8 @@ static void keep_last_copies(json_t *document)
                 (ReplicaCopy){REPLICA_KEPT, .moment = wire_now(), .last_copy = true});
 }
 
-/* A source that was lost meanwhile may have let the guest run on. */
+/* If the source was lost in the meantime, the guest may have kept running there, so its disks
+ * are kept. */
 static void turn_after_migration(json_t *document, const Agent *agent)
 {
     const char *source = replica_document(document).source;

@@ -26,13 +26,13 @@ struct ReplicaProbe {
     gpointer user;
     guint timer;
     gboolean is_running;
-    json_t *alarms; /* the keys of those that are raised */
+    json_t *alarms; /* keys of the raised alarms */
 };
 
 /* ---- in a worker ---- */
 
-/* A storage's answer to `list`, or {error}; empty after a timeout, which a busy node has too.
- */
+/* Returns the storage's reply to `list`, or {error}. Returns an empty object on a timeout,
+ * which may only mean that the node is busy. */
 static json_t *list_storage(const json_t *catalog, const char *name)
 {
     StoragePlace place;
@@ -91,7 +91,7 @@ static gpointer run_probe(gpointer data, GError **error)
 
 /* ---- in the main loop ---- */
 
-/* user: {id, node, fault}; without a fault, the node's is withdrawn. */
+/* user is {id, node, fault}. Without fault, clears the node's fault. */
 static gboolean edit_fault(json_t *document, gpointer user, GError **error)
 {
     const char *node = wire_get_string(user, "node", "");
@@ -105,13 +105,13 @@ static gboolean edit_fault(json_t *document, gpointer user, GError **error)
     return TRUE;
 }
 
-/* The next probe repeats a write that has failed. */
+/* A failed write is retried by the next probe. */
 static void on_published(guint64 revision, const GError *error, gpointer user)
 {
     json_decref(user);
 }
 
-/* What to say of this node's volumes, or NULL. The caller frees it. */
+/* Returns the fault text for this node's volumes, or NULL. The caller frees it. */
 static char *describe(const ReplicaProbe *probe, const json_t *document, Finding found)
 {
     const char *own = probe->agent->node, *guest = replica_document(document).guest;

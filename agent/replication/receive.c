@@ -20,18 +20,18 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-enum { RESERVE_PART = 50 /* of a file system, which no journal takes */, LINGER_MS = 1000 };
+enum { RESERVE_PART = 50 /* journals leave 1/50 of the space free */, LINGER_MS = 1000 };
 
 typedef struct {
     ReplicaSite *site;
     json_t *message; /* the offer */
     ReplicaMoment offer;
     gboolean last;
-    double began; /* by this node's clock, before the source took its moment */
+    double began; /* local clock, before the source's snapshot */
     json_t *haves, *wanted;
     StorageChannel heard, sent, spooled;
     StorageStream in, out, journal;
-    char *journal_path; /* NULL: nothing is spooled, or the record has it */
+    char *journal_path; /* NULL: nothing spooled, or in the record */
 } Receiver;
 
 static void receiver_clear(Receiver *receiver)
@@ -50,14 +50,16 @@ static void receiver_clear(Receiver *receiver)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Receiver, receiver_clear)
 
-/* The disk as the copy has it; NULL: the copy is not whole, or has no such disk. */
+/* Returns the replica's entry for the disk, or NULL if the replica is incomplete or lacks that
+ * disk. */
 static const json_t *find_held(const ReplicaSite *site, ReplicatedDisk disk)
 {
     const ReplicaRecord record = replica_record(site->record);
     return record.whole ? replica_disks_find(replica_moment(record.moment).disks, disk) : NULL;
 }
 
-/* Before anything is done to a volume that no journal or snapshot can take back. */
+/* Marks the replica incomplete. Call it before any change to a volume that no journal or
+ * snapshot can undo. */
 static gboolean give_up(ReplicaSite *site, ReplicatedDisk disk, GError **error)
 {
     ReplicaRecord record = replica_record(site->record);
@@ -94,7 +96,7 @@ static gboolean makes_sense(const json_t *moment)
            offer.native && offer.definition;
 }
 
-/* What a new volume of the disk's very name is made from. *stem is to be freed. */
+/* Returns the spec for a new volume with exactly the disk's name. The caller frees *stem. */
 static VolumeSpec spec_of(ReplicatedDisk disk, char **stem)
 {
     VolumeSpec spec = {.size = (guint64)disk.size, .reserve = 1, .volume = disk.volume};
@@ -130,7 +132,8 @@ static const StorageDriver *find_place(const ReplicaSite *site, ReplicatedDisk d
         disk.storage, disk.name, disk.where);
 }
 
-/* All that the run may make is on record first, and nothing that is somebody else's. */
+/* Records every volume and file that the run may create, before creating any. Refuses volumes
+ * that belong to someone else. */
 static gboolean claim(Receiver *receiver, GError **error)
 {
     ReplicaSite *site = receiver->site;
@@ -170,7 +173,7 @@ static gboolean claim(Receiver *receiver, GError **error)
     return replica_site_write(site, &record, error);
 }
 
-/* Those that are the same as the source's of that name. */
+/* Returns the volume's snapshots that are identical to the source's of the same name. */
 static json_t *list_snapshots(const Receiver *receiver, const StorageHandle *volume,
                               GError **error)
 {
@@ -196,7 +199,8 @@ static gboolean allocate(const ReplicaSite *site, ReplicatedDisk disk, GError **
            driver->commit(&part, &spec, error);
 }
 
-/* A volume that was the guest's own has snapshots that no definition names any more. */
+/* Releases all snapshots: a volume that used to be the guest's own has snapshots that no
+ * definition refers to any more. */
 static gboolean release_snapshots(const StorageHandle *volume, GError **error)
 {
     g_autoptr(GPtrArray) names = volume->driver->snapshots(volume, error);
@@ -206,7 +210,8 @@ static gboolean release_snapshots(const StorageHandle *volume, GError **error)
     return names != NULL;
 }
 
-/* Not if a file system was mounted over it, or somebody has put an older one back. */
+/* Returns whether the volume is unchanged since the last run. It is not if a file system was
+ * mounted over it or an older version was restored. */
 static gboolean is_as_left(const ReplicaSite *site, ReplicatedDisk disk)
 {
     const char *left = wire_get_string(replica_record(site->record).stamps, disk.where, NULL);
@@ -214,7 +219,7 @@ static gboolean is_as_left(const ReplicaSite *site, ReplicatedDisk disk)
     return !left || g_strcmp0(left, now) == 0;
 }
 
-/* A volume that goes by blocks is there afterwards, and not larger than the disk by much. */
+/* Ensures that a block-replicated volume exists and is not much larger than the disk. */
 static gboolean make_ready(ReplicaSite *site, ReplicatedDisk disk, StorageHandle *volume,
                            RunHave *have, GError **error)
 {
@@ -223,7 +228,8 @@ static gboolean make_ready(ReplicaSite *site, ReplicatedDisk disk, StorageHandle
     gboolean fits = volume->driver && held.volume && !held.stream && held.size <= disk.size &&
                     g_strcmp0(held.format, disk.format) == 0;
     have->known = fits && is_as_left(site, disk);
-    /* A kill or a power failure may cost a stamp, too: it is compared, and stays whole. */
+    /* A kill or power failure can also invalidate the stamp. The volume is then compared, and
+     * the replica stays complete. */
     if (have->known || (fits && storage_image_size(&volume->address, &size, NULL) &&
                         size == (guint64)held.extent)) {
         have->extent = held.extent;
@@ -340,7 +346,7 @@ static gboolean receive_file(Receiver *receiver, ReplicaFile file, GError **erro
     return good;
 }
 
-/* ---- disks that go by blocks ---- */
+/* ---- disks replicated by blocks ---- */
 
 static gboolean open_journal(Receiver *receiver, GError **error)
 {
@@ -380,7 +386,8 @@ static gboolean spool(Receiver *receiver, ReplicatedDisk disk, GError **error)
     return good;
 }
 
-/* A stream's copy is its snapshot, so the last run of a migration may write to its volume. */
+/* A stream-replicated disk's replica is its snapshot, so a migration's last run may write
+ * directly to the volume. */
 static gboolean receive_blocks(Receiver *receiver, ReplicatedDisk disk, gboolean compares,
                                GError **error)
 {
@@ -399,7 +406,7 @@ static gboolean receive_blocks(Receiver *receiver, ReplicatedDisk disk, gboolean
                : replica_write_blocks(&volume, &receiver->in, error);
 }
 
-/* ---- disks that go by their kind's stream ---- */
+/* ---- disks replicated by the storage driver's stream ---- */
 
 static gboolean receive_snapshots(Receiver *receiver, const StorageHandle *volume, RunStep step,
                                   GError **error)
@@ -421,7 +428,7 @@ static gboolean receive_whole(Receiver *receiver, ReplicatedDisk disk, RunStep s
     g_autofree char *stem = NULL;
     VolumeSpec spec = spec_of(disk, &stem);
     g_auto(StorageHandle) part = {0};
-    spec.size = spec.format == STORAGE_TREE ? 0 : MAX(spec.size, 1); /* a limit comes last */
+    spec.size = spec.format == STORAGE_TREE ? 0 : MAX(spec.size, 1); /* the limit is set last */
     if (!driver || !give_up(site, disk, error) || !replica_release_volume(site, disk, error))
         return FALSE;
     if (driver->begin(&place, &spec, &part, error) &&
@@ -431,7 +438,8 @@ static gboolean receive_whole(Receiver *receiver, ReplicatedDisk disk, RunStep s
     return FALSE;
 }
 
-/* In the way are those that come anew, and on ZFS all that are newer than the base. */
+/* First deletes conflicting snapshots: those that are sent again and, on ZFS, all newer than
+ * the base. */
 static gboolean receive_increments(Receiver *receiver, ReplicatedDisk disk, RunStep step,
                                    GError **error)
 {
@@ -445,7 +453,7 @@ static gboolean receive_increments(Receiver *receiver, ReplicatedDisk disk, RunS
         return FALSE;
     const char *name;
     for (gsize i = 0; (name = wire_strings_at(step.snapshots, i)); i++)
-        if (i + 1 < step.snapshots.count) /* the last is new to all */
+        if (i + 1 < step.snapshots.count) /* the last one cannot exist yet */
             g_ptr_array_add(doomed, g_strdup(name));
     if (!replicated_disk(find_held(site, disk)).stream && !give_up(site, disk, error))
         return FALSE;
@@ -494,14 +502,15 @@ static gboolean commit(Receiver *receiver, GError **error)
         return FALSE;
     if (!makes_sense(done.moment))
         return storage_stream_refuse(&receiver->in, error);
-    /* The last run takes no snapshots: the copy stays what it was. */
+    /* A migration's last run takes no snapshots, so the replica's recorded state is
+     * unchanged. */
     if (!receiver->last || !replica_moment(record.moment).snapshot) {
         record.whole = true;
         record.moment = done.moment;
         record.time = receiver->began;
         record.marks = done.marks;
     }
-    /* Should the writing fail half way, the record may name it. */
+    /* Keep the journal file: if the write fails halfway, the record may already refer to it. */
     g_autofree char *journal = g_steal_pointer(&receiver->journal_path);
     record.journal = journal;
     return replica_site_write(site, &record, error) && replica_settle(site, error) &&
@@ -524,7 +533,7 @@ static gboolean receive_all(Receiver *receiver, gboolean migrates, GError **erro
     return commit(receiver, error);
 }
 
-/* What closes a connection with unread bytes may cut off its own last words. */
+/* Drains the connection: closing it with unread data could discard the last message sent. */
 static void linger(Receiver *receiver)
 {
     int connection = receiver->heard.descriptor;

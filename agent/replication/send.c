@@ -41,7 +41,7 @@ void sender_note_disk(const Sender *sender, guint index, ReplicatedDisk found)
         replicated_disk_json(&found));
 }
 
-/* ---- the note of a run: it is of use only as long as the guest runs, so it is in /run ---- */
+/* ---- a run's journal: kept in /run, since it matters only while the guest runs ---- */
 
 #define RUN_NOTE(X) X(STRING, kind) X(STRING, native) X(JSON, note)
 WIRE_STRUCT(RunNote, run_note, RUN_NOTE)
@@ -96,7 +96,7 @@ gboolean replica_repair(const ReplicaSite *site, GError **error)
     return TRUE;
 }
 
-/* Those of the last run's volumes that are not among the disks. */
+/* Releases the replication snapshots of the last run's volumes that are not in disks. */
 static gboolean unmark_volumes(const ReplicaSite *site, const json_t *disks, GError **error)
 {
     const json_t *before = replica_moment(replica_record(site->record).moment).disks;
@@ -130,7 +130,8 @@ static gboolean changed_meanwhile(const char *what, GError **error)
     return wire_fail(error, WIRE_ERROR_BUSY, "%s has changed during the run", what);
 }
 
-/* Its stamp is from before the moment, so it is as it was then. */
+/* Sends a file. Its stamp predates the run's point in time, so an unchanged stamp proves the
+ * content is from then. */
 static gboolean send_file(Sender *sender, ReplicaFile file, GError **error)
 {
     int descriptor = open(file.path, O_RDONLY | O_CLOEXEC);
@@ -163,9 +164,10 @@ static gboolean send_files(Sender *sender, GError **error)
     return TRUE;
 }
 
-/* ---- disks that go by blocks ---- */
+/* ---- disks replicated by blocks ---- */
 
-/* The same word until a task is at work on the guest, or it starts. NULL: it can't be told. */
+/* Returns a token that stays the same until a task operates on the guest or the guest starts.
+ * Returns NULL on error. */
 static char *read_rest(const ReplicaSite *site)
 {
     g_autofree char *path = replica_path(REPLICA_RUN, site->number, "rest");
@@ -178,7 +180,8 @@ static char *read_rest(const ReplicaSite *site)
     return word;
 }
 
-/* A device has no time of its last write. */
+/* Returns the volume's change stamp. A block device has no modification time, so read_rest() is
+ * used. */
 static char *read_stamp(const Sender *sender, const StorageHandle *volume)
 {
     return volume->address.kind == STORAGE_AT_FILE
@@ -211,7 +214,7 @@ static gboolean send_blocks(Sender *sender, guint index, StorageDelta delta, gui
     return (!compares || digests) && storage_delta_send(&delta, &sender->out, error);
 }
 
-/* A disk that no QEMU writes to. */
+/* Sends a disk that no QEMU is writing to. */
 static gboolean send_resting(Sender *sender, guint index, GError **error)
 {
     const StorageHandle *volume = sender_volume(sender, index);
@@ -231,7 +234,7 @@ static gboolean send_resting(Sender *sender, guint index, GError **error)
            (g_strcmp0(stamp, after) == 0 || changed_meanwhile(sender->sent.what, error));
 }
 
-/* ---- one moment ---- */
+/* ---- one point in time ---- */
 
 static gboolean hear(Sender *sender, json_t **answer, GError **error)
 {
@@ -268,14 +271,15 @@ static gboolean send_disk(Sender *sender, guint index, const GuestTracking *trac
     return say_step(sender, "same", error);
 }
 
-/* rest: as read_rest() was before the guest was looked at. */
+/* Checks that the token is unchanged. rest is the value of read_rest() from before the guest
+ * was surveyed. */
 static gboolean has_rested(const Sender *sender, const char *rest, GError **error)
 {
     g_autofree char *now = read_rest(sender->site);
     return g_strcmp0(rest, now) == 0 || changed_meanwhile("the guest", error);
 }
 
-/* tracking: of the run that goes by bitmaps, or NULL. */
+/* tracking is set for a bitmap-based run, otherwise NULL. */
 static gboolean send_moment(Sender *sender, const GuestTracking *tracking, const char *socket,
                             GError **error)
 {
@@ -289,7 +293,8 @@ static gboolean send_moment(Sender *sender, const GuestTracking *tracking, const
     }
     if (rests && !has_rested(sender, sender->rest, error))
         return FALSE;
-    /* If this process does not hear that the run counts, the older bitmap goes on. */
+    /* Also list the older bitmap, which stays in use if this process never receives the
+     * acknowledgement. */
     g_autoptr(json_t) marks = json_array();
     if (tracking ? socket && tracking->bitmap : sender->run->tracks)
         json_array_append_new(marks, json_string(sender->mark));
@@ -338,7 +343,8 @@ static gboolean send_by_bitmaps(Sender *sender, GError **error)
         ->track(&sender->site->settings, survey->native, &tracking, error);
 }
 
-/* What the bitmap lacks must be in the snapshot, and ZFS does not see a device's page cache. */
+/* Starts the bitmap, then flushes the disks: writes missing from the bitmap must be in the
+ * snapshot, and ZFS does not see a device's page cache. */
 static gboolean begin_tracking(const Sender *sender, GError **error)
 {
     const ReplicaSurvey *survey = &sender->survey;
@@ -376,7 +382,8 @@ static void sender_clear(Sender *sender)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Sender, sender_clear)
 
-/* Should this node be lost, it knows afterwards what it has of the guest. */
+/* Records the guest's volumes, so that this node knows what it holds when it returns after
+ * being lost. */
 static gboolean write_record(const Sender *sender, GError **error)
 {
     ReplicaSite *site = sender->site;
@@ -390,7 +397,8 @@ static gboolean write_record(const Sender *sender, GError **error)
                               error);
 }
 
-/* A lost disk is reviewed before the record forgets it, and explains a failed survey best. */
+/* Surveys the guest. Lost disks are reviewed before the record drops them; a lost disk is also
+ * the preferred error for a failed survey. */
 static gboolean survey_guest(Sender *sender, GuestKind kind, const char *native, GError **error)
 {
     ReplicaSite *site = sender->site;
@@ -411,7 +419,7 @@ static gboolean prepare(Sender *sender, GuestKind kind, const char *native, GErr
            write_record(sender, error);
 }
 
-/* Where the connection broke, the target may have said why. */
+/* If the connection broke, prefers an error that the target sent before that. */
 static gboolean explain(Sender *sender, GError *failure, GError **error)
 {
     GError *reason = NULL;
@@ -469,7 +477,8 @@ typedef struct {
     GAsyncQueue *ended;
 } Pump;
 
-/* It is not waited for long: a node that has lost its power does not hang up. */
+/* The caller waits only briefly for this thread: a node that lost power never closes the
+ * connection. */
 static gpointer run_pump(gpointer data)
 {
     g_autofree Pump *pump = data;

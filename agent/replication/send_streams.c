@@ -1,5 +1,6 @@
-/* Each run takes a snapshot, and sends all that the target lacks as increments. The snapshots
- * of other copies' runs go along, so that any two nodes have one in common after a failover. */
+/* Each run takes a snapshot and incrementally sends all snapshots that the target lacks. Those
+ * of runs to other replicas are included, so that any two nodes have a common snapshot after a
+ * failover. */
 #include "agent/replication/send_private.h"
 
 #include "backend/guest/spec/spec.h"
@@ -12,7 +13,8 @@ static gboolean is_of_run(const char *snapshot)
     return g_str_has_prefix(snapshot, STORAGE_REPLICA_SNAPSHOT);
 }
 
-/* This node's own come from the time when it had a copy: the old source has no newer one. */
+/* Returns whether a run's snapshot must be kept. Those labelled with this node date from when
+ * it held a replica; the old source has no newer one. */
 static gboolean is_needed(const Sender *sender, const char *snapshot)
 {
     const json_t *document = sender->site->document;
@@ -33,7 +35,7 @@ static gboolean is_needed(const Sender *sender, const char *snapshot)
 
 /* ---- taking and releasing ---- */
 
-/* keeps NULL: none stays. */
+/* If keeps is NULL, releases all replication snapshots. */
 static gboolean release(const StorageHandle *volume, const Sender *sender, guint index,
                         gboolean (*keeps)(const Sender *sender, guint index, const char *name),
                         GError **error)
@@ -83,7 +85,8 @@ static gboolean take_all(gpointer user, GError **error)
     return TRUE;
 }
 
-/* The snapshot of one volume is a moment by itself. */
+/* Holds the guest only if two or more volumes are written: a single snapshot is consistent by
+ * itself. */
 gboolean sender_take_snapshots(Sender *sender, GError **error)
 {
     const ReplicaSurvey *survey = &sender->survey;
@@ -109,8 +112,9 @@ static gboolean is_guests(const Sender *sender, const char *snapshot)
     return json_object_get(replica_moment(sender->survey.moment).snapshots, snapshot) != NULL;
 }
 
-/* Where any snapshot can follow any other: the guest's that the target has, those of runs that
- * it has, this copy's last of them, then what it lacks, and this run's. */
+/* Returns the send order for drivers where any snapshot can follow any other. First those the
+ * target has: the guest's, those of other runs, then this replica's. Then those it lacks, and
+ * this run's last. */
 static int rank_of(const Sender *sender, WireStrings there, const char *name)
 {
     if (!wire_strings_contain(there, name))
@@ -118,7 +122,8 @@ static int rank_of(const Sender *sender, WireStrings there, const char *name)
     return !is_of_run(name) ? 0 : g_str_has_prefix(name, sender->family) ? 2 : 1;
 }
 
-/* The snapshots that matter, in the order in which they can be sent. ZFS has only one. */
+/* Returns the relevant snapshots in an order in which they can be sent. ZFS allows only one
+ * order. */
 static GPtrArray *list_snapshots(const Sender *sender, guint index, GError **error)
 {
     const StorageHandle *volume = sender_volume(sender, index);
@@ -143,7 +148,7 @@ gboolean sender_stream_disk(Sender *sender, guint index, GError **error)
     g_autoptr(GPtrArray) names = list_snapshots(sender, index, error);
     g_autoptr(json_t) wanted = json_array(), sent = json_array();
     const char *base = NULL, *name;
-    gboolean lacks = FALSE; /* one of the guest's: nothing after it can be the base */
+    gboolean lacks = FALSE; /* a guest snapshot; no later one can be the base */
     if (!names)
         return FALSE;
     for (guint i = 0; i < names->len; i++) {

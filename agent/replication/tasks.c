@@ -17,14 +17,15 @@
 
 #include <unistd.h>
 
-enum { EVERY = 60 /* s, unless somebody says */ };
+enum { EVERY = 60 /* default interval, seconds */ };
 enum { PATIENCE_MS = 3000, BUSY_SECONDS = 30, BUSY_PAUSE_US = 200000 };
 
 /* What check_run() adds to the task's parameters. */
 #define RUN_CONTEXT(X) X(JSON, document)
 WIRE_STRUCT(RunContext, run_context, RUN_CONTEXT)
 
-/* Of replica.note. lost: seconds; not given: the guest was this node's already. */
+/* The reply of replica.note. lost is in seconds, and absent if this node already owned the
+ * guest. */
 #define NOTE_ANSWER(X) X(JSON, document) X(INTEGER, lost) X(STRING, from)
 WIRE_STRUCT(NoteAnswer, note_answer, NOTE_ANSWER)
 
@@ -62,7 +63,8 @@ static void tell_loss(const ReplicaSite *site, NoteAnswer taken)
                  time);
 }
 
-/* A node that is up gives the guest up itself, so that it cannot start it meanwhile. */
+/* Asks the running owner node to release the guest, so that it cannot start the guest in the
+ * meantime. */
 static gboolean ask_owner(const ReplicaSite *site, const char *owner, gint64 age,
                           GError **error)
 {
@@ -78,7 +80,8 @@ static gboolean ask_owner(const ReplicaSite *site, const char *owner, gint64 age
     return answer != NULL;
 }
 
-/* The cluster knows first, so that the old node never takes the guest for its own. */
+/* Takes over the guest from its replica. The cluster is updated first, so that the old node
+ * never considers the guest its own. */
 static gboolean take(const TaskRequest *request, const Job *job, GError **error)
 {
     g_auto(ReplicaSite) site = replica_task_site(request, NULL, job);
@@ -108,7 +111,7 @@ static gboolean take(const TaskRequest *request, const Job *job, GError **error)
     if (!guest_driver_of_id(request->object)
              ->mover->look(&site.settings, request->native, &here, error))
         return FALSE;
-    /* It has migrated here, and may have written since: the record has not caught up. */
+    /* The guest migrated here and may have written since; the record is out of date. */
     if (here.defined)
         return replica_arrive(&site, TRUE, error);
     if (!record.whole)
@@ -184,7 +187,8 @@ gboolean replica_task_begin(const TaskKind *kind, const TaskRequest *request, co
             return FALSE;
     if (kind->takes_over)
         return take(request, job, error);
-    /* Afterwards, a lost disk could not be told from one that the task has deleted. */
+    /* Review now: afterwards a lost disk would be indistinguishable from one that the task
+     * deleted. */
     return kind->power || kind->lets_power || replica_task_review(request, FALSE, job, error);
 }
 
@@ -212,7 +216,8 @@ static gboolean send_to(ReplicaSite *site, const TaskRequest *request, const cha
     return TRUE;
 }
 
-/* With a note, a recovery follows a kill, and repairs the guest as its first step. */
+/* Writes a journal entry, so that recovery runs after a kill; its first step repairs the
+ * guest. */
 static gboolean begin_work(const ReplicaSite *site, GError **error)
 {
     g_autoptr(json_t) note = json_object();
@@ -314,7 +319,7 @@ static gboolean check_run(TaskStart *start, GError **error)
     return TRUE;
 }
 
-/* A copy that fails does not keep the others from their run. */
+/* A failure on one replica does not prevent the runs to the others. */
 static gboolean run_run(const TaskRequest *request, const Job *job, json_t **result,
                         GError **error)
 {

@@ -1,7 +1,8 @@
-/* A copy's volumes: the journal that leads them from one moment to the next, and their release.
+/* A replica's volumes: applying the journal that advances them to the next point in time, and
+ * releasing them.
  *
  * A journal is a stream (backend/storage/stream.h): for each disk a ReplicatedDisk and a
- * section of delta.h, then an empty object. To apply it twice does no harm. */
+ * section of delta.h, then an empty object. Applying it is idempotent. */
 #include "agent/replication/receive.h"
 
 #include "agent/replication/survey.h"
@@ -79,7 +80,7 @@ gboolean replica_settle(ReplicaSite *site, GError **error)
                          "the replica's journal %s can't be read: %s", path,
                          g_strerror(problem));
     }
-    /* The qemu-nbd of a process that was killed holds its image a moment longer. */
+    /* Retry, since a killed process's qemu-nbd keeps its image locked a little longer. */
     Waiter waiter = wait_tries(site->job, APPLY_TRIES, APPLY_PAUSE_US);
     g_autoptr(GError) failure = NULL;
     while (!apply(site, file, &failure) && wait_next(&waiter))
@@ -102,7 +103,7 @@ gboolean replica_release_volume(const ReplicaSite *site, ReplicatedDisk disk, GE
     const StorageDriver *driver =
         storage_place_find(site->settings.storages, disk.storage, &place, error);
     g_autoptr(GuestNeeds) needs =
-        driver ? guest_needs_new(NULL) : NULL; /* of guests only: ZFS mounts its volumes */
+        driver ? guest_needs_new(NULL) : NULL; /* guests only: ZFS mounts its volumes */
     for (size_t i = 0; needs && guest_drivers[i]; i++)
         if (!guest_drivers[i]->needs(&site->settings, needs, error))
             return FALSE;

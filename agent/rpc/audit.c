@@ -8,14 +8,14 @@
 
 #include <string.h>
 
-enum { TEXT_MAX = 256, REFUSAL_MAX = 1024 /* bytes of its parameters, and of its reason */ };
+enum { TEXT_MAX = 256, REFUSAL_MAX = 1024 /* bytes, for the parameters and for the reason */ };
 
-/* Of any method: what a call is about unless its handler says so. */
+/* For any method: the default object of an audit entry, unless the handler sets another. */
 #define AUDITED_PARAMS(X) X(STRING, guest)
 WIRE_STRUCT(AuditedParams, audited_params, AUDITED_PARAMS)
 
-/* Long texts are cut and programs run in guests lose their arguments, which may
- * hold secrets. */
+/* Returns params redacted for the audit log. Long strings are replaced by their size, and guest
+ * commands lose their arguments, which may hold secrets. */
 static json_t *fit_for_record(const WireMethod *method, const json_t *params)
 {
     g_autoptr(json_t) redacted = wire_method_redact(method->name, params);
@@ -33,8 +33,8 @@ static json_t *fit_for_record(const WireMethod *method, const json_t *params)
     return fit;
 }
 
-/* Nothing has checked these parameters: they may be large, or a secret under a mistyped name.
- */
+/* Filters the parameters of a refused call. They are unvalidated, so they may be large or hold
+ * a secret under a mistyped name. */
 static json_t *fit_for_refusal(const WireMethod *method, const json_t *params)
 {
     g_autoptr(json_t) all = fit_for_record(method, params);
@@ -54,8 +54,9 @@ static json_t *fit_for_refusal(const WireMethod *method, const json_t *params)
     return fit;
 }
 
-/* What only administrators may change, and long work such as migrations. Starts and stops are
- * many, and are in the audit of their node. */
+/* Returns TRUE if the call belongs in the cluster's audit log: admin-only changes and long
+ * tasks such as migrations. Starts and stops are frequent, and are logged only on their
+ * node. */
 static gboolean is_for_cluster(const Request *request)
 {
     const WireMethod *method = request->method;
@@ -101,7 +102,7 @@ void audit_record(const Request *request, const json_t *result, const GError *er
     cluster_audit_add(request->agent, entry);
 }
 
-/* ---- with the change ---- */
+/* ---- auditing in the same transaction as the change ---- */
 
 typedef struct {
     Request *request;

@@ -1,4 +1,4 @@
-/* event.list, audit.list: what the local database remembers. */
+/* event.list, audit.list: read the event and audit logs from the local database. */
 #include "agent/agent.h"
 #include "agent/local/database.h"
 #include "agent/rpc/handlers.h"

@@ -7,14 +7,14 @@
 
 enum { SECONDS = 20 };
 
-/* ---- Proxmox VE's spellings ---- */
+/* ---- Proxmox VE's syntax ---- */
 
 typedef struct {
     guint first, last;
 } Range;
 
-/* One value of a list. A star with a step counts from the first value, and systemd wants a
- * step to come at least once. */
+/* Converts one value of a list. A star with a step starts at the first value, and systemd
+ * requires a step to repeat at least once. */
 static void append_value(GString *out, const char *value, Range range)
 {
     const char *slash = strchr(value, '/'), *dots = strstr(value, "..");
@@ -80,8 +80,8 @@ char *calendar_to_systemd(const char *event)
 
 /* ---- the next time ---- */
 
-/* "Next elapse: Mon 2026-12-21 02:30:00 UTC". Where the machine has another time zone, the
- * line after it says "(in UTC): ...". */
+/* Parses "Next elapse: Mon 2026-12-21 02:30:00 UTC". If the host has another time zone, the
+ * next line has "(in UTC): ...". */
 static gboolean read_time(const char *line, gint64 *next)
 {
     const char *date = strstr(line, ": ");
@@ -119,7 +119,7 @@ static gboolean ask_systemd(const char *words, gint64 after, gint64 *next, GErro
                      "systemd-analyze did not report when '%s' next elapses: %s", words, said);
 }
 
-/* The time zone that ends the event, which is then cut off; or the node's. */
+/* Removes a trailing time zone from event and returns it. Without one, returns the node's. */
 static GTimeZone *take_zone(char *event)
 {
     char *space = strrchr(event, ' ');
@@ -129,8 +129,8 @@ static GTimeZone *take_zone(char *event)
     return g_time_zone_new_identifier(space + 1);
 }
 
-/* systemd passes over a time that the clock never shows. Asked in UTC, with the wall clock's
- * reading as the base, it says which reading comes next, whether that exists or not. */
+/* systemd skips a time that a clock change jumps over. Queried in UTC with the wall-clock time
+ * as base, it returns the next wall-clock time, whether or not that exists. */
 static gint64 next_skipped(const char *event, gint64 after)
 {
     g_autofree char *bare = g_strdup(event);
@@ -138,7 +138,7 @@ static gint64 next_skipped(const char *event, gint64 after)
     int now = zone ? g_time_zone_find_interval(zone, G_TIME_TYPE_UNIVERSAL, after) : -1;
     if (now < 0 ||
         now == g_time_zone_find_interval(zone, G_TIME_TYPE_UNIVERSAL, G_MAXINT64 / 2))
-        return CALENDAR_NEVER; /* its clocks do not change any more */
+        return CALENDAR_NEVER; /* no more clock changes in this zone */
     g_autofree char *in_utc = g_strconcat(bare, " UTC", NULL);
     gint64 wall;
     if (!ask_systemd(in_utc, after + g_time_zone_get_offset(zone, now), &wall, NULL) ||

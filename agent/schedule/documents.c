@@ -1,4 +1,4 @@
-/* Changes of the documents of schedules. */
+/* Changes to schedule documents. */
 #include "agent/cluster/nodes.h"
 #include "agent/notify/message.h"
 #include "agent/rpc/audit.h"
@@ -41,7 +41,8 @@ static void set_or_remove(json_t *object, const char *key, json_t *value)
     json_decref(value);
 }
 
-/* What all schedules have. The time counts from now: what lies before is not made up for. */
+/* Applies the settings common to all schedules. "since" becomes now, so earlier times are not
+ * caught up. */
 static void take_common(json_t *schedule, const Request *request)
 {
     const ScheduleSetParams params = schedule_set_params(request->params);
@@ -65,7 +66,8 @@ static void take_common(json_t *schedule, const Request *request)
                       wire_string(g_str_equal(params.node, "all") ? "" : params.node));
 }
 
-/* Each node starts its own runs: an older one would skip them, or refuse each. */
+/* Checks the nodes' versions. Each node starts its own runs, and an older one would skip or
+ * refuse them. */
 static gboolean all_can_run(const Store *store, const json_t *schedule,
                             const WireMethod *method, GError **error)
 {
@@ -91,7 +93,7 @@ static gboolean all_can_run(const Store *store, const json_t *schedule,
     return TRUE;
 }
 
-/* What would be called must be a task that people may start, with parameters that it takes. */
+/* Checks that the method is a task that users may start, and that its parameters are valid. */
 static gboolean check_call(const Store *store, const json_t *schedule, GError **error)
 {
     const char *name = wire_get_string(schedule, "method", "");
@@ -152,13 +154,13 @@ StoreTransaction *schedule_build_change(const Request *request, const char *meth
     g_autoptr(json_t) before = json_copy(own);
     json_object_foreach((json_t *)(gintptr)params, name, value)
         set_or_remove(own, name, json_incref(value));
-    /* Whoever chose the parameters answers for them. */
+    /* The user who last changed the parameters becomes the caller of the runs. */
     if (!json_equal(before, own))
         json_object_set_new(schedule, "caller", caller_to_json(request->caller));
     return check_call(store, schedule, error) ? document_replace(store, path, schedule) : NULL;
 }
 
-/* ---- is the time one? ---- */
+/* ---- validating the calendar event ---- */
 
 typedef struct {
     Request *request;
@@ -225,10 +227,10 @@ enum { LIST_DEADLINE = 5000 /* ms */ };
 
 typedef struct {
     Request *request;
-    json_t *answer, *rows; /* the rows are the answer's */
+    json_t *answer, *rows; /* rows is borrowed from answer */
 } Listing;
 
-/* Of calendar events by schedule, the next times by schedule. */
+/* Maps {schedule: calendar event} to {schedule: next time}. */
 static gpointer run_next(gpointer events, GError **error)
 {
     json_t *times = json_object();

@@ -1,4 +1,4 @@
-/* schedule.*: what the clock calls. */
+/* schedule.*: methods for scheduled tasks. */
 #include "agent/guest/inventory/guests.h"
 #include "agent/rpc/audit.h"
 #include "agent/rpc/handlers.h"
@@ -20,7 +20,7 @@ static void serve_list(Request *request)
     schedule_answer(request, json_pack("{s:o}", "schedules", rows), rows);
 }
 
-/* ["guest=web", "memory=true"] as the method's row wants them. NULL and an error. */
+/* Parses ["guest=web", "memory=true"] into the method's parameters. Returns NULL on error. */
 static json_t *read_params(const char *name, WireStrings words, GError **error)
 {
     const WireMethod *method = wire_method_find(name);
@@ -50,7 +50,7 @@ static StoreTransaction *build_new(const Store *store, gpointer user, GError **e
     g_autoptr(json_t) params = read_params(add.method, add.with, error);
     if (!params)
         return NULL;
-    /* What is about no guest is done once, not by every node. */
+    /* A task without a guest runs on one node, not on all. */
     if (!add.node && !scheduled_params(params).guest)
         json_object_set_new(request->params, "node", json_string(request->agent->node));
     return schedule_build_new(request, add.method, params, error);
@@ -77,7 +77,7 @@ static void serve_set(Request *request)
     schedule_change(request, build_change);
 }
 
-/* ---- the end of one, and a run at once ---- */
+/* ---- removing a schedule, and running it now ---- */
 
 static char *find_path(const Store *store, const Request *request, GError **error)
 {
@@ -95,7 +95,7 @@ static gboolean delete_each(const StoreDocument *document, gpointer user)
     return TRUE;
 }
 
-/* With what the nodes wrote of its runs. */
+/* Also deletes the nodes' records of its runs. */
 static StoreTransaction *build_removal(const Store *store, gpointer user, GError **error)
 {
     g_autofree char *path = find_path(store, user, error);
@@ -122,7 +122,7 @@ static StoreTransaction *build_run(const Store *store, gpointer user, GError **e
     return document_replace(store, path, schedule);
 }
 
-/* The answer tells a backup job from other schedules. */
+/* The reply includes the method, which distinguishes a backup job from other schedules. */
 static void on_run(guint64 revision, const GError *error, gpointer user)
 {
     Request *request = user;

@@ -11,16 +11,16 @@
 
 #include <string.h>
 
-/* SETTLE: after its start the agent waits so long before it makes up for what was missed, so
- * that libvirt and the storages are there. AGAIN: until what was refused for a passing reason
- * is tried again, and until a result that could not be written is. GRACE: the default of
- * "grace". OVERDUE: a run may begin so late, or "grace" if that is less. All in seconds. */
+/* SETTLE: the delay after the agent starts before missed runs are caught up, so that libvirt
+ * and the storages are ready. AGAIN: the retry interval after a transient refusal or a failure
+ * to store a result. GRACE: the default of "grace". OVERDUE: how late a run may start, or
+ * "grace" if that is less. All in seconds. */
 enum { SETTLE = 5, AGAIN = 60, GRACE = 3600, OVERDUE = 600, DEADLINE = 30000 /* ms */ };
 
 /* A run that is due and has not begun. */
 typedef struct {
     gint64 due;   /* seconds since 1970; 0: there is none */
-    gint64 since; /* monotonic: when this agent noticed */
+    gint64 since; /* monotonic: when this agent noticed it */
     gboolean is_reported;
 } Awaited;
 
@@ -29,17 +29,17 @@ typedef struct {
     ScheduleTable *table;
     char *name;
     json_t *document;
-    json_t *run;         /* how the last run here went: schedule/NAME/NODE */
+    json_t *run;         /* last local run: schedule/NAME/NODE */
     gint64 next;         /* seconds since 1970; 0: not known yet */
-    gint64 after;        /* next is the first time after it; 0: after the last run */
+    gint64 after;        /* base time for next; 0: the last run */
     Awaited own, others; /* this node's run, and those of the other nodes */
-    char *obstacle;      /* why this node's could not begin; or NULL */
-    char *progress;      /* of the running task, as it was seen last; or NULL */
-    gint64 progressed;   /* monotonic: since when it is so; 0: that was reported */
+    char *obstacle;      /* why the local run cannot start, or NULL */
+    char *progress;      /* last seen task progress, or NULL */
+    gint64 progressed;   /* monotonic: last change; 0: stall reported */
     gint64 not_before;   /* monotonic */
     gint64 ask_again;    /* monotonic */
-    gboolean is_asking;  /* for the next time */
-    gboolean is_lost;    /* that the next time can't be found was reported */
+    gboolean is_asking;  /* computing the next time */
+    gboolean is_lost;    /* failure to compute it was reported */
     gboolean is_calling;
     gboolean wants_ping; /* once run is in the store */
     gboolean is_unsaved; /* run is not in the store yet */
@@ -74,7 +74,8 @@ static Schedule *find(const ScheduleTable *table, const char *name)
     return g_tree_lookup(table->schedules, name);
 }
 
-/* An answer may come when the schedule is another, or gone: so it is found by its name. */
+/* Refers to the schedule by name, since it may be changed or removed before the reply
+ * arrives. */
 typedef struct {
     ScheduleTable *table;
     char *name, *when;
@@ -99,7 +100,7 @@ static void question_free(gpointer data)
 
 /* ---- reports ---- */
 
-/* The alarms of a schedule, by the end of their keys. */
+/* The key suffixes of a schedule's alarms. */
 static const char FAILED[] = "", STUCK[] = "/stuck", MISSED[] = "/missed";
 
 static char *alarm_key(const Schedule *schedule, const char *alarm)
@@ -116,7 +117,8 @@ static void clear_alarm(const Schedule *schedule, const char *alarm)
 static void report(const Schedule *schedule, OutboxLevel level, const char *alarm,
                    const char *format, ...) G_GNUC_PRINTF(4, 5);
 
-/* Notifies people of "the schedule NAME ...", each time. alarm, unless NULL, is raised too. */
+/* Always sends the notification "the schedule NAME ...". Also raises alarm unless that is
+ * NULL. */
 static void report(const Schedule *schedule, OutboxLevel level, const char *alarm,
                    const char *format, ...)
 {
@@ -164,7 +166,8 @@ static json_t *runs_of(const Schedule *schedule)
     return runs;
 }
 
-/* The guest on whose node it runs; NULL: it runs on one node, or on all. */
+/* Returns the guest on whose node the schedule runs, or NULL if it runs on one node or on
+ * all. */
 static const char *followed_guest(const Schedule *schedule)
 {
     return json_object_get(schedule->document, "node")
@@ -172,7 +175,7 @@ static const char *followed_guest(const Schedule *schedule)
                : scheduled_params(json_object_get(schedule->document, "params")).guest;
 }
 
-/* The nodes that must run it: new strings. None when it runs wherever its guest is. */
+/* Returns the nodes that must run the schedule, as new strings. Empty if it follows a guest. */
 static GPtrArray *nodes_of(const Schedule *schedule)
 {
     const Agent *agent = schedule->table->agent;
@@ -197,7 +200,8 @@ static void on_ping_asked(const json_t *result, const GError *error, gpointer us
         g_warning("a schedule's monitor is not pinged: %s", error->message);
 }
 
-/* One node's success must not hide that another has failed, or is down. */
+/* Pings only if all nodes succeeded: one node's success must not hide that another failed or is
+ * down. */
 static void ping_if_all_done(const Schedule *schedule)
 {
     g_autoptr(json_t) runs = runs_of(schedule);
@@ -214,7 +218,7 @@ static void ping_if_all_done(const Schedule *schedule)
                  json_pack("{s:s}", "schedule", schedule->name), on_ping_asked, NULL);
 }
 
-/* ---- how the last run went ---- */
+/* ---- the result of the last run ---- */
 
 static char *run_path(const Schedule *schedule)
 {
@@ -264,8 +268,8 @@ static void report_success(const Schedule *schedule, const TaskInfo *task)
                warnings->str);
 }
 
-/* task: NULL when there is none; then the run has failed with `error`. A failure needs
- * attention until a run ends well. */
+/* If task is NULL, the run has failed with `error`. A failure's alarm stays until a run
+ * succeeds. */
 static void end_run(Schedule *schedule, const TaskInfo *task, const char *error)
 {
     TaskState state = task ? task->state : TASK_FAILED;
@@ -287,8 +291,8 @@ static void end_run(Schedule *schedule, const TaskInfo *task, const char *error)
     save(schedule);
 }
 
-/* A task that hangs in a dead storage can't be ended from here, and a slow one should not be.
- */
+/* Only reports a stall: a task blocked on a dead storage cannot be killed from here, and a slow
+ * one should not be. */
 static void watch_progress(Schedule *schedule, const TaskInfo *task)
 {
     g_autofree char *progress =
@@ -308,7 +312,8 @@ static void watch_progress(Schedule *schedule, const TaskInfo *task)
     }
 }
 
-/* Whether its last run goes on; takes note of an end. */
+/* Returns whether the last run is still in progress, and records its result if it has just
+ * ended. */
 static gboolean is_running(Schedule *schedule)
 {
     if (task_state_of(schedule->run) != TASK_RUNNING)
@@ -384,7 +389,7 @@ static void call(Schedule *schedule)
     on_called(NULL, error, question);
 }
 
-/* ---- when ---- */
+/* ---- timing ---- */
 
 static gboolean concerns_us(const Schedule *schedule)
 {
@@ -399,7 +404,8 @@ static gboolean concerns_us(const Schedule *schedule)
            wire_error_code(error) == WIRE_ERROR_AMBIGUOUS;
 }
 
-/* From when on a time is due. A guest that came from another node was seen to there. */
+/* Returns the time after which runs are due. For a migrated guest, runs on its previous node
+ * count. */
 static gint64 counts_from(const Schedule *schedule)
 {
     gint64 from = wire_get_integer(schedule->document, "since", 0);
@@ -410,7 +416,7 @@ static gint64 counts_from(const Schedule *schedule)
         JSON_MEMBERS (node, run, runs)
             from = MAX(from, wire_get_integer(run, "began", 0));
     }
-    return MIN(from, wire_now()); /* a clock that was wrong stops nothing */
+    return MIN(from, wire_now()); /* a formerly wrong clock must not block runs */
 }
 
 static gpointer run_question(gpointer data, GError **error)
@@ -441,7 +447,7 @@ static void on_next(gpointer result, const GError *error, gpointer user)
         schedule->is_lost = FALSE;
         return;
     }
-    /* Once is chance; at the second time in a row people must know that nothing will run. */
+    /* One failure may be transient; after the second in a row, report that nothing will run. */
     if (schedule->ask_again && !schedule->is_lost && concerns_us(schedule)) {
         schedule->is_lost = TRUE;
         report(schedule, OUTBOX_ERROR, STUCK, "does not run, as its next time is not known: %s",
@@ -481,7 +487,8 @@ static gboolean becomes_overdue(const Schedule *schedule, Awaited *awaited)
     return TRUE;
 }
 
-/* The next time has come. Runs that can't begin become one, which begins as soon as it can. */
+/* Handles a due time. Runs that cannot start are merged into one, which starts as soon as
+ * possible. */
 static void take_due(Schedule *schedule, gboolean running)
 {
     g_autofree char *time = format_time(schedule->next);
@@ -503,8 +510,8 @@ static void take_due(Schedule *schedule, gboolean running)
     schedule->next = 0;
 }
 
-/* A run that goes on counts, as its own node reports what it makes it skip; but a node that
- * died in a run has left it "running". */
+/* A run in progress counts as begun, since its own node reports the runs it skips. That needs a
+ * live member: a node that died during a run has left it "running". */
 static gboolean has_begun(const Schedule *schedule, const char *node, const json_t *run)
 {
     const MembershipView *view =
@@ -514,7 +521,8 @@ static gboolean has_begun(const Schedule *schedule, const char *node, const json
            (seen && seen->member && task_state_of(run) == TASK_RUNNING);
 }
 
-/* Where else the awaited run has not begun, as a clause; NULL: nowhere. */
+/* Returns a clause naming the other nodes where the awaited run has not begun, or NULL if there
+ * are none. */
 static char *find_missing(const Schedule *schedule)
 {
     g_autoptr(json_t) runs = runs_of(schedule);
@@ -551,7 +559,7 @@ static void watch_others(Schedule *schedule)
         return;
     g_autofree char *missing = find_missing(schedule);
     gboolean has_guest = missing && followed_guest(schedule) && concerns_us(schedule);
-    if (has_guest && !schedule->own.due) /* it has come here since the run was due */
+    if (has_guest && !schedule->own.due) /* the guest arrived after the run was due */
         schedule->own = *others;
     if (!missing || has_guest) {
         *others = (Awaited){0};
@@ -704,7 +712,7 @@ void schedule_table_free(ScheduleTable *table)
 
 /* ---- the list ---- */
 
-/* The worst of the nodes speaks for all: "node2: ...". */
+/* Summarizes the runs: the state is the worst of all nodes, and errors read "node2: ...". */
 static void sum_up(json_t *row, const json_t *runs)
 {
     gint64 last = 0;

@@ -1,8 +1,8 @@
 /* node.services, and the tasks node.restart and node.service.
  *
- * A service that matters is a row of `services`, with what an interruption of it would cost
- * now. Any other unit is listed, and can be started again, only while it has failed.
- */
+ * Each important service has a row in `services`, with a function that describes the impact of
+ * interrupting it now. Any other unit is listed, and can be restarted, only while it is in the
+ * failed state. */
 #include "agent/cluster/cluster.h"
 #include "agent/core/inventory.h"
 #include "agent/ha/manager/manager.h"
@@ -21,7 +21,7 @@ enum {
     SETTLE = G_USEC_PER_SEC, /* systemd calls a simple service started once it has forked */
 };
 
-/* ---- what an interruption costs: a new sentence, or NULL for nothing ---- */
+/* ---- the impact of an interruption: a new string, or NULL for none ---- */
 
 static gboolean is_active(const json_t *guest)
 {
@@ -72,7 +72,7 @@ static char *harm_to_lease(const Agent *agent)
                            agent->node);
 }
 
-/* By votes, among which a quorum device has its own. */
+/* Counts votes, including those of a quorum device. */
 static gboolean others_are_majority(const Agent *agent)
 {
     const Membership *membership = cluster_part_membership(agent->cluster);
@@ -125,7 +125,7 @@ static char *harm_to_network(const Agent *agent)
 static const struct Service {
     const char *name;
     char *(*harm)(const Agent *agent);
-    gboolean way_in; /* nobody could start it again from here */
+    gboolean way_in; /* once stopped, Gantry cannot start it */
 } services[] = {
     {"gantryd", .way_in = TRUE},
     {"gantry-launcher", .way_in = TRUE},
@@ -273,7 +273,7 @@ static gboolean is_allowed(const TaskRequest *request, const json_t *unit, const
             error, WIRE_ERROR_NOT_FOUND, "service",
             "%s is not a service that Gantry manages, and has not failed: use systemctl on %s",
             request->name, g_get_host_name());
-    /* What does not run can't be interrupted, and starting it is the cure. */
+    /* A service that is not running cannot be interrupted, and starting it is the fix. */
     if (!harm || g_str_equal(active, "failed") || g_str_equal(active, "inactive"))
         return TRUE;
     if (!params.force)
@@ -283,8 +283,8 @@ static gboolean is_allowed(const TaskRequest *request, const json_t *unit, const
     return TRUE;
 }
 
-/* systemd remembers the failure of a unit whose file is gone, that was masked since, or that
- * never had a file, such as a scope. Nothing is left of these once that is reset. */
+/* systemd remembers the failure of a unit whose file is gone, that has since been masked, or
+ * that never had a file, such as a scope. After reset-failed there is nothing to start. */
 static gboolean is_only_memory(const char *name, const char *unit)
 {
     g_autoptr(GError) failure = NULL;
@@ -321,7 +321,7 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
     g_autoptr(json_t) after = read_unit(unit, NULL);
     const char *state = wire_get_string(after, "state", "unknown");
     gboolean is_up = g_str_equal(state, "running") || g_str_equal(state, "done");
-    /* Other units may do their work and end. */
+    /* Other units may be oneshots that exit when done. */
     gboolean has_ended = g_str_equal(state, "stopped") && !service_find(request->name);
     if (!done && !g_str_equal(state, "failed"))
         return wire_pass(error, &failure);

@@ -1,4 +1,4 @@
-/* The beginning of a session: who it is, and for whom it speaks. */
+/* Session setup: identifies the client, and the node or task on whose behalf it acts. */
 #include "backend/wire/params/hello.h"
 #include "agent/peer/peers.h"
 #include "agent/rpc/roles.h"
@@ -25,7 +25,7 @@ static gboolean version_is_served(const HelloParams *params, GError **error)
                            major < WIRE_PROTOCOL_MAJOR ? "the console" : "the agent");
 }
 
-/* The highest on any pool; NULL unless it is above the session's own. */
+/* Returns the user's highest role on any pool, or NULL unless it exceeds the session's role. */
 static const char *pool_role_of(const Session *session)
 {
     g_autoptr(json_t) pools =
@@ -62,7 +62,8 @@ static void become_stream(Session *session, gint64 id, const char *stream)
     session_end(session);
 }
 
-/* To another node: what is said from now on is between that agent and the client. */
+/* Forwards the connection to another node. From then on the client talks to that node's
+ * agent. */
 static void go_on(Session *session, gint64 id, const char *node, const char *stream)
 {
     GError *error = NULL;
@@ -87,9 +88,9 @@ static void go_on(Session *session, gint64 id, const char *node, const char *str
 typedef struct {
     uid_t uid;
     pid_t pid;
-    char *person; /* who it is instead, as root may say; or NULL */
+    char *person; /* the user to act as, which only root may set; or NULL */
     WireRole most;
-    Login *login; /* what else shows who it is; or NULL */
+    Login *login; /* credentials to authenticate instead; or NULL */
 } Peer;
 
 static void peer_free(gpointer data)
@@ -124,9 +125,9 @@ void session_expect_hello(Session *session)
         g_timeout_add_seconds(SESSION_HELLO_DEADLINE, on_hello_deadline, session);
 }
 
-/* `gantryd peer` says for whom it speaks: another node, which asks for a person there. Only
- * root may; nobody else's word is worth anything. With a role it is that person who asks, and
- * the identity is theirs already. */
+/* `gantryd peer` names the remote node, and the user there, on whose behalf it connects. Only
+ * root may claim this. If a role is given too, the call is that user's own, and identity
+ * already describes the user. */
 static gboolean speak_for_peer(Identity *identity, uid_t connected, const char *own,
                                const HelloParams *params, GError **error)
 {
@@ -141,7 +142,7 @@ static gboolean speak_for_peer(Identity *identity, uid_t connected, const char *
         return TRUE;
     }
     g_free(identity->user);
-    /* A task of this node that asks its own agent asks for a person of this node. */
+    /* A local task that calls its own agent acts for a local user, so no node is appended. */
     identity->user = strchr(person, '@') || g_str_equal(peer, own)
                          ? g_strdup(person)
                          : g_strdup_printf("%s@%s", person, peer);
@@ -150,7 +151,8 @@ static gboolean speak_for_peer(Identity *identity, uid_t connected, const char *
     return TRUE;
 }
 
-/* The running task that hello names, if the session may speak for one. */
+/* Returns the running task named in hello, or NULL if there is none or the session may not act
+ * for it. */
 static const TaskInfo *find_task(const Session *session, const HelloParams *params)
 {
     const TaskEngine *engine = task_board_engine(session->table->agent->tasks);
@@ -167,8 +169,8 @@ static gboolean calls_as_owner(const Agent *agent, const TaskInfo *task)
     return !kind || kind->as_owner;
 }
 
-/* A task's calls have the task's caller. One that calls as its owner has the owner's identity
- * already; any other keeps root's role, but not root's privileges. */
+/* Attributes a task's calls to the task's caller. A task that calls as its owner already has
+ * the owner's identity; any other keeps root's role, but not root's privileges. */
 static gboolean speak_for_task(Session *session, Identity *identity, const HelloParams *params,
                                GError **error)
 {
@@ -189,7 +191,7 @@ static gboolean speak_for_task(Session *session, Identity *identity, const Hello
     return TRUE;
 }
 
-/* There may be another try while there is time. */
+/* The client may retry until the hello deadline. */
 static void refuse_hello(Request *hello, GError *error)
 {
     session_of(hello)->greeted = FALSE;
@@ -234,7 +236,7 @@ static void on_identity(gpointer result, const GError *failure, gpointer user)
     }
     session->identity = g_steal_pointer(&identity);
     session->most_on_pools = session->identity->most;
-    /* With a role and no login, only root has got past speak_for_peer(). */
+    /* With a role and no login, only root can have passed speak_for_peer(). */
     if (params.role && params.pool_role && !login_is_wanted(&params))
         (void)wire_role_from_name(params.pool_role, &session->most_on_pools);
     session->uid = session->task_caller ? session->task_caller->uid : session->identity->uid;
@@ -261,7 +263,7 @@ static void on_identity(gpointer result, const GError *failure, gpointer user)
     request_answer(hello, greeting(session));
 }
 
-/* Passwords are tried seldom: by the same user, and from the same address. */
+/* Rate-limits password attempts, per user and per address. */
 static Login *make_login(Session *session, const HelloParams *params, GError **error)
 {
     static const RateLimit limit = {.rate = 1, .burst = 20};

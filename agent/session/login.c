@@ -25,7 +25,7 @@ enum { KEY_BYTES = 32, LINE = 512, TICKET_PARTS = 5 /* one is empty */ };
 
 struct Login {
     char *user, *password, *ticket, *state;
-    char *token; /* its mark, when that was shown and is right */
+    char *token; /* the token's mark, if a valid token was presented */
     WireRole most;
 };
 
@@ -34,7 +34,7 @@ static void refuse(GError **error)
     wire_error_set(error, WIRE_ERROR_AUTH, "authentication failure");
 }
 
-/* "anna" or "anna@pam"; NULL: of another realm. */
+/* Returns the user name of "anna" or "anna@pam", or NULL for any other realm. */
 static char *user_of(const char *id)
 {
     const char *at = strrchr(id, '@');
@@ -84,7 +84,7 @@ void login_free(Login *login)
 
 /* ---- tickets ---- */
 
-/* The key of a node that is alone; made when it is first needed. */
+/* Reads the ticket key of a standalone node, creating it on first use. */
 static gboolean own_key(const char *state, guint8 *key, GError **error)
 {
     g_autofree char *path = g_build_filename(state, "ticket.key", NULL);
@@ -95,7 +95,7 @@ static gboolean own_key(const char *state, guint8 *key, GError **error)
         gboolean good = made >= 0 && io_write_all(made, key, KEY_BYTES);
         if (made >= 0)
             (void)close(made);
-        /* Another login may have made one meanwhile: that one counts. */
+        /* If a concurrent login has created a key meanwhile, that key wins. */
         if (good)
             (void)!link(fresh, path);
         (void)unlink(fresh);
@@ -110,7 +110,7 @@ static gboolean own_key(const char *state, guint8 *key, GError **error)
     return good;
 }
 
-/* The names are none that a node can have. */
+/* Gets the ticket key. In a cluster it is derived from names that no node can have. */
 static gboolean find_key(const char *state, guint8 *key, GError **error)
 {
     g_autoptr(PeerBook) book = peer_book_read(NULL);
@@ -142,13 +142,13 @@ static char *make_ticket(const guint8 *key, const char *user)
     return g_strdup_printf("PVE:%s@pam:%08" G_GINT64_MODIFIER "X::%s", user, now, signature);
 }
 
-/* Takes as long wherever they differ. */
+/* Compares in constant time. */
 static gboolean is_same(const char *a, const char *b)
 {
     return strlen(a) == strlen(b) && CRYPTO_memcmp(a, b, strlen(a)) == 0;
 }
 
-/* The user of a ticket that is good; NULL. */
+/* Returns the user of a valid ticket, or NULL. */
 static char *read_ticket(const guint8 *key, const char *ticket)
 {
     g_auto(GStrv) parts = g_strsplit(ticket, ":", TICKET_PARTS + 1);
@@ -158,7 +158,7 @@ static char *read_ticket(const guint8 *key, const char *ticket)
         return NULL;
     g_autofree char *user = user_of(parts[1]);
     g_autofree char *signature = user ? sign(key, user, time) : NULL;
-    /* Clocks of nodes differ a little. */
+    /* Allow for clock skew between nodes. */
     gboolean good = signature && is_same(signature, parts[4]) && time <= now + 300 &&
                     now <= time + LOGIN_TICKET_SECONDS;
     return good ? g_steal_pointer(&user) : NULL;
@@ -166,7 +166,8 @@ static char *read_ticket(const guint8 *key, const char *ticket)
 
 /* ---- passwords ---- */
 
-/* Neither shows in the process list, nor does the agent load PAM's modules. */
+/* Checks the password in a child process, so that the agent does not load PAM modules. User and
+ * password go through stdin, so neither shows in the process list. */
 static gboolean check_password(const char *user, const char *password)
 {
     static const char *const arguments[] = {"/proc/self/exe", "password", NULL};
@@ -213,10 +214,10 @@ int login_password_main(int argc, char **argv)
     return status == PAM_SUCCESS ? 0 : 1;
 }
 
-/* ---- the whole ---- */
+/* ---- resolving a login ---- */
 
-/* PAM sees passwords only. A ticket ends with its account, and when the password is locked. See
- * shadow(5). */
+/* PAM checks only password logins, so check here: a ticket becomes invalid when its account
+ * expires or is deleted, or the password is locked. See shadow(5). */
 static gboolean is_shut_out(const char *user)
 {
     char room[4096];
@@ -229,7 +230,8 @@ static gboolean is_shut_out(const char *user)
     return shut;
 }
 
-/* Whether the token's user has an account here, or never had one. */
+/* Records that the token's user has a local account. Returns FALSE if the user had one and it
+ * is gone. */
 static gboolean track_account(const char *state, const char *hash, const Identity *account)
 {
     g_autofree char *directory = g_build_filename(state, TOKEN_ACCOUNTS, NULL);
@@ -283,7 +285,7 @@ Identity *login_resolve(const Login *login, GError **error)
         return resolve_token(login, error);
     if (!find_key(login->state, key, error))
         return NULL;
-    /* A ticket also comes as the password, to be renewed. */
+    /* A client renews a ticket by sending it as the password. */
     const char *ticket = login->ticket ? login->ticket : login->password;
     g_autofree char *user = read_ticket(key, ticket);
     if (user && ((login->user && strcmp(user, login->user) != 0) || is_shut_out(user)))

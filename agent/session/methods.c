@@ -1,4 +1,4 @@
-/* session.*, watch.*: what a session asks about itself. */
+/* session.*, watch.*: methods that concern the session itself. */
 #include "agent/agent.h"
 #include "agent/rpc/handlers.h"
 #include "agent/session/session.h"

@@ -16,10 +16,11 @@ typedef struct {
     gboolean needs_bridge; /* it adds a NIC, which by default would be on vmbr0 */
     gboolean creates;
     gboolean
-        tells_task; /* of its limits (guest/change/tenant.h), as each change of a NIC does */
+        tells_task; /* the task gets its limits (guest/change/tenant.h), as for NIC changes */
 } Pooled;
 
-/* In one place, so that a method is closed to tenants until somebody has thought about it. */
+/* The allowlist for tenants. A method is denied to them until it has been reviewed and added
+ * here. */
 static const Pooled pooled[] = {
     {"guest.create", .needs_bridge = TRUE, .creates = TRUE, .tells_task = TRUE},
     {"guest.nic_add", .needs_bridge = TRUE},
@@ -55,7 +56,8 @@ static const Pooled *find_row(const WireMethod *method)
     return NULL;
 }
 
-/* Root in a privileged container is root on the node. */
+/* Returns the guest's pool. Returns NULL for admin access to a privileged container, where root
+ * is root on the node. */
 static char *pool_of_guest(const Agent *agent, WireRole needed, const char *text)
 {
     const Guest *guest = text ? guest_table_resolve(agent->guests, text, NULL) : NULL;
@@ -65,7 +67,8 @@ static char *pool_of_guest(const Agent *agent, WireRole needed, const char *text
     return g_strdup(wire_get_string(document, "pool", NULL));
 }
 
-/* That of the network which it names; else the first in which the caller is admin. */
+/* Returns the pool for a new guest: the pool of the named network, or else the first pool in
+ * which the caller is admin. */
 static char *pool_of_new_guest(const Agent *agent, json_t *own, const char *bridge)
 {
     g_autoptr(json_t) config = vnet_config_read(agent->store);
@@ -148,7 +151,8 @@ static gboolean is_of_nic(const char *name)
     return guest_spec_field(&guest_spec_part_nic, guest_field_base(name)) != NULL;
 }
 
-/* A change of a NIC must name its bridge, or it could be of one that is not in the pool's. */
+/* A NIC change must name the bridge; otherwise it could affect a NIC outside the pool's
+ * networks. */
 static gboolean check_parameters(const Request *request, const char *pool, gboolean *of_nic,
                                  GError **error)
 {
@@ -169,7 +173,8 @@ static gboolean check_parameters(const Request *request, const char *pool, gbool
                            refused, request->user, pool);
 }
 
-/* Rules for net0, and its IP filter, would not hold for a new net1. */
+/* Returns TRUE if the guest's firewall names NICs: rules and the IP filter for net0 would not
+ * apply to a new net1. */
 static gboolean firewall_names_nics(const Request *request)
 {
     GuestTable *table = request->agent->guests;
@@ -183,7 +188,8 @@ static gboolean is_same_name(const char *a, const char *b)
     return a && b && g_ascii_strcasecmp(a, b) == 0;
 }
 
-/* Who refers to a guest by that name, in words, to be freed; NULL: nobody. */
+/* Describes the guest or schedule that already uses this guest name, or returns NULL. The
+ * caller frees the string. */
 static char *find_name_user(const Agent *agent, const char *name)
 {
     g_autoptr(json_t) guests = guest_table_all(agent->guests, NULL);

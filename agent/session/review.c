@@ -1,8 +1,8 @@
-/* Ends what users have open when they lose the right to it.
+/* Closes streams and watches whose user has lost the permission for them.
  *
- * A call is judged when it is made, but a stream or a watch stays open. Roles, pools and tokens
- * are in the store and are read in the main loop. Accounts are in the user database, which may
- * hang, so a worker refreshes a copy of them and the review uses the latest copy. */
+ * A call is authorized when it is made, but a stream or a watch stays open. Roles, pools and
+ * tokens are in the store and are read in the main loop. Accounts are in the user database,
+ * which may hang, so a worker refreshes a copy of them and the review uses the latest copy. */
 #include "agent/rpc/roles.h"
 #include "agent/session/login.h"
 #include "agent/session/pool_roles.h"
@@ -19,7 +19,7 @@ enum {
 typedef struct Review {
     SessionTable *table;
     GHashTable *accounts; /* user -> Identity */
-    json_t *in_use;       /* during a review: the users that it has met, as keys */
+    json_t *in_use;       /* during a review: the users seen so far, as keys */
     json_t *tracked;      /* the tokens whose accounts were last tracked; or NULL */
     guint timer, count;
     gboolean is_looking_up;
@@ -42,7 +42,7 @@ static const Identity *find_account(const Review *review, const char *user)
     return account;
 }
 
-/* uid: the user's at the time of the login. */
+/* uid is the user's UID at login. */
 static bool is_disabled(const Identity *account, uid_t uid)
 {
     return account->disabled || (uid != CALLER_NO_UID && account->uid != uid);

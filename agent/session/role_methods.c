@@ -1,4 +1,4 @@
-/* role.*: roles that hold in the whole cluster (rpc/roles.h). */
+/* role.*: cluster-wide roles (rpc/roles.h). */
 #include "agent/agent.h"
 #include "agent/core/worker.h"
 #include "agent/guest/pools.h"
@@ -31,7 +31,7 @@ static void serve_list(Request *request)
     request_answer(request, json_pack("{s:o}", "roles", roles_list(request->agent->store)));
 }
 
-/* Whoever gives roles must still be able to afterwards. */
+/* Refuses a change that would take the admin role from the caller. */
 static gboolean stays_admin(const Request *request, const char *path, WireRole role,
                             GError **error)
 {
@@ -76,8 +76,9 @@ static StoreTransaction *build_remove(const Store *store, gpointer user, GError 
     return transaction;
 }
 
-/* A role for somebody who can't use it is no error: the account may come later, or exist on
- * other nodes. data: who, this node, and the group of its socket. */
+/* Returns a warning if the user or group cannot use the role on this node. That is not an
+ * error: the account may be created later, or exist on other nodes. data: the user or group,
+ * this node, and the group of the agent's socket. */
 static gpointer run_look_up(gpointer data, GError **error)
 {
     const char *who = ((GStrv)data)[0], *node = ((GStrv)data)[1], *needed = ((GStrv)data)[2];

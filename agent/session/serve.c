@@ -1,4 +1,4 @@
-/* The requests of a session that has said hello: whether it may, and to whom they go. */
+/* Authorizes and dispatches the requests of a session after hello. */
 #include "agent/rpc/roles.h"
 #include "agent/session/pool_roles.h"
 #include "agent/session/session_private.h"
@@ -6,7 +6,7 @@
 #include "backend/base/error.h"
 #include "backend/wire/phrase.h"
 
-/* "starting a guest" */
+/* Describes the method for messages, e.g. "starting a guest". */
 static char *name_call(const WireMethod *method)
 {
     g_autofree char *title = phrase_title(&(PhraseFacts){.method = method->name});
@@ -77,7 +77,8 @@ static gboolean may_give(const Session *session, const WireMethod *method, const
     return TRUE;
 }
 
-/* Other agents do only what some person asked for there. */
+/* Rate-limits changes to the store. Peers are exempt: they act only on a user's request at
+ * their own node. */
 static gboolean may_change_again(const Session *session, const WireMethod *method,
                                  GError **error)
 {
@@ -130,7 +131,7 @@ void session_serve(Session *session, const WireMessage *message)
         session_refuse(session, message->id, error);
         return;
     }
-    /* The role first: who may not call a method learns nothing about it. */
+    /* Check the role first, so that an unauthorized caller learns nothing about the method. */
     session->identity->role = session_role_now(session->table->agent, session->identity, NULL);
     Request *request = session_request(session, message, method);
     g_autofree char *pool =

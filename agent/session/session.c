@@ -104,9 +104,9 @@ static void on_closed(const GError *error, gpointer user)
     session_end(session);
 }
 
-/* ---- places ---- */
+/* ---- session limits ---- */
 
-/* By root, or by all others together. */
+/* Counts the sessions of root, or of all other users together. */
 static guint places_taken(const SessionTable *table, gboolean root)
 {
     guint count = 0;
@@ -123,8 +123,8 @@ static guint sessions_of(const SessionTable *table, uid_t uid)
     return count;
 }
 
-/* The oldest session without a successful hello, of the user who has most of them, if those
- * are more than the newcomer has with this one. */
+/* Picks a session to evict: the oldest without a successful hello, of the user who has the most
+ * such sessions. Returns NULL unless that user has more of them than the newcomer would. */
 static Session *find_displaced(const SessionTable *table, uid_t newcomer)
 {
     g_autoptr(GHashTable) counts = g_hash_table_new(NULL, NULL);
@@ -178,7 +178,7 @@ static gboolean make_room(const SessionTable *table, uid_t uid, GError **error)
                      config->session_max, table->agent->node);
 }
 
-/* Says why and hangs up; the little that is sent fits any socket's buffer. */
+/* Sends the error and closes the connection. The short message fits any socket buffer. */
 static void turn_away(int descriptor, GError *error)
 {
     char *line = wire_message_failure(0, error);

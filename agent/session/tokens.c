@@ -37,8 +37,9 @@ static WireRole role_of(const json_t *token)
     return role;
 }
 
-/* The token with no higher role than its parents have now; NULL if it or one of them has
- * expired or is gone, or if it has more than that many parents. */
+/* Returns the token, with its role capped at the current roles of its ancestors. Returns NULL
+ * if the token or an ancestor has expired or is deleted, or if it has more than `parents`
+ * ancestors. */
 static json_t *read_with_parents(const Store *store, const char *path, guint parents)
 {
     const StoreDocument *document = path ? store_get(store, path) : NULL;
@@ -64,7 +65,7 @@ static json_t *read_token(const Store *store, const char *path)
     return read_with_parents(store, path, PARENTS_MAX);
 }
 
-/* With the role, so that a session which began with another one ends. */
+/* The mark includes the role, so that a role change ends the token's open sessions. */
 static char *make_mark(const char *path, const json_t *token)
 {
     return g_strdup_printf("%s/%s-%s", path, wire_get_string(token, "hash", ""),
@@ -82,7 +83,7 @@ char *tokens_find(const Store *store, const char *shown, char **user, WireRole *
     g_autofree char *path = path_of(id, name);
     g_autoptr(json_t) token = read_token(store, path);
     g_autofree char *hash = g_compute_checksum_for_string(G_CHECKSUM_SHA256, equals + 1, -1);
-    /* Of hashes, how far they agree tells nothing of the secret. */
+    /* strcmp() is safe here: its timing on hashes reveals nothing about the secret. */
     if (!token || strcmp(hash, wire_get_string(token, "hash", "")) != 0 ||
         !wire_role_from_name(wire_get_string(token, "role", ""), role))
         return NULL;
@@ -122,12 +123,12 @@ json_t *tokens_users(const Store *store)
     return users;
 }
 
-/* ---- token.*: one's own tokens; an admin's are everybody's ---- */
+/* ---- token.*: users manage their own tokens, admins manage all ---- */
 
 typedef struct {
     Request *request;
     TokenAddParams token; /* with its user and role */
-    char *path, *secret;  /* secret NULL: it is changed or taken back */
+    char *path, *secret;  /* secret is NULL for a change or a removal */
 } Change;
 
 static void change_free(Change *change)
@@ -201,7 +202,8 @@ static gboolean remove_child(const StoreDocument *document, gpointer user)
     return TRUE;
 }
 
-/* Its descendants go too, since agents before 0.3.0 would go on accepting them. */
+/* Removes the token and its descendants, which agents before 0.3.0 would otherwise still
+ * accept. */
 static StoreTransaction *build_removal(const Store *store, const char *path)
 {
     StoreTransaction *transaction = document_replace(store, path, NULL);
@@ -273,7 +275,7 @@ static gboolean may_add(const Request *request, const TokenAddParams *token, GEr
     g_autoptr(json_t) asking = read_token(request->agent->store, path);
     gint64 expires = wire_get_integer(asking, "expires", 0),
            left = (expires - wire_now()) / 86400;
-    /* A token of root's is root, which an admin need not be. */
+    /* A token for root has root's privileges, which an admin may lack. */
     if (!request_is_root(request) && strcmp(token->user, request->user) != 0)
         return wire_fail_field(error, WIRE_ERROR_NOT_ALLOWED, "user",
                                "only root may create tokens for other users");
@@ -296,7 +298,7 @@ static gboolean may_add(const Request *request, const TokenAddParams *token, GEr
     return TRUE;
 }
 
-/* What it is afterwards must be a token that the caller could have made. */
+/* The changed token must be one that the caller could have created. */
 static StoreTransaction *build_set(const Store *store, gpointer user, GError **error)
 {
     const Change *change = user;

@@ -28,9 +28,9 @@ enum { PIECE = 1 << 16, WAIT_MS = 200, START_SECONDS = 120 };
 
 #define SILENCE "storage %s has not answered for %.0f s"
 
-/* ---- the agent's end ---- */
+/* ---- in the agent ---- */
 
-/* One that did not end when its time was over. */
+/* A helper process that has not exited since its timeout. */
 typedef struct {
     char *name;
     int pidfd;
@@ -49,7 +49,7 @@ static void stuck_free(gpointer data)
     g_free(one);
 }
 
-/* Seconds for which a process has been asking that storage in vain; 0: none is. */
+/* Returns for how many seconds a helper has been stuck on that storage, or 0 if none is. */
 static double silence_of(const char *name)
 {
     double longest = 0;
@@ -67,14 +67,14 @@ static double silence_of(const char *name)
     return longest;
 }
 
-/* A process that answers questions, one after the other. */
+/* A helper process that answers queries one at a time. */
 typedef struct {
     int question, answer, pidfd;
 } Asker;
 
 static void asker_end(Asker *asker)
 {
-    /* It ends with its questions. */
+    /* The helper exits at the end of its input. */
     (void)close(asker->question);
     (void)close(asker->answer);
     struct pollfd end = {.fd = asker->pidfd, .events = POLLIN};
@@ -84,7 +84,8 @@ static void asker_end(Asker *asker)
     g_free(asker);
 }
 
-/* A process that hangs in the kernel dies when its storage answers. */
+/* Kills and abandons the helper. One that is blocked in the kernel dies only when its storage
+ * responds. */
 static void asker_leave(Asker *asker, const char *name, gint64 since)
 {
     (void)syscall(SYS_pidfd_send_signal, asker->pidfd, SIGKILL, NULL, 0);
@@ -122,7 +123,7 @@ static Asker *asker_start(const char *name, GError **error)
                                 &asker->pidfd, error);
     asker->question = to[1];
     asker->answer = from[0];
-    /* The process has its ends now. */
+    /* The child has its own copies now. */
     close_file(to[0]);
     close_file(from[1]);
     close_file(complaints);
@@ -134,8 +135,8 @@ static Asker *asker_start(const char *name, GError **error)
     return NULL;
 }
 
-/* Starting a process costs more than most answers, so one that has answered waits for the next
- * question; and who finds it at work waits for a moment, as a storage that is well is quick. */
+/* Starting a process costs more than most queries, so one idle helper is kept for reuse. A
+ * caller that finds it busy waits briefly, since a healthy storage answers quickly. */
 static GMutex lending;
 static GCond returned;
 static Asker *idle;
@@ -153,7 +154,7 @@ static Asker *asker_take(void)
     return asker;
 }
 
-/* asker: that can answer again; NULL: it can't. */
+/* asker is a reusable helper, or NULL if there is none to return. */
 static void asker_return(Asker *asker)
 {
     g_mutex_lock(&lending);
@@ -166,7 +167,8 @@ static void asker_return(Asker *asker)
         asker_end(asker);
 }
 
-/* It reads all of a question before it touches anything, so nobody waits here for a storage. */
+/* The helper reads the whole query before accessing any storage, so this write cannot block on
+ * one. */
 static gboolean write_question(const Asker *asker, const char *act, const char *name,
                                const json_t *catalog)
 {
@@ -177,7 +179,7 @@ static gboolean write_question(const Asker *asker, const char *act, const char *
 
 typedef enum { ANSWERED, HUNG_UP, SILENT } Answer;
 
-/* A line, without its end. */
+/* Reads one line, without the newline. */
 static Answer read_answer(const Asker *asker, guint seconds, GString *text)
 {
     gint64 end = g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC;
@@ -213,7 +215,7 @@ static json_t *take_answer(const char *name, const GString *text, GError **error
     return NULL;
 }
 
-/* One that was idle may have been killed meanwhile: then another one is asked. */
+/* Sends the query. If the idle helper has been killed in the meantime, starts a new one. */
 static Answer ask(Asker **asker, const char *act, const char *name, const json_t *catalog,
                   guint seconds, GString *text, GError **error)
 {
@@ -226,8 +228,9 @@ static Answer ask(Asker **asker, const char *act, const char *name, const json_t
     *asker = asker_start(name, error);
     if (!*asker)
         return HUNG_UP;
-    /* The storage's time begins when the process has greeted. Else a node that is slow to
-     * start programs would kill one after the other, and take good storages for dead. */
+    /* The storage timeout starts only after the helper's greeting. Otherwise a node that is
+     * slow to start programs would kill one helper after another and report healthy storages as
+     * dead. */
     answer = read_answer(*asker, START_SECONDS, text);
     if (answer == ANSWERED)
         answer = write_question(*asker, act, name, catalog) ? read_answer(*asker, seconds, text)
@@ -258,9 +261,9 @@ json_t *storage_ask(const char *act, const char *name, const json_t *catalog, gu
     return answer == ANSWERED ? take_answer(name, text, error) : NULL;
 }
 
-/* ---- the process that asks ---- */
+/* ---- in the helper process ---- */
 
-/* A storage that cannot keep a marker, as it is read-only, is not proved to be shared. */
+/* A read-only storage cannot hold a marker, so it cannot be verified as shared. */
 static char *read_marker(const StorageDriver *driver, const StoragePlace *place)
 {
     g_autofree char *fresh = g_uuid_string_random(), *found = NULL;
@@ -270,9 +273,9 @@ static char *read_marker(const StorageDriver *driver, const StoragePlace *place)
     return g_steal_pointer(&found);
 }
 
-/* Snippets have no upload: people and Terraform write them over SSH, into a folder that Proxmox
- * has made. Only a storage whose contents are named gets it, so that others stay empty. One
- * that is read-only does without. */
+/* Creates the snippets folder. Snippets cannot be uploaded: users and Terraform write them over
+ * SSH into a folder that Proxmox creates. Only storages with explicit content types get it, so
+ * that others stay empty. Failure on a read-only storage is ignored. */
 static void offer_snippets(const json_t *document, const StorageDriver *driver,
                            const StoragePlace *place)
 {
@@ -303,8 +306,8 @@ static json_t *measure(const json_t *catalog, const char *name, GError **error)
                      "fullness", fullness);
 }
 
-/* The directories that it makes are added to made, outermost first. QEMU and the users of
- * containers must get through them, whatever the umask is. */
+/* Creates path and its parents, appending each to made, outermost first. QEMU and container
+ * users must be able to traverse them, regardless of the umask. */
 static gboolean make_directory(const char *path, GPtrArray *made, GError **error)
 {
     g_autofree char *above = g_path_get_dirname(path);
@@ -320,7 +323,7 @@ static gboolean make_directory(const char *path, GPtrArray *made, GError **error
     return TRUE;
 }
 
-/* A mount point is not made: somebody else mounts on it. */
+/* Creates the storage's directory, unless it is a mount point, which is mounted externally. */
 static json_t *prepare(const json_t *catalog, const char *name, GError **error)
 {
     const json_t *parameters = json_object_get(json_object_get(catalog, name), "parameters");

@@ -62,7 +62,7 @@ void storage_catalog_avoid(const json_t *catalog)
         if (!driver || (driver->contents & STORAGE_ISO) ||
             !storage_place_is_shared(driver, &place))
             continue;
-        /* Shared devices: the directory of their names. */
+        /* For shared block storage, also avoid the directory of its device nodes. */
         g_autofree char *any = driver->where(&place, "any", STORAGE_RAW);
         if (g_str_has_prefix(any, "/dev/"))
             g_ptr_array_add(directories, g_path_get_dirname(any));
@@ -87,7 +87,7 @@ json_t *storage_catalog(const Agent *agent)
     return catalog;
 }
 
-/* Identifiers of tasks sort by time. */
+/* Task IDs sort by time. */
 void storage_catalog_restrict(json_t *catalog, const char *task)
 {
     const char *name;

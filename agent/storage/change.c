@@ -14,7 +14,7 @@ typedef struct {
     const json_t *old, *new;
     const StorageDriver *driver;
     StoragePlace place;
-    const char *volume; /* the one that is asked about; NULL: all */
+    const char *volume; /* the volume to look for; NULL: any */
     gboolean moves;
     GString *names;
     guint count;
@@ -35,7 +35,8 @@ static gboolean moves(const json_t *old, const json_t *new)
     return !json_equal(json_object_get(old, "kind"), json_object_get(new, "kind"));
 }
 
-/* Whether a value or a word of a guest's definition, XML or not, is a volume of the storage. */
+/* Returns whether any value or word in a guest's definition, XML or not, names a volume of the
+ * storage. */
 static gboolean names_volume(const Change *change, const StoreDocument *definition)
 {
     static const char *const separators[] = {"'\"<>:\n", "'\"<>:\n= \t"};
@@ -144,7 +145,8 @@ static gboolean find_on_group(const StoreDocument *document, gpointer user)
     return !search->found;
 }
 
-/* Their volumes have one set of names and paths, so each would take the other's for its own. */
+/* Refuses two storages on one volume group: they would share volume names and paths, so each
+ * would treat the other's volumes as its own. */
 gboolean storage_change_check_group(const Store *store, const char *name,
                                     const json_t *document, GError **error)
 {

@@ -4,8 +4,8 @@ enum {
     RAISE = 80, /* percent */
     CLEAR = 78,
     RAISE_ERROR = 90,
-    APART = 3600, /* seconds between looks that are kept */
-    ENOUGH = 60,  /* and before anything is said of a rate */
+    APART = 3600, /* seconds between retained samples */
+    ENOUGH = 60,  /* minimum seconds to estimate a rate */
     HOUR = 3600,
     DAY = 24 * HOUR,
     FAR = 100 * DAY

@@ -22,12 +22,13 @@
 enum {
     DEADLINE = 5000, /* ms */
     PIECE = 1 << 20,
-    SPARE = 256 << 20 /* what unpacking leaves free: guests halt when their storage is full */
+    SPARE = 256 << 20 /* kept free when unpacking: guests halt when their storage is full */
 };
 
-/* ---- what is what ---- */
+/* ---- names and URLs ---- */
 
-/* The name of the file at that address; caller frees. Some servers have it in the query. */
+/* Returns the file name in the URL; the caller frees it. Some servers put it in the query
+ * string. */
 static char *file_of(const char *url)
 {
     g_autofree char *path = image_name_of_url(url);
@@ -175,7 +176,8 @@ static const char *field(const json_t *object, const char *name)
     return wire_get_string(object, name, NULL);
 }
 
-/* What is to come from where: the parameters', or the lists'. A new object. */
+/* Returns a new object with the image's URL and checksum, taken from the parameters or the
+ * image lists. */
 static json_t *find_image(const ImageGetParams *params, GError **error)
 {
     const char *name = params->image;
@@ -196,7 +198,8 @@ static json_t *find_image(const ImageGetParams *params, GError **error)
     return NULL;
 }
 
-/* FAILED: scripts of 0.1.0 know the exit status of a failed task for this. */
+/* Uses FAILED because scripts written for 0.1.0 expect the exit status of a failed task
+ * here. */
 static gboolean refuse_unchecked(GError **error)
 {
     return wire_fail_field(error, WIRE_ERROR_FAILED, "checksum",
@@ -270,7 +273,7 @@ static gssize read_unpacked(ImportInput *input, char *piece, GError **error)
     return got;
 }
 
-/* Zeros become holes: a raw disk is mostly that. */
+/* Decompresses to a sparse file: a raw disk is mostly zeros. */
 static gboolean unpack(const StoragePlace *place, const char *packed, int file,
                        const char *path, const Job *job, GError **error)
 {
@@ -301,9 +304,9 @@ static gboolean unpack(const StoragePlace *place, const char *packed, int file,
     return FALSE;
 }
 
-/* Both files on the way have hidden names, and the lock on the unpacked one is for both:
- * another node may want the same file in a shared storage. A task that was killed may have left
- * them. */
+/* Both temporary files have hidden names, and the lock on the unpacked one covers both: another
+ * node may download the same file to a shared storage. A killed task may have left them
+ * behind. */
 static gboolean download_packed(const StoragePlace *place, const StorageDownload *download,
                                 const char *path, const Job *job, GError **error)
 {
@@ -366,9 +369,10 @@ gboolean images_fetch(const TaskRequest *request, const char *name, const Job *j
     return got;
 }
 
-/* ---- what an image needs of its VM ---- */
+/* ---- an image's requirements for its VM ---- */
 
-/* "debian-13" of itself, and of "local:import/debian-13.qcow2". Caller frees. */
+/* Returns "debian-13" for "debian-13" or "local:import/debian-13.qcow2". The caller frees
+ * it. */
 static char *listed_name(const char *source)
 {
     char *name = g_path_get_basename(source);
@@ -392,7 +396,7 @@ void images_fit_vm(json_t *params, const Job *job)
     if (failure && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
         job_warn(job, "cannot determine the VM requirements of %s: %s", name, failure->message);
     const char *needed = field(image, "cpu"), *given = WIRE_OR(vm, cpu, "");
-    /* The names of the levels sort as the levels do. */
+    /* The level names sort in the order of the levels. */
     if (needed && is_cpu_level(given) && strcmp(given, needed) < 0) {
         job_warn(job, "%s does not boot on %s, so the VM's CPU type is %s", name, given,
                  needed);
@@ -410,7 +414,7 @@ static const char *image_name(const json_t *json)
     return WIRE_OR(params, image, "");
 }
 
-/* Two that write to one file would spoil it. */
+/* Two tasks writing the same file would corrupt it. */
 static gboolean check_task(TaskStart *start, GError **error)
 {
     g_free(start->object);
@@ -420,7 +424,7 @@ static gboolean check_task(TaskStart *start, GError **error)
     return TRUE;
 }
 
-/* A field that was left empty is no failed task, which would ask for attention. */
+/* Refuses a missing checksum up front: a failed task would ask for attention. */
 static gboolean check_get(TaskStart *start, GError **error)
 {
     const ImageGetParams params = image_get_params(start->params);

@@ -11,14 +11,15 @@
 #define HOLDER(X) X(STRING, node) X(STRING, token)
 WIRE_STRUCT(Holder, holder_of, HOLDER)
 
-/* ---- taking and giving back ---- */
+/* ---- lock and unlock ---- */
 
 static char *path_of(const Request *request)
 {
     return g_strconcat(FOLDER "/", storage_lock_params(request->params).name, NULL);
 }
 
-/* Only one process of a node asks at a time: a lock of this node is that of a killed one. */
+/* Only one process per node requests the lock at a time, so a lock held by this node was left
+ * by a killed process. */
 static StoreTransaction *build_lock(const Store *store, gpointer user, GError **error)
 {
     const Request *request = user;

@@ -54,7 +54,7 @@ const StorageDriver *guest_volumes_place(const json_t *catalog, const char *name
         storage_content_name(content));
 }
 
-/* ---- what a guest is made from ---- */
+/* ---- installation media ---- */
 
 static const char refusal[] = "%s can't be used: %s";
 
@@ -64,7 +64,8 @@ const MediaKind media_kinds[] = {
     [IMAGE_TEMPLATE] = {STORAGE_TEMPLATE, "template", "template/cache"},
 };
 
-/* What the file is, from its first bytes. *page, if asked for: storage_image_web_page(). */
+/* Detects the file's format from its first bytes. If page is given, it receives
+ * storage_image_web_page(). */
 static gboolean read_image(const char *path, StorageImage *image, const char **page,
                            GError **error)
 {
@@ -116,8 +117,9 @@ static gboolean probe(StorageAddress *address, StorageContent content, GError **
     return !why || wire_fail(error, WIRE_ERROR_PARAMS, refusal, address->path, why);
 }
 
-/* "import/debian-13.qcow2" is meant by itself, by its last part, and by that without ending;
- * an upload also by the name that its file had. */
+/* Returns whether text refers to the volume. "import/debian-13.qcow2" matches its full name and
+ * its base name, with or without the extension; an upload also matches its original file
+ * name. */
 static gboolean is_meant(const char *volume, const char *text, StorageContent content)
 {
     const char *slash = strrchr(volume, '/'), *last = slash ? slash + 1 : volume;
@@ -195,8 +197,8 @@ static gboolean search_all(const json_t *catalog, Search *search, const char *st
     return FALSE;
 }
 
-/* The path as a storage has it, where links such as /var/lib/vz lead into one; else as it is.
- * The caller frees it. */
+/* Returns path as a storage spells it if a symlink such as /var/lib/vz leads into one,
+ * otherwise unchanged. The caller frees it. */
 static char *path_in_storage(const json_t *catalog, const char *path)
 {
     g_autofree char *directory = g_path_get_dirname(path), *base = g_path_get_basename(path);
@@ -236,10 +238,9 @@ gboolean guest_volumes_find(const json_t *catalog, const char *text, StorageCont
     return TRUE;
 }
 
-/* ---- disks that no guest has ---- */
+/* ---- unattached disks ---- */
 
-/* real has no links, which the directory of the storage at hand may have: /var/lib/vz is one.
- */
+/* real has no symlinks, but the storage's directory may: /var/lib/vz is one. */
 static gboolean is_volume(const json_t *catalog, const StoragePlace *place, const char *real)
 {
     g_autofree char *volume = NULL, *top = storage_files_path(place);
@@ -249,7 +250,8 @@ static gboolean is_volume(const json_t *catalog, const StoragePlace *place, cons
             real[strlen(resolved)] == '/');
 }
 
-/* Whoever makes an image may write any file of the node into its header. */
+/* Checks that all backing files are in storages: an image's author can name any host file in
+ * its header. */
 static gboolean check_layers(const json_t *catalog, const StoragePlace *place, const char *path,
                              GError **error)
 {
@@ -278,7 +280,7 @@ static gboolean check_layers(const json_t *catalog, const StoragePlace *place, c
     return FALSE;
 }
 
-/* The storage is listed only when it has no volume of that very name. */
+/* Lists the storage only if it has no volume of exactly that name. */
 static gboolean locate_disk(const StorageDriver *driver, const StoragePlace *place,
                             const char *given, StorageAddress *address, GError **error)
 {
@@ -299,8 +301,8 @@ static gboolean locate_disk(const StorageDriver *driver, const StoragePlace *pla
     return found;
 }
 
-/* Only where the name says nothing is the content asked, since a guest can write any header
- * into a raw disk; for the same reason such a file must need no other. */
+/* Probes the content only if the name does not show the format, since a guest can write any
+ * header into a raw disk. For the same reason a probed file must not depend on another. */
 gboolean guest_volumes_settle_format(StorageAddress *address, GError **error)
 {
     StorageImage image = {.format = "raw"};

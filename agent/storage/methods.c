@@ -19,7 +19,7 @@
 #include "backend/wire/params/storage.h"
 
 enum { SCAN_SECONDS = 20, SCAN_DEADLINE = 25000 /* ms */ };
-/* For waiting for a lock and making a volume group. */
+/* Covers waiting for a lock and creating a volume group. */
 enum { SET_UP_SECONDS = 50 };
 
 static const char *asked(const Request *request)
@@ -43,7 +43,7 @@ static void serve_show(Request *request)
     storage_table_show(request->agent->storages, asked(request), request);
 }
 
-/* ---- what is there to choose from ---- */
+/* ---- scanning ---- */
 
 static gpointer run_scan(gpointer data, GError **error)
 {
@@ -89,7 +89,7 @@ static gboolean check_content(const StorageDriver *driver, const json_t *content
     return storage_driver_holds(driver, wanted, "content", error);
 }
 
-/* A storage that no node has would be in no list. */
+/* Checks that the nodes exist: a storage on no node would not appear in any list. */
 static gboolean check_nodes(const Request *request, WireStrings nodes, GError **error)
 {
     const CorosyncText *conf = cluster_part_conf(request->agent->cluster);
@@ -111,7 +111,7 @@ static gboolean check_path(const char *path, GError **error)
                            "'%s' is not an absolute path: begin it with /", path);
 }
 
-/* The storage as the request has it: a new object. */
+/* Returns a new storage document built from the request. */
 static json_t *read_document(const Request *request, GError **error)
 {
     const StorageAddParams params = storage_add_params(request->params);
@@ -138,7 +138,7 @@ static gboolean find_newest(const StoreDocument *document, gpointer user)
     return TRUE;
 }
 
-/* A storage that is changed keeps its age, and so its place among the defaults. */
+/* A modified storage keeps its creation time, and thus its rank when a default is chosen. */
 static StoreTransaction *build_add(const Store *store, gpointer user, GError **error)
 {
     const Request *request = user;
@@ -159,7 +159,7 @@ static StoreTransaction *build_add(const Store *store, gpointer user, GError **e
         added = wire_get_integer(old, STORAGE_CATALOG_ADDED, 0);
     if (added)
         json_object_set_new(document, STORAGE_CATALOG_ADDED, json_integer(added));
-    /* Not the marker: a storage that was made anew is added again to get a new one. */
+    /* The marker is dropped: a recreated storage is added again to get a new one. */
     document_keep_unknown(store, path, document, "kind parameters content nodes marker");
     return document_replace(store, path, document);
 }
@@ -203,7 +203,8 @@ static void on_prepared(gpointer result, const GError *error, gpointer user)
     Request *request = user;
     GError *refusal = NULL;
     json_decref(result);
-    /* Its state and an alarm then tell why it is offline. 0.1.0 had no `base` to set up. */
+    /* In that case the storage's state and an alarm show why it is offline. 0.1.0 had no `base`
+     * to set up. */
     if (!error ||
         (compat_keeps(COMPAT_OFFLINE_STORAGE) && !storage_add_params(request->params).base)) {
         document_change(request->agent->store, request->params, build_add, request_on_stored,
@@ -216,7 +217,7 @@ static void on_prepared(gpointer result, const GError *error, gpointer user)
     request_fail(request, refusal);
 }
 
-/* Whether the storage is to be made on a device that it does not lie on yet. */
+/* Returns whether the storage is to be created on a device that it does not use yet. */
 static gboolean has_new_base(const Request *request, const json_t *document)
 {
     g_autofree char *path = g_strdup_printf(STORAGE_CATALOG_PATH "/%s", asked(request));
@@ -229,7 +230,7 @@ static gboolean has_new_base(const Request *request, const json_t *document)
 static void add_sealed(Request *request)
 {
     GError *error = NULL;
-    /* What would be refused anyway gets no directory. */
+    /* Validate first, so that no directory is created for a request that will be refused. */
     StoreTransaction *trial = build_add(request->agent->store, request, &error);
     if (!trial) {
         request_fail(request, error);

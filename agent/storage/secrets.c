@@ -24,7 +24,7 @@ static void key_free(gpointer key)
     secret_key_free(key);
 }
 
-/* done gets this node's SecretKey. */
+/* Loads this node's SecretKey in a worker and passes it to done. */
 static void load_key(Agent *agent, WorkerDone done, gpointer user)
 {
     worker_submit(agent->workers, &(WorkerJob){.key = "the node's key",
@@ -42,7 +42,7 @@ typedef struct {
     RequestHandler next;
 } Sealing;
 
-/* The next parameter from this row on that is a secret with a text; or NULL. */
+/* Returns the first non-empty secret parameter from row onwards, or NULL. */
 static const WireParameter *next_secret(const WireParameter *row, const json_t *params)
 {
     while (row->name && !(row->secret && *wire_get_string(params, row->name, "")))
@@ -50,7 +50,7 @@ static const WireParameter *next_secret(const WireParameter *row, const json_t *
     return row->name ? row : NULL;
 }
 
-/* A new object, empty for a new storage. */
+/* Returns the stored document as a new object, empty for a new storage. */
 static json_t *read_stored(const Request *request)
 {
     g_autofree char *path = g_strconcat(STORAGE_CATALOG_PATH "/",
@@ -107,7 +107,7 @@ void storage_secrets_keep(const Request *request, json_t *parameters)
     }
 }
 
-/* ---- between the nodes ---- */
+/* ---- sharing secrets between nodes ---- */
 
 gboolean storage_secrets_awaited(const Agent *agent, const json_t *document)
 {
@@ -126,7 +126,7 @@ static gboolean add_if_sealed(const StoreDocument *document, gpointer user)
     return TRUE;
 }
 
-/* The documents that have a secret, by path; a new object. */
+/* Returns a new object with the documents that contain a secret, keyed by path. */
 static json_t *read_sealed(const Agent *agent)
 {
     json_t *documents = json_object();
@@ -137,7 +137,7 @@ static json_t *read_sealed(const Agent *agent)
     return documents;
 }
 
-/* NULL: there is no cluster, or its file is not read yet. */
+/* Returns NULL if there is no cluster or its configuration has not been read yet. */
 static GStrv member_names(const Agent *agent)
 {
     const CorosyncText *conf = agent->cluster ? cluster_part_conf(agent->cluster) : NULL;
@@ -152,8 +152,8 @@ static GStrv member_names(const Agent *agent)
     return names;
 }
 
-/* A commit that another node's was ahead of is not repeated: that change brings the next call.
- */
+/* A commit that loses a race with another node is not retried: that node's change triggers the
+ * next call. */
 static void on_key_to_share(gpointer result, const GError *error, gpointer user)
 {
     Agent *agent = user;
@@ -188,7 +188,7 @@ static gpointer run_publish(gpointer uri, GError **error)
 static void on_published(gpointer result, const GError *error, gpointer user)
 {
     const Agent *agent = user;
-    /* A libvirt that is down or hangs has an alarm already. */
+    /* If libvirt is down or hung, it already has its own alarm. */
     if (g_error_matches(error, WIRE_ERROR, WIRE_ERROR_FAILED))
         alarms_raise(agent->alarms, EVENT_ERROR, "libvirt-secrets", agent->node, "%s",
                      error->message);

@@ -21,7 +21,7 @@
 
 #include <string.h>
 
-/* A question's process has less time than the worker that waits for it. */
+/* A helper process's timeout is shorter than that of the worker waiting for it. */
 enum {
     MEASURE_SECONDS = 15,
     LIST_SECONDS = 20,
@@ -39,7 +39,7 @@ typedef struct {
     gint64 answered;  /* seconds since 1970 */
     StorageFill fill;
     gboolean waiting, measured;
-    guint round; /* in which it was last seen */
+    guint round; /* the last round in which it was seen */
 } Entry;
 
 struct StorageTable {
@@ -51,7 +51,7 @@ struct StorageTable {
     gboolean pools_waiting;
 };
 
-/* What a worker is told, and what its answer is about. */
+/* A worker's input, which also identifies its result. */
 typedef struct {
     StorageTable *table;
     char *name, *uri;
@@ -98,14 +98,14 @@ static Entry *entry_of(StorageTable *table, const char *name, json_t *document)
     return entry;
 }
 
-/* ---- what was found ---- */
+/* ---- publishing results ---- */
 
 static char *silent_key(const char *name)
 {
     return g_strdup_printf("silent/%s", name);
 }
 
-/* A pool of libvirt has no document. */
+/* A libvirt pool has no document. */
 static gboolean is_shared(const json_t *document)
 {
     const StorageDriver *driver = storage_driver_find(wire_get_string(document, "kind", ""));
@@ -158,7 +158,7 @@ static void publish_silence(StorageTable *table, const Entry *entry, const GErro
 
 /* ---- storages of the catalog ---- */
 
-/* Tasks are told, so that none of them waits for it. */
+/* Also informs tasks, so that none blocks on the storage. */
 static void set_trouble(StorageTable *table, Entry *entry, const char *trouble)
 {
     if (g_strcmp0(entry->trouble, trouble) == 0)
@@ -194,7 +194,8 @@ static void on_marked(guint64 revision, const GError *error, gpointer user)
     g_free(marking);
 }
 
-/* The first node that finds a marker tells the cluster, and the others must find the same. */
+/* Checks the marker. The first node to find one stores it in the cluster; the others must find
+ * the same. */
 static gboolean is_the_same(const StorageTable *table, const Entry *entry, const char *marker)
 {
     const char *agreed = wire_get_string(entry->document, "marker", NULL);
@@ -261,7 +262,7 @@ static void on_measured(gpointer result, const GError *error, gpointer user)
     if (answer || wire_error_code(error) != WIRE_ERROR_TIMEOUT) {
         publish_answer(work->table, entry, answer, error ? error->message : NULL);
     } else {
-        /* A node that has too much to do is slow as well, and its disks are good. */
+        /* Allow some time: an overloaded node is slow even though its disks are healthy. */
         g_autofree char *trouble = g_strdup_printf(
             "storage %s does not answer: check its server or disk", entry->name);
         if (now() - entry->answered >= DEAD_SECONDS)
@@ -287,7 +288,7 @@ static void submit(StorageTable *table, const char *key, guint deadline, Work *w
 static void measure(StorageTable *table, Entry *entry)
 {
     entry->round = table->round;
-    /* A new secret takes a moment to get here, which is no reason for an alarm. */
+    /* A new secret takes a moment to reach this node; that is no reason for an alarm. */
     if (entry->waiting || (storage_secrets_awaited(table->agent, entry->document) &&
                            now() - entry->answered < MEASURE_SECONDS))
         return;
@@ -296,8 +297,8 @@ static void measure(StorageTable *table, Entry *entry)
     Work *work = g_new0(Work, 1);
     work->name = g_strdup(entry->name);
     work->document = json_incref(entry->document);
-    /* Only once, and only just after it was added: later a missing directory may be a missing
-     * disk, in whose place nothing must be written. */
+    /* Create the directory only once, right after the storage was added. Later, a missing
+     * directory may mean a missing disk, and nothing must be written in its place. */
     gboolean is_new =
         !entry->measured &&
         now() - wire_get_integer(entry->document, STORAGE_CATALOG_ADDED, 0) < NEW_SECONDS;
@@ -340,7 +341,8 @@ static void drop_lost_pools(StorageTable *table)
     }
 }
 
-/* All pools are asked at once, so they have one alarm; and none when libvirt has its own. */
+/* All pools are queried together, so they share one alarm. It is not raised if libvirt has its
+ * own. */
 static void alarm_pools(const StorageTable *table, gboolean silent)
 {
     const Agent *agent = table->agent;
@@ -360,7 +362,8 @@ static void on_pools(gpointer result, const GError *error, gpointer user)
     g_autoptr(GPtrArray) pools = result;
     table->pools_waiting = FALSE;
     if (!pools) {
-        /* Without libvirt there are no pools; with one that hangs they are silent. */
+        /* If libvirt is absent there are no pools; if it hangs, the known ones are marked
+         * silent. */
         GHashTableIter iterator;
         gpointer value;
         g_hash_table_iter_init(&iterator, table->entries);
@@ -376,14 +379,14 @@ static void on_pools(gpointer result, const GError *error, gpointer user)
     alarm_pools(table, FALSE);
     PTR_EACH (const Storage, pool, pools) {
         const Entry *present = g_hash_table_lookup(table->entries, pool->name);
-        /* A storage of the catalog of the same name is the one that is shown. */
+        /* A catalog storage hides a pool of the same name. */
         if (!present || is_pool(present))
             publish(table, entry_of(table, pool->name, NULL), pool);
     }
     drop_lost_pools(table);
 }
 
-/* Directories of the catalog are not shown a second time as pools. */
+/* Returns the catalog's directories, which are not listed again as pools. */
 static GStrv known_paths(const StorageTable *table)
 {
     g_autoptr(json_t) catalog = storage_catalog(table->agent);
@@ -408,7 +411,7 @@ static void read_pools(StorageTable *table)
     submit(table, "libvirt's pools", DEADLINE, work, run_pools, release_array, on_pools);
 }
 
-/* ---- storages that tasks hold ---- */
+/* ---- storages in use by tasks ---- */
 
 static gboolean names_storage(const WireParameter *row, const json_t *params,
                               const char *storage)
@@ -479,8 +482,8 @@ static void forget(StorageTable *table, const Entry *entry)
     submit(table, entry->name, VOLUMES_DEADLINE, work, run_leave, wire_json_free, NULL);
 }
 
-/* Forgets the storages that the last round did not find in the catalog; FALSE: there were none.
- */
+/* Forgets the storages that the last round did not find in the catalog. Returns FALSE if there
+ * were none. */
 static gboolean forget_removed(StorageTable *table)
 {
     GHashTableIter iterator;

@@ -44,7 +44,8 @@ static gboolean fail(GError **error, const char *path)
                      g_strerror(errno));
 }
 
-/* Only one at a time writes to it. What is longer than the image was another one. */
+/* Opens and locks the partial file. One that is longer than the image is from another upload,
+ * and is truncated. */
 static int open_part(const char *part, gint64 size, gint64 *offset, GError **error)
 {
     struct stat status;
@@ -96,9 +97,9 @@ static gboolean check_sum(const char *part, const char *expected, GError **error
         "upload of another image of that name; it was removed, upload the image again");
 }
 
-/* Its ending does not tell what a file is to guests: an .iso may be a disk, or lie below one.
- * Even a CD must not change under a VM, which reads it anew after a migration. A disk image may
- * be half way through an import, of which no definition tells. */
+/* Checks that no guest uses the file. The extension does not show its role: an .iso may be a
+ * disk or a backing file. Even a CD must not change under a VM, which rereads it after a
+ * migration. A disk image may be in the middle of an import, which no definition shows. */
 static gboolean may_replace(const json_t *upload, const char *path, GError **error)
 {
     if (image_name_kind(path, NULL) == IMAGE_DISK)
@@ -112,7 +113,7 @@ static gboolean may_replace(const json_t *upload, const char *path, GError **err
     return answer && (!users || wire_fail(error, WIRE_ERROR_BUSY, "it is used by %s", users));
 }
 
-/* What may not be replaced need not be when it is the same. */
+/* If the file may not be replaced, still succeeds when the content is identical. */
 static gboolean replace(const json_t *upload, const char *part, const char *path,
                         GError **error)
 {

@@ -13,7 +13,7 @@ enum { TRIM_MAX = 8 };
 
 typedef struct {
     StoreTransaction *transaction;
-    guint more; /* than there may be */
+    guint more; /* excess entries still to delete */
 } Trimming;
 
 static gboolean count_one(const StoreDocument *document, gpointer count)
@@ -22,7 +22,7 @@ static gboolean count_one(const StoreDocument *document, gpointer count)
     return TRUE;
 }
 
-/* In the order of their paths the oldest come first. */
+/* Entries are visited in path order, which is oldest first. */
 static gboolean delete_one(const StoreDocument *document, gpointer user)
 {
     Trimming *trimming = user;
@@ -30,7 +30,8 @@ static gboolean delete_one(const StoreDocument *document, gpointer user)
     return --trimming->more > 0;
 }
 
-/* Several nodes may delete the same ones, so each deletes some more. */
+/* Deletes up to TRIM_MAX excess entries, not just one, because several nodes may delete the
+ * same entries concurrently. */
 static void trim(const Store *store, StoreTransaction *transaction)
 {
     guint count = 0;
@@ -99,8 +100,8 @@ static void release(gpointer entry)
     json_decref(entry);
 }
 
-/* The node's own rows keep their order, which is that of what was asked also where the clock
- * was set back; the others' come where their times put them. */
+/* Local rows keep their order, which is the order of the requests even if the clock was set
+ * back. Entries of other nodes are merged in by timestamp. */
 json_t *cluster_audit_merge(const Agent *agent, const json_t *rows, guint limit)
 {
     g_autoptr(GPtrArray) others = g_ptr_array_new_with_free_func(release);

@@ -8,7 +8,7 @@
 
 enum { TRIES_MAX = 16 };
 
-/* Of every method that changes a document. */
+/* Parameters common to all methods that change a document. */
 #define CHANGE_PARAMS(X) X(INTEGER, revision)
 WIRE_STRUCT(ChangeParams, change_params, CHANGE_PARAMS)
 
@@ -94,7 +94,7 @@ typedef struct {
     StoreDone done;
     gpointer user;
     guint tries;
-    gboolean current; /* all that came before it was asked for is here */
+    gboolean current; /* all changes ordered before this request have been applied locally */
 } Change;
 
 static void end_change(Change *change, guint64 revision, const GError *error)
@@ -106,7 +106,8 @@ static void end_change(Change *change, guint64 revision, const GError *error)
 static void try_change(Change *change);
 static void on_caught_up(guint64 revision, const GError *error, gpointer user);
 
-/* A conflict comes in the order of all changes, so whatever came first is here by now. */
+/* A conflict is delivered in the cluster-wide order of changes, so all earlier changes have
+ * been applied locally by now. */
 static void on_tried(guint64 revision, const GError *error, gpointer user)
 {
     Change *change = user;
@@ -125,14 +126,16 @@ static void on_tried(guint64 revision, const GError *error, gpointer user)
     end_change(change, revision, busy ? busy : error);
 }
 
-/* A transaction of nothing is answered when all that came before it is here. */
+/* Commits an empty transaction as a barrier: it completes once all earlier changes have been
+ * applied locally. */
 static void catch_up(Change *change)
 {
     store_commit(change->store, store_transaction_new(), on_caught_up, change);
 }
 
-/* What is wrong in itself is refused at once; else a refusal is judged in the order of all
- * changes, as a change is: this node may not have heard of the last ones yet. */
+/* Builds and commits the change. Invalid parameters fail at once. Any other refusal is
+ * rechecked after catching up, because this node may not have received the latest changes
+ * yet. */
 static void try_change(Change *change)
 {
     g_autoptr(GError) error = NULL;
@@ -164,7 +167,7 @@ void document_change(Store *store, const json_t *params, DocumentBuild build, St
     Change *change = g_new(Change, 1);
     *change = (Change){.store = store, .build = build, .done = done, .user = user};
     gint64 wanted = change_params(params).revision;
-    /* It was read at a node that is ahead of this one. */
+    /* The client read that revision on a node that is ahead of this one. */
     if (wanted > 0 && (guint64)wanted > store_revision(store))
         catch_up(change);
     else

@@ -1,6 +1,6 @@
-/* The process behind one stream: reads its request from standard input, joins
- * descriptor 3 to the guest (or to the image that comes from there), takes "resize" lines from
- * descriptor 4, and writes how it ended to standard output. */
+/* The process that serves one stream: reads its request from standard input, connects
+ * descriptor 3 to the guest (or receives an image from it), reads "resize" lines from
+ * descriptor 4, and writes its outcome to standard output. */
 #include "agent/stream/stream.h"
 #include "backend/base/error.h"
 #include "backend/guest/driver.h"

@@ -1,4 +1,4 @@
-/* stream.*: what an open console or program is told and asked. */
+/* stream.*: methods that control and query an open console or program. */
 #include "agent/agent.h"
 #include "agent/rpc/handlers.h"
 #include "agent/stream/stream.h"

@@ -25,14 +25,14 @@ typedef struct {
     WireRole needed; /* to open it, and to keep it */
     char *id;        /* vm/100 */
     GuestStreamKind kind;
-    json_t *request; /* what the child is told */
+    json_t *request; /* the child's request */
     gint64 opened;   /* seconds since 1970 */
-    guint deadline;  /* to be claimed, or to be forgotten */
+    guint deadline;  /* timer: until claimed, or until dropped */
     gboolean claimed;
     gboolean ended;
     int child; /* a pidfd; -1 */
     guint child_watch;
-    int data;      /* our copy of the descriptor, for last words */
+    int data;      /* our copy, for the closing message */
     int control;   /* to the child; -1 */
     int result;    /* from the child; -1 */
     char *verdict; /* why the agent ended it, if it did */
@@ -94,7 +94,7 @@ static gboolean on_expired(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-/* Who has this guest's console now, or NULL. */
+/* Returns the stream that holds this guest's console, or NULL. */
 static Stream *console_holder(const StreamTable *table, const char *id)
 {
     GHashTableIter iterator;
@@ -114,11 +114,11 @@ static void last_words(const Stream *stream, const char *words)
     if (stream->data < 0)
         return;
     g_autofree char *text = g_strdup_printf("\r\n[%s]\r\n", words);
-    /* A peer that does not read loses them. */
+    /* The message is dropped if the client is not reading. */
     (void)!send(stream->data, text, strlen(text), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-/* Those that nobody has claimed yet count too. */
+/* Unclaimed streams count too. */
 static gboolean is_below_limits(const StreamTable *table, const Caller *caller, GError **error)
 {
     GHashTableIter iterator;
@@ -237,7 +237,7 @@ gboolean stream_claim(StreamTable *table, const char *name, uid_t uid, GError **
     return TRUE;
 }
 
-/* ---- the end ---- */
+/* ---- ending a stream ---- */
 
 static json_t *read_outcome(const Stream *stream)
 {
@@ -267,7 +267,7 @@ static void end_stream(Stream *stream, json_t *outcome)
         close(stream->data);
         stream->data = -1;
     }
-    /* Kept a while for who asks late how it ended. */
+    /* Keep the stream for a while, so that a late stream.wait still gets the outcome. */
     stream->deadline = g_timeout_add_seconds(KEEP_ENDED, on_expired, stream);
 }
 
@@ -304,7 +304,7 @@ static gboolean on_child_ended(int child, GIOCondition condition, gpointer user)
 {
     Stream *stream = user;
     siginfo_t info;
-    (void)waitid(P_PIDFD, (id_t)child, &info, WEXITED | WNOHANG); /* if it is this process's */
+    (void)waitid(P_PIDFD, (id_t)child, &info, WEXITED | WNOHANG); /* if it is our child */
     stream->child_watch = 0;
     (void)close(child);
     stream->child = -1;
@@ -312,7 +312,8 @@ static gboolean on_child_ended(int child, GIOCondition condition, gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-/* A file in memory with the request: nothing of it shows in the process list. */
+/* Returns an in-memory file with the request, so that nothing of it appears in the process
+ * list. */
 static int request_file(const json_t *request)
 {
     char *text = json_dumps(request, WIRE_DUMP);
@@ -321,7 +322,7 @@ static int request_file(const json_t *request)
     return descriptor;
 }
 
-/* It has these, from 0 on: child.c. */
+/* For the child's descriptors, numbered from 0, see child.c. */
 static gboolean spawn_child(Stream *stream, int data, GError **error)
 {
     static const char *const arguments[] = {"gantryd", "stream", NULL};
@@ -375,7 +376,7 @@ gboolean stream_resize(StreamTable *table, const char *name, uid_t uid, int rows
     json_object_set_new(stream->request, "rows", json_integer(rows));
     json_object_set_new(stream->request, "columns", json_integer(columns));
     g_autofree char *line = g_strdup_printf("resize %d %d\n", rows, columns);
-    /* A full pipe means that the child hangs; the next size will do. */
+    /* A full pipe means that the child hangs. Drop this size; the next one replaces it. */
     if (stream->control >= 0)
         (void)!write(stream->control, line, strlen(line));
     return TRUE;

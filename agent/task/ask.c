@@ -25,7 +25,7 @@ static gboolean send_line(GSocketConnection *connection, char *line, GError **er
                                      text, strlen(text), NULL, NULL, error);
 }
 
-/* What the agent answers to the message of that number. */
+/* Reads the agent's response to the request with this id. */
 static json_t *read_answer(GDataInputStream *input, gint64 id, GError **error)
 {
     for (;;) {
@@ -62,7 +62,8 @@ static GSocketConnection *connect_agent(const char *path, GError **error)
     }
 }
 
-/* task: for which it is asked, or NULL. node: the member that is asked, or NULL. */
+/* Calls a method of the agent. task: the calling task, or NULL. node: the target node, or
+ * NULL. */
 static json_t *ask(const char *path, const char *task, const char *node, const char *method,
                    json_t *params, GError **error)
 {

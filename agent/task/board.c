@@ -15,7 +15,7 @@ struct TaskBoard {
     TaskEngine *engine;
     char *directory;
     GPtrArray *waiters; /* of Waiter */
-    GHashTable *ending; /* ids of tasks whose end is told when their guest was looked at */
+    GHashTable *ending; /* ids of ended tasks, reported once their guest is refreshed */
     guint trim;
     void (*read)(gpointer user); /* see task_board_start() */
     gpointer user;
@@ -30,11 +30,11 @@ typedef struct {
 
 enum { TRIM_EVERY = 3600, STORE_PATIENCE = 20 }; /* seconds */
 
-/* What every task may have among its parameters. */
+/* Parameters common to all tasks. */
 #define TASK_COMMON(X) X(BOOLEAN, plan)
 WIRE_STRUCT(TaskCommon, task_common, TASK_COMMON)
 
-/* ---- waiting for an end ---- */
+/* ---- waiting for a task to end ---- */
 
 static void waiter_free(gpointer data)
 {
@@ -102,7 +102,7 @@ void task_board_wait(TaskBoard *board, const char *id, guint timeout, Request *r
     g_ptr_array_add(board->waiters, waiter);
 }
 
-/* ---- what an end means for others ---- */
+/* ---- publishing task state ---- */
 
 static void tell_end(const TaskBoard *board, const TaskInfo *info)
 {
@@ -119,7 +119,7 @@ static void tell_end(const TaskBoard *board, const TaskInfo *info)
         event_log_add(events, EVENT_INFO, info->object, info->owner, "Cancelled: %s", title);
 }
 
-/* A plan that was only looked at changes nothing, so it is in no list of tasks. */
+/* A dry run changes nothing, so it is left out of task lists. */
 static gboolean is_plan(const TaskKind *kind, const TaskInfo *info)
 {
     return (kind && kind->plans) || task_common(info->params).plan;
@@ -137,7 +137,7 @@ static void show(TaskBoard *board, const TaskInfo *info)
         answer_waiters(board, info);
 }
 
-/* ---- an end is told when what the task did can be seen ---- */
+/* ---- reporting a task's end only once its effects are visible ---- */
 
 typedef struct {
     TaskBoard *board;
@@ -175,8 +175,9 @@ static void ending_tell(gpointer user)
     ending_free(ending);
 }
 
-/* What a kind writes to the store at its end belongs to the task: a script that has deleted a
- * guest must not find that guest in the cluster's list, or its number taken. */
+/* Flushes what the kind's ended() hook writes to the store before reporting the end: a script
+ * that has deleted a guest must not find the guest still listed in the cluster, or its number
+ * taken. */
 static void on_object_seen(gpointer user)
 {
     const Ending *seen = user;
@@ -209,12 +210,12 @@ static void on_task_changed(const TaskInfo *info, gpointer user)
     if (g_hash_table_contains(board->ending, info->id))
         return;
     const json_t *before = inventory_find(board->agent->inventory, OBJECT_TASK, info->id);
-    /* Another one may be at work on it: a backup lets a start through. */
+    /* Another task may still be running on the object: a backup allows a concurrent start. */
     const TaskInfo *working =
         ended ? task_engine_find_object(board->engine, info->object) : info;
     if (*info->object)
         board->hooks->set_task(board->agent, info->object, working);
-    /* An end is news once, and not when it is read back at the agent's start. */
+    /* Report the end only once, and not for tasks loaded at agent startup. */
     if (ended && !task_state_has_ended(task_state_of(before)))
         end_task(board, info);
     else
@@ -234,7 +235,8 @@ static void on_tasks_loaded(const GError *error, gpointer user)
                      "no task can be started on %s: %s", board->agent->node, error->message);
     else
         alarms_clear(board->agent->alarms, "tasks");
-    /* Their kinds hear of them again, and of the end of one that ended while no agent ran. */
+    /* Publish unfinished tasks again, so that their kinds see them, and see the end of any that
+     * finished while the agent was down. */
     g_autoptr(GPtrArray) tasks = task_engine_list(board->engine, G_MAXUINT);
     for (guint i = 0; i < tasks->len; i++)
         if (!task_info_ended(tasks->pdata[i]))
@@ -288,7 +290,7 @@ static TaskSettings settings_of(const TaskBoard *board, const json_t *told)
                           .adapt = board->hooks->adapt_settings};
 }
 
-/* What the handlers of all tasks are told. */
+/* Returns the settings passed to every task handler. */
 static json_t *task_settings(const TaskBoard *board)
 {
     const AgentConfig *config = board->agent->config;

@@ -18,24 +18,24 @@
 #define STATUS_INTERVAL_US 100000
 
 enum { EXIT_DONE = 0, EXIT_WRITE = 1, EXIT_USAGE = 2, EXIT_TAKEN = 3 };
-enum { WARNINGS_MAX = 20, WARNING_BYTES_MAX = 1000 }; /* the log has all of them, whole */
+enum { WARNINGS_MAX = 20, WARNING_BYTES_MAX = 1000 }; /* the log has all warnings in full */
 
 typedef struct {
     int directory;
-    GMutex mutex; /* over the status, the log and the note: the job's threads may share it */
+    GMutex mutex; /* protects status, log and note: the job may have several threads */
     json_t *request;
     Caller *caller;
     TaskRequest view;
-    /* The status as last given, and when it was last written. */
+    /* The latest status, and when it was last written. */
     double progress;
     char *doing;
     gint64 written;
     gboolean stale;
-    gint64 listened; /* when a pending signal was last looked for */
+    gint64 listened; /* time of the last check for a pending signal */
     guint64 log_max;
     gboolean log_full;
-    json_t *warnings;  /* an array of strings, each once */
-    gboolean has_note; /* one is there, or may be after a power cut */
+    json_t *warnings;  /* an array of unique strings */
+    gboolean has_note; /* note.json exists, or may reappear after a power failure */
     gboolean recovers;
 } Child;
 
@@ -46,7 +46,7 @@ static void on_terminate(int signal)
     is_cancelled = 1;
 }
 
-/* The job. */
+/* Job callbacks. */
 
 static void write_status(Child *child)
 {
@@ -84,7 +84,8 @@ static void add_warning(json_t *warnings, const char *text)
     json_array_append(warnings, warning);
 }
 
-/* Viewers read logs and errors, and programs quote the URLs that they were given. */
+/* Redacts secrets in URLs: the viewer role can read logs and errors, and programs print the
+ * URLs they were given. */
 static void job_add_log(const char *text, gpointer user)
 {
     g_autofree char *line = wire_text_hide_url_secrets(text);
@@ -99,8 +100,8 @@ static void job_add_log(const char *text, gpointer user)
                          "the log ends here: it has reached its limit");
 }
 
-/* The kernel gives SIGTERM to the first thread, even while that sleeps in a storage that hangs,
- * where no handler runs. The signal is then still pending for the others. */
+/* The kernel directs SIGTERM to the main thread even while it is blocked on hung storage and
+ * cannot run the handler. The signal stays pending, so another thread can collect it. */
 static void take_pending_signal(void)
 {
     sigset_t terminate;
@@ -120,7 +121,7 @@ static gboolean job_is_cancelled(gpointer user)
         errno = saved;
         child->listened = g_get_monotonic_time();
     }
-    /* Asked often by whoever works long: a good moment for what was held back. */
+    /* Long jobs poll this often, so write any deferred status update here. */
     if (child->stale && g_get_monotonic_time() - child->written >= STATUS_INTERVAL_US)
         write_status(child);
     return is_cancelled != 0;
@@ -168,7 +169,8 @@ static gboolean write_end(Child *child, const char *name, json_t *result, const 
         json_object_set(end, "warnings", child->warnings);
     if (child->stale)
         write_status(child);
-    /* The database knows a moment later; only a note must not be outlived by doubt. */
+    /* The database records the result shortly after, so sync only if there is a note: the note
+     * must not survive a crash without the result. */
     if (task_files_write(child->directory, name, end, child->has_note, &failure))
         return TRUE;
     job_add_log(failure->message, child);
@@ -211,7 +213,8 @@ static int run_task(Child *child, TaskKindFind find)
         result = json_object();
     if (!write_end(child, "result.json", result, error))
         return EXIT_WRITE;
-    /* Only now: killed before, the note still tells how to finish or undo. */
+    /* Remove the note only now: if the process is killed earlier, recovery needs it to finish
+     * or undo the task. */
     if (!error)
         (void)unlinkat(child->directory, "note.json", 0);
     return EXIT_DONE;
@@ -222,12 +225,11 @@ static int recover_task(Child *child, TaskKindFind find)
     Job job = {&job_events, child};
     g_autoptr(GError) error = NULL;
     g_autofree char *outcome = NULL;
-    /* Another recovery, begun by an agent that has ended since, was quicker: its outcome
-     * stands. */
+    /* A recovery started by a previous agent process has already finished: keep its outcome. */
     if (faccessat(child->directory, "note.json", F_OK, AT_SYMLINK_NOFOLLOW) != 0 &&
         errno == ENOENT)
         return EXIT_DONE;
-    (void)unlinkat(child->directory, "outcome.json", 0); /* of an earlier one, which failed */
+    (void)unlinkat(child->directory, "outcome.json", 0); /* from an earlier, failed recovery */
     g_autoptr(json_t) note =
         task_files_read(child->directory, "note.json", TASK_FILE_MAX, &error);
     const TaskKind *kind = note ? begin_kind(find, &child->view, &job, &error) : NULL;
@@ -251,7 +253,7 @@ static int recover_task(Child *child, TaskKindFind find)
     return EXIT_DONE;
 }
 
-/* The descriptor stays open, and the lock with it, until the process ends. */
+/* Keeps the descriptor open, and so the lock held, until the process exits. */
 static gboolean take_lock(int directory, gboolean recover)
 {
     struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
@@ -263,7 +265,7 @@ static gboolean take_lock(int directory, gboolean recover)
         return FALSE;
     int length =
         g_snprintf(text, sizeof text, "%d %s\n", (int)getpid(), recover ? "recover" : "run");
-    /* Over what is there: a recovery gets no other block when the disk is full. */
+    /* Overwrite in place: on a full disk a recovery could not allocate a new block. */
     if (fd >= 0 && pwrite(fd, text, (size_t)length, 0) == length && ftruncate(fd, length) == 0)
         return TRUE;
     /* Goes to the log, or nowhere when the disk is full. */

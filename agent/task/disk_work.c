@@ -9,7 +9,7 @@
 #define SPARE   "/run/gantry/tasks"
 #define RESERVE "reserve"
 
-enum { ROOM_MIN = 1 << 20, RESERVE_SIZE = 8 << 20, RESERVE_FROM = 8 /* times its size */ };
+enum { ROOM_MIN = 1 << 20, RESERVE_SIZE = 8 << 20, RESERVE_FROM = 8 /* x RESERVE_SIZE */ };
 
 DiskWork *disk_work_new(TaskEngine *engine, const char *id, void (*run)(DiskWork *),
                         void (*done)(DiskWork *))
@@ -64,7 +64,7 @@ void disk_work_start(DiskWork *work)
     g_thread_pool_push(work->engine->pool, work, NULL);
 }
 
-/* One thread: disk_works of a task are done in the order in which they are sent. */
+/* Uses a single thread, so that a task's DiskWork items run in submission order. */
 void disk_work_pool_start(TaskEngine *engine)
 {
     engine->tasks_directory = engine->spare_directory = -1;
@@ -103,7 +103,8 @@ static gboolean has_plenty(int directory)
            (guint64)room.f_bavail * room.f_frsize >= (guint64)RESERVE_FROM * RESERVE_SIZE;
 }
 
-/* Tried, since what a file system says is free is not always to be had. */
+/* Tests with a real allocation, because the free space that a file system reports is not always
+ * available. */
 static gboolean has_room(int directory)
 {
     int file = openat(directory, ".", O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
@@ -119,7 +120,7 @@ static void keep_reserve(int directory)
     int file =
         openat(directory, RESERVE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (file < 0)
-        return; /* it is there */
+        return; /* it already exists */
     if (posix_fallocate(file, 0, RESERVE_SIZE) != 0)
         (void)unlinkat(directory, RESERVE, 0);
     (void)close(file);
@@ -129,7 +130,7 @@ void disk_work_make_room(TaskEngine *engine, const char *id)
 {
     int directory = disk_work_directory(engine, NULL, NULL);
     if (directory < 0)
-        return; /* who needs it says so */
+        return; /* later users of the directory report the error */
     if (has_plenty(directory))
         keep_reserve(directory);
     if (has_room(directory) || (unlinkat(directory, RESERVE, 0) == 0 && has_room(directory)))

@@ -165,7 +165,7 @@ void engine_remove(Task *task)
     g_tree_remove(task->engine->tasks, task->info->id);
 }
 
-/* The oldest ended ones leave the memory. */
+/* Evicts the oldest ended tasks from memory. */
 static void forget_oldest(TaskEngine *engine)
 {
     GTreeNode *node = g_tree_node_first(engine->tasks);
@@ -196,7 +196,7 @@ void engine_release(Task *task)
     queue_start(engine);
 }
 
-/* The lists. */
+/* Lookup and listing. */
 
 const TaskInfo *task_engine_find(const TaskEngine *engine, const char *id)
 {
@@ -246,7 +246,7 @@ static void log_done(DiskWork *work)
     gboolean can_grow = task && task->phase != PHASE_ENDED;
     TaskLogPiece piece = {work->text ? work->text : "", work->next, work->size,
                           !can_grow && work->next >= work->size};
-    /* A task that has not begun has no directory and an empty log. */
+    /* A task that has not started has no directory yet: report an empty log. */
     gboolean is_empty =
         can_grow && g_error_matches(work->error, WIRE_ERROR, WIRE_ERROR_NOT_FOUND);
     if (work->error && !is_empty)

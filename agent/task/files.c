@@ -82,7 +82,7 @@ json_t *task_files_read(int directory, const char *name, size_t max, GError **er
     return value;
 }
 
-/* Who is at it. */
+/* Finding the task's process. */
 
 static pid_t lock_holder(int fd)
 {
@@ -92,8 +92,8 @@ static pid_t lock_holder(int fd)
     return lock.l_pid;
 }
 
-/* Between naming the holder and opening its pidfd the process may have died and
- * its number have been given away: the lock is asked again afterwards. */
+/* The lock holder may exit and its PID be reused before the pidfd is opened, so the lock is
+ * checked again afterwards. */
 static void look_at_lock(int directory, TaskOnDisk *on_disk)
 {
     int fd = openat(directory, "lock", O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
@@ -126,10 +126,10 @@ void task_files_find(int tasks, const char *id, TaskOnDisk *on_disk)
     struct stat info;
     if (directory < 0)
         return;
-    /* The lock first: what a process that is gone has left is then complete. */
+    /* Check the lock first: if the process has exited, the files read below are final. */
     look_at_lock(directory, on_disk);
-    /* A process that has just begun may end meanwhile. It removes its note last: where the note
-     * is gone, what is read now is there. */
+    /* A process that has just started may finish meanwhile. It removes its note last, so if the
+     * note is gone, the files read below exist. */
     on_disk->has_note = fstatat(directory, "note.json", &info, AT_SYMLINK_NOFOLLOW) == 0;
     on_disk->result = task_files_read(directory, "result.json", TASK_RESULT_MAX, NULL);
     on_disk->outcome = task_files_read(directory, "outcome.json", TASK_RESULT_MAX, NULL);
@@ -158,7 +158,7 @@ gboolean task_files_log(int directory, guint64 max, const char *line)
     return written;
 }
 
-/* How many bytes at the end belong to a character that is cut off. */
+/* Returns the number of trailing bytes that belong to an incomplete UTF-8 character. */
 static size_t cut_character(const char *text, size_t size)
 {
     for (size_t back = 1; back <= MIN(size, 3); back++) {
@@ -192,11 +192,11 @@ char *task_files_log_piece(int tasks, const char *id, guint64 offset, guint64 *n
         length -= cut_character(text, length);
     *next = offset + length;
     *size = (guint64)info.st_size;
-    /* Programs that the task runs write there too. */
+    /* Sanitize: programs that the task runs also write to the log. */
     return wire_text_clean(text, (gssize)length, TRUE);
 }
 
-/* Processes left over. */
+/* Orphaned processes. */
 
 static gboolean is_of_session(int process, pid_t session)
 {
@@ -214,7 +214,7 @@ static gboolean is_of_session(int process, pid_t session)
            state != 'Z' && found_session == session;
 }
 
-/* *blank: the process shows no environment, as while it starts a program and while it ends. */
+/* Sets *blank if the environment reads as empty, as it does during exec and exit. */
 static gboolean has_variable(int process, const char *id, gboolean *blank)
 {
     g_autofree char *wanted = g_strdup_printf("%s=%s", TASK_VARIABLE, id);
@@ -228,7 +228,8 @@ static gboolean has_variable(int process, const char *id, gboolean *blank)
     return got > 0 && memmem(text, (size_t)got + 1, wanted, strlen(wanted) + 1) != NULL;
 }
 
-/* Whether any process was there that is or may be the task's. */
+/* Kills the task's processes. Returns TRUE if it found any process that is, or may be, the
+ * task's. */
 static gboolean kill_once(pid_t session, const char *id)
 {
     gboolean any = FALSE;
@@ -245,8 +246,8 @@ static gboolean kill_once(pid_t session, const char *id)
             continue;
         int pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
         if (pidfd >= 0) {
-            /* The directory of a process that died can't be read any more, so what
-             * passes both checks is what the pidfd holds. */
+            /* A dead process's /proc directory is unreadable, so if both checks pass, the pidfd
+             * refers to the same process. */
             gboolean blank = FALSE;
             gboolean its = is_of_session(process, session) && has_variable(process, id, &blank);
             any = any || its || blank;
@@ -266,5 +267,3 @@ void task_files_kill_session(pid_t session, const char *id)
     while (kill_once(session, id) && wait_next(&waiter))
         continue;
 }
-
-/* Removal. */

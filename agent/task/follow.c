@@ -12,7 +12,7 @@
 #include <glib-unix.h>
 
 #define LOOK_INTERVAL_MS 100
-/* In the result of a task whose recovery has failed: its error before that. */
+/* Result key of a task whose recovery failed: holds the task's original error. */
 #define FAILURE "failure"
 
 static void send_signal(const Task *task, int number)
@@ -65,8 +65,9 @@ static gboolean look_is_due(gpointer data)
 {
     Task *task = data;
     g_clear_pointer(&task->look_source, g_source_unref);
-    /* Not at once: a short task need not compete with its own record for the disk.
-     * Until then a restart finds it queued and its lock taken, and follows it. */
+    /* Saving is deferred so that a short task does not compete with its database write for the
+     * disk. If the agent restarts before then, it finds the task queued with its lock held, and
+     * adopts it. */
     if (!task->is_saved)
         engine_save(task);
     task->is_saved = TRUE;
@@ -96,7 +97,7 @@ static void look_done(DiskWork *work)
         engine_attach(task->engine, g_timeout_source_new(LOOK_INTERVAL_MS), look_is_due, task);
 }
 
-/* At most one look at a time, and ten a second. */
+/* Polls the task's directory: one poll at a time, at most ten per second. */
 static void request_look(Task *task)
 {
     task->look_again = task->is_looking || task->look_source;
@@ -131,7 +132,7 @@ void follow_watch_events(TaskEngine *engine)
                           G_SOURCE_FUNC(on_inotify), engine);
 }
 
-/* In the thread. */
+/* Runs in the disk thread. */
 static int add_watch(const TaskEngine *engine, const char *id)
 {
     g_autofree char *path = g_build_filename(disk_work_path(engine, id), id, NULL);
@@ -148,7 +149,7 @@ static gboolean on_process_end(gint fd, GIOCondition condition, gpointer data)
     siginfo_t info = {0};
     g_clear_pointer(&task->exit, g_free);
     task->has_ended = TRUE;
-    /* An adopted one is somebody else's child: there is nothing to reap. */
+    /* An adopted process is not our child, so there is nothing to reap. */
     if (waitid(P_PIDFD, (id_t)fd, &info, WEXITED | WNOHANG) == 0 && info.si_pid)
         task->exit = g_strdup_printf(info.si_code == CLD_EXITED ? "it ended with status %d"
                                                                 : "signal %d",
@@ -297,7 +298,7 @@ void follow_launch(Task *task, gboolean recover)
     disk_work_start(work);
 }
 
-/* Settling: a task without a known process, by what its directory shows. */
+/* Finalizing: determines the state of a task without a known process from its directory. */
 
 static void run_settle(DiskWork *work)
 {
@@ -310,7 +311,7 @@ static void run_settle(DiskWork *work)
         work->watch = add_watch(work->engine, work->id);
     if (on_disk->life != TASK_LIFE_GONE || (on_disk->result && !on_disk->has_note))
         return;
-    /* What it has started must not go on while it is undone. */
+    /* Kill the task's remaining processes, which must not run during recovery. */
     task_files_kill_session(on_disk->pid, work->id);
     int directory = task_files_open(tasks, work->id, FALSE, NULL);
     if (directory < 0)
@@ -328,7 +329,7 @@ static gboolean is_of_this_boot(const Task *task)
 
 static void explain_unbegun(Task *task)
 {
-    /* The request to stop can come before the process listens to it. */
+    /* SIGTERM can arrive before the process has installed its handler. */
     if (task->is_cancelling && is_of_this_boot(task))
         set_error(task, WIRE_ERROR_CANCELLED, NULL,
                   g_strdup_printf("cancelled by %s before it began", task->canceller));
@@ -367,7 +368,7 @@ static void explain_result(Task *task, const json_t *error)
         set_error(task, code, wire_get_string(error, "field", NULL), g_strdup(message));
 }
 
-/* Those of the task's process and of its recovery go into the result, however it has ended. */
+/* Adds the warnings of the task and of its recovery to the result, however the task ended. */
 static void take_warnings(TaskInfo *info, const TaskOnDisk *on_disk)
 {
     g_autoptr(json_t) warnings = json_array();
@@ -398,13 +399,14 @@ static void begin_recovery(Task *task)
     task->has_recovered = TRUE;
     task->info->unrecovered = TRUE;
     task->info->state = TASK_RUNNING;
-    /* Asked to stop, it was asked to stop running: now it is cleaned up after. */
+    /* A cancellation applied to the run only; it must not stop the recovery. */
     task->is_cancelling = FALSE;
     engine_save(task);
     follow_launch(task, TRUE);
 }
 
-/* It has failed, for the reason in its info: is there anything to recover? */
+/* Finalizes a failed task, whose error is already set, or starts its recovery if it left a
+ * note. */
 static void settle_failed(Task *task, const TaskOnDisk *on_disk)
 {
     const json_t *error = json_object_get(on_disk->outcome, "error");
@@ -453,12 +455,12 @@ static void settle_done(DiskWork *work)
         return;
     }
     if (on_disk->life == TASK_LIFE_FRESH && !work->has_ended && is_of_this_boot(task)) {
-        /* Queued, or cut off between its start and its first step: either way it
-         * has not begun, and only one process will. */
+        /* The task was queued, or interrupted before its first step. Either way it has not
+         * started, and only one process can start it. */
         follow_launch(task, FALSE);
         return;
     }
-    /* A recovery's end does not change why it failed. */
+    /* Keep the original error after a recovery. */
     if (!task->info->error) {
         if (on_disk->result)
             explain_result(task, json_object_get(on_disk->result, "error"));
@@ -473,7 +475,7 @@ static void settle_done(DiskWork *work)
 void follow_settle(Task *task)
 {
     DiskWork *work = disk_work_new(task->engine, task->info->id, run_settle, settle_done);
-    /* Distinguishes a process of ours that ended from what a restart finds. */
+    /* Distinguishes a process that this agent saw exit from a task found after a restart. */
     work->has_ended = task->has_ended;
     const char *failure = wire_get_string(task->info->result, FAILURE, NULL);
     if (task->info->unrecovered && failure) {

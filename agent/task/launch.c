@@ -38,9 +38,9 @@ static gboolean write_request(int directory, const json_t *request, gboolean rec
     g_autoptr(GError) failure = NULL;
     if (task_files_write(directory, "request.json", request, FALSE, &failure))
         return TRUE;
-    /* A full disk must not keep a recovery from removing what fills it: the request of the run
-     * is there. And the record may lag behind a task that has begun, or even ended: the process
-     * finds that out by the lock. */
+    /* Tolerate the failure in two cases. A full disk must not stop a recovery from freeing
+     * space, and the original run's request still exists. Also, the database may lag behind a
+     * task that has started or even ended; the new process detects that from the lock. */
     if (faccessat(directory, recover ? "request.json" : "lock", F_OK, AT_SYMLINK_NOFOLLOW) == 0)
         return TRUE;
     g_propagate_error(error, g_steal_pointer(&failure));

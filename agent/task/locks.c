@@ -1,4 +1,4 @@
-/* Who holds which object, from a task's submission to its end. */
+/* Object locks, which a task holds from submission until it ends. */
 #include "agent/task/engine_private.h"
 
 static gboolean lets(const TaskKind *holder, const TaskKind *other)
@@ -87,7 +87,8 @@ const Task *locks_find_conflict(const TaskEngine *engine, const TaskKind *kind,
     return NULL;
 }
 
-/* Identifiers sort by time. One that is at work was first whenever it came. */
+/* Returns TRUE if other runs before task. Ids sort by submission time, but a running task
+ * always comes first. */
 static gboolean is_before(const Task *other, const Task *task)
 {
     if (other->phase > PHASE_QUEUED || overtakes(other->kind, task))

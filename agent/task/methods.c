@@ -1,4 +1,4 @@
-/* task.*: tasks on record, their logs and their ends. */
+/* task.*: list, show, cancel and wait for tasks, and read their logs. */
 #include "agent/agent.h"
 #include "agent/rpc/handlers.h"
 #include "agent/task/board.h"
@@ -21,7 +21,7 @@ static void on_listed(GPtrArray *tasks, const GError *error, gpointer user)
     request_answer(request, json_pack("{s:o}", "tasks", list));
 }
 
-/* What is in memory is newer than the record: progress is not written to it. */
+/* Prefers the tasks in memory, because progress is not written to the database. */
 static void serve_list(Request *request)
 {
     guint limit = (guint)WIRE_OR(task_list_params(request->params), limit, LIST_DEFAULT);
@@ -73,7 +73,8 @@ static void serve_log(Request *request)
                   on_log, request);
 }
 
-/* Tasks of the cluster's agents, which no person starts, are an admin's. */
+/* Cancelling needs the same role as starting. Tasks that only the cluster's agents start need
+ * admin. */
 static gboolean may_cancel(const Request *request, const TaskInfo *info, GError **error)
 {
     const WireMethod *method = info ? wire_method_find(info->method) : NULL;

@@ -1,4 +1,4 @@
-/* Whose turn it is. */
+/* Scheduling of queued tasks. */
 #include "agent/task/engine_private.h"
 
 static TaskLane lane_of(const Task *task)
@@ -42,7 +42,7 @@ void queue_remove(Task *task)
         task->engine->queued--;
 }
 
-/* The first task of an owner whose lane has room and whose objects nobody is at work on. */
+/* Returns the owner's first task whose lane has a free slot and whose locks are free. */
 static Task *find_startable(const TaskEngine *engine, const Owner *owner)
 {
     for (GList *node = owner->tasks.head; node; node = node->next) {

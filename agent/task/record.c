@@ -9,7 +9,7 @@
 #define TRIM_INTERVAL_S (24 * 3600)
 #define LOAD_RETRY_S    5
 
-/* Keeping within the limits: rows first, then the directories without a row. */
+/* Retention: deletes old rows first, then the task directories that have no row. */
 
 static void run_clean(DiskWork *work)
 {
@@ -25,7 +25,7 @@ static void run_clean(DiskWork *work)
     while ((entry = readdir(directory))) {
         if (!task_id_check(entry->d_name) || g_hash_table_contains(work->ids, entry->d_name))
             continue;
-        /* Made after the identifiers were read: not a leftover. */
+        /* Created after the ids were read, so not orphaned. */
         if ((guint64)task_id_time(entry->d_name) > work->offset)
             continue;
         g_auto(TaskOnDisk) on_disk;
@@ -74,7 +74,7 @@ static gboolean load_again(gpointer data)
     return G_SOURCE_REMOVE;
 }
 
-/* One task of the record: what had not ended is looked after. */
+/* Adds a task loaded from the database. An unfinished one is queued again or finalized. */
 static void take_task(TaskEngine *engine, const TaskInfo *record)
 {
     gboolean ended = task_info_ended(record) && !record->unrecovered;

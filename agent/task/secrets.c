@@ -25,7 +25,7 @@ static int write_to_memory(const json_t *secrets, GError **error)
     return file;
 }
 
-/* Wholly, or the secret parts of a URL. */
+/* Returns TRUE if the whole text, or the secret parts of a URL, are redacted. */
 static gboolean is_redacted(const char *text)
 {
     return g_str_equal(text, WIRE_REDACTED) ||

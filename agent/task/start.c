@@ -53,7 +53,7 @@ void task_start_serve_as(Request *request, const char *method)
         request_fail(request, error);
         return;
     }
-    /* The check may have found the guest that the task is about. */
+    /* check() may have resolved the task's guest. */
     if (!request->object || (start.object && guest_id_parse(start.object, &kind, &number))) {
         g_free(request->object);
         request->object = g_strdup(start.object);

@@ -1,11 +1,11 @@
-/* Asking for a task, and asking it to stop. */
+/* Submitting and cancelling tasks. */
 #include "agent/task/engine_private.h"
 #include "backend/base/error.h"
 
 typedef struct {
     TaskEngine *engine;
     char *id;                /* or NULL when it was refused */
-    TaskSubmitted submitted; /* of a refused one */
+    TaskSubmitted submitted; /* callback for a refused submission */
     gpointer user;
     GError *error;
 } Token;
@@ -50,7 +50,7 @@ static void refuse(TaskEngine *engine, TaskSubmitted done, gpointer user, GError
     g_source_unref(source);
 }
 
-/* Adds the tasks that make way to overruled. */
+/* Checks that the task can be submitted. Adds the tasks that it would cancel to overruled. */
 static gboolean check_submission(const TaskEngine *engine, const TaskInfo *info,
                                  GPtrArray *overruled, GError **error)
 {
@@ -75,7 +75,7 @@ static gboolean check_submission(const TaskEngine *engine, const TaskInfo *info,
     return FALSE;
 }
 
-/* Never smaller than the last one, also when the clock goes back. */
+/* Returns a new task id. Ids always increase, even if the clock goes back. */
 static char *make_id(TaskEngine *engine)
 {
     engine->last_time = MAX(g_get_real_time(), engine->last_time + 1);
@@ -115,7 +115,8 @@ static void end_unbegun(Task *task)
     engine_release(task);
 }
 
-/* Somebody whose disk is full must still be able to stop, resume and delete. */
+/* Returns TRUE if the task may run although it could not be recorded: stop, resume and delete
+ * must work on a full disk. */
 static gboolean goes_on(Task *task, const GError *error)
 {
     if (!task->kind || !task->kind->helps ||

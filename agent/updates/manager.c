@@ -42,7 +42,7 @@ static void on_stopped(guint64 revision, const GError *error, gpointer user)
                       rolling_of(run).error);
 }
 
-/* Only if the run is still as this node sees it; else the next review decides. */
+/* Stops the run unless it has changed in the store; in that case the next review decides. */
 static void stop(Agent *agent, json_t *run, const char *why)
 {
     if (rolling_stop(run, why, wire_now(), NULL))
@@ -57,7 +57,8 @@ static void on_begun(const json_t *result, const GError *error, gpointer user)
                   error->message);
 }
 
-/* TRUE: this node is at it, or has just seen to it. */
+/* Returns TRUE if this node is working on its turn, or has just started it or stopped the
+ * run. */
 static gboolean review_own_turn(UpdateManager *manager, const TaskEngine *engine, json_t *run)
 {
     const RollingNode entry = rolling_node(rolling_current(run));
@@ -76,7 +77,7 @@ static gboolean review_own_turn(UpdateManager *manager, const TaskEngine *engine
     return TRUE;
 }
 
-/* TRUE while there is one that runs. */
+/* Returns TRUE while a rolling upgrade is running. */
 static gboolean review(UpdateManager *manager)
 {
     Agent *agent = manager->agent;
@@ -96,7 +97,7 @@ static gboolean review(UpdateManager *manager)
     return TRUE;
 }
 
-/* ---- the return after a reboot ---- */
+/* ---- bringing guests back after a reboot ---- */
 
 static void on_return_begun(const json_t *result, const GError *error, gpointer user)
 {
@@ -118,7 +119,7 @@ static void on_return_read(gpointer due, const GError *error, gpointer agent)
         request_call(agent, "boot", "node.return", json_object(), on_return_begun, agent);
 }
 
-/* ---- when ---- */
+/* ---- timers ---- */
 
 static gboolean on_timer(gpointer user)
 {

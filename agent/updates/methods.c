@@ -1,4 +1,4 @@
-/* node.updates, and the changes of a rolling upgrade. */
+/* node.updates, and the methods that control a rolling upgrade. */
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/nodes.h"
 #include "agent/core/inventory.h"
@@ -47,7 +47,8 @@ static void serve_boot(Request *request)
 
 /* ---- the rolling upgrade ---- */
 
-/* The node that is asked goes last, so that its client sees the most. */
+/* The node that got the request goes last, so that its client can follow for as long as
+ * possible. */
 static json_t *list_nodes(const Agent *agent)
 {
     g_autoptr(json_t) nodes = cluster_part_nodes(agent->cluster);
@@ -93,7 +94,7 @@ static StoreTransaction *build_abandon(const Store *store, gpointer user, GError
                                                    : NULL;
 }
 
-/* The field "run" tells the turn that trying again is of no use. */
+/* An error on the field "run" tells the node's task not to retry. */
 static StoreTransaction *build_record(const Store *store, gpointer user, GError **error)
 {
     const Request *request = user;
@@ -126,7 +127,7 @@ static void serve_record(Request *request)
     document_change(request->agent->store, NULL, build_record, request_on_stored, request);
 }
 
-/* Without a quorum nobody can record that a node is overdue, so it is said here. */
+/* Without quorum no node can record that a node is overdue, so it is computed here. */
 static void serve_status(Request *request)
 {
     json_t *run = update_rolling_read(request->agent);

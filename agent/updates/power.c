@@ -22,7 +22,7 @@ enum { COMMAND_SECONDS = 120 };
 #define RETURN(X)   X(STRING, boot) X(BOOLEAN, with_disks) X(JSON, baseline)
 WIRE_STRUCT(Return, way_back, RETURN)
 
-/* ---- the way back ---- */
+/* ---- bringing guests back ---- */
 
 static const char *state_of(const UpdateTask *task)
 {
@@ -83,9 +83,9 @@ gboolean power_return_run(const TaskRequest *request, const Job *job, json_t **r
            wire_fail_prefix(error, "'gantry node undrain %s' must still be run: ", task.node);
 }
 
-/* ---- down ---- */
+/* ---- reboot and shutdown ---- */
 
-/* A node that a person has drained stays so. */
+/* Drains the node. One that a user had already drained stays drained after the reboot. */
 static gboolean migrate(const UpdateTask *task, const json_t *plan, gboolean with_disks,
                         gboolean *returns, GError **error)
 {
@@ -125,7 +125,7 @@ static gboolean check(const json_t *plan, gboolean reboots, GError **error)
            wire_fail_prefix(error, "refused without --force: ");
 }
 
-/* Migrations take long enough for another task to begin meanwhile. */
+/* Checks again, since another task may have started during the migrations. */
 static gboolean check_again(const UpdateTask *task, gboolean reboots, GError **error)
 {
     g_autoptr(json_t) plan = update_foretell(task, reboots, FALSE, FALSE, error);

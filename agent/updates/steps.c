@@ -53,7 +53,7 @@ json_t *update_foretell(const UpdateTask *task, gboolean reboots, gboolean migra
     g_autoptr(json_t) tasks = guests ? update_list(task, "task.list", "tasks", error) : NULL;
     if (!tasks)
         return NULL;
-    /* A node whose store can't be read must be able to reboot, too. */
+    /* Ignore errors: a node whose store cannot be read must still be able to reboot. */
     g_autoptr(json_t) managed = update_list(task, "ha.list", "guests", NULL);
     DowntimeFacts facts = {task->node, reboots, migrates, guests,
                            managed,    cluster, tasks,    task->request->id};
@@ -67,7 +67,7 @@ json_t *update_foretell(const UpdateTask *task, gboolean reboots, gboolean migra
     return downtime_foretell(&facts);
 }
 
-/* A drain does this by itself, but it takes no empty list of guests. */
+/* A drain enters maintenance by itself, but does not accept an empty list of guests. */
 static gboolean begin_maintenance(const UpdateTask *task, GError **error)
 {
     g_auto(MoveRoute) route = {0};

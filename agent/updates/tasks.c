@@ -19,7 +19,8 @@ static gboolean run_refresh(const TaskRequest *request, const Job *job, json_t *
     return upgrade_refresh(job, error);
 }
 
-/* A rolling upgrade would wait in vain, so its plan must know. */
+/* Reports in the plan if Ceph's health cannot be read: a rolling upgrade would wait for it in
+ * vain. */
 static void add_ceph(json_t *plan)
 {
     gboolean unread = FALSE;
@@ -75,7 +76,7 @@ static void count_updates(Agent *agent, const TaskInfo *info)
 
 /* ---- power ---- */
 
-/* Not the node itself, which its drain needs. */
+/* Does not lock the node itself, which the drain needs to lock. */
 static gboolean check_return(TaskStart *start, GError **error)
 {
     task_start_set_object(start, "power", start->agent->node, "");

@@ -20,8 +20,8 @@ typedef struct {
     const char *run;
     ClusterUpgradeParams options;
     gint64 timeout;
-    json_t *entry;    /* this node's RollingNode, as it is recorded next */
-    const char *next; /* the step after this one, where that is not the next of the table */
+    json_t *entry;    /* this node's RollingNode, to be recorded */
+    const char *next; /* the next step, if not the next in the table */
     gboolean pauses;  /* until the next boot */
 } Turn;
 
@@ -30,7 +30,7 @@ static void remember(Turn *turn, const RollingNode *facts)
     json_object_update_new(turn->entry, rolling_node_json(facts));
 }
 
-/* On record too, as the task's own warnings end with the reboot. */
+/* Also stores the warning in the record, since the task's own warnings end with the reboot. */
 static void keep_warning(Turn *turn, const char *text)
 {
     if (!json_is_array(rolling_node(turn->entry).warnings))
@@ -50,7 +50,7 @@ G_GNUC_PRINTF(2, 3) static void warn(Turn *turn, const char *format, ...)
     keep_warning(turn, text);
 }
 
-/* Waits for a store that can't be written: after a boot it has no majority at first. */
+/* Retries while the store is not writable: it has no quorum right after a boot. */
 static gboolean record(Turn *turn, const char *failure, GError **error)
 {
     Waiter waiter = wait_seconds(turn->task.job, turn->timeout, LOOK_US);
@@ -74,8 +74,8 @@ static gboolean wants_reboot(const Turn *turn, gboolean needed)
            (needed && g_strcmp0(turn->options.reboot, "never") != 0);
 }
 
-/* Debian's timers run apt twice a day, and nobody watches a rolling upgrade. A lock that
- * outlasts the timeout is named by the task that comes next. */
+/* Waits for apt's lock: Debian's timers run apt twice a day, and a rolling upgrade is
+ * unattended. If the lock outlasts the timeout, the next task reports it. */
 static gboolean await_apt(Turn *turn, GError **error)
 {
     Waiter waiter = wait_seconds(turn->task.job, turn->timeout, LOOK_US);
@@ -168,7 +168,8 @@ static gboolean upgrade(Turn *turn, GError **error)
     return TRUE;
 }
 
-/* A backup that has begun is worth the wait. What still runs then, node.reboot refuses. */
+/* Waits for other tasks, such as a running backup. node.reboot refuses if any remain after the
+ * timeout. */
 static gboolean await_other_tasks(Turn *turn, GError **error)
 {
     Waiter waiter = wait_seconds(turn->task.job, turn->timeout, LOOK_US);
@@ -190,7 +191,7 @@ static gboolean prepare_reboot(Turn *turn, GError **error)
         turn->next = "health";
         return TRUE;
     }
-    /* An installation takes long enough for another node to fail meanwhile. */
+    /* Check again: another node may have failed during the installation. */
     if (!update_await_health(&turn->task, NULL, TRUE, turn->timeout, error) ||
         !await_other_tasks(turn, error) || !await_apt(turn, error))
         return FALSE;
@@ -236,7 +237,8 @@ static gboolean await_health(Turn *turn, GError **error)
                                turn->timeout, error);
 }
 
-/* Guests with autostart are the agent's to start, in their order. */
+/* Restarts the guests that the reboot stopped. The agent starts those with autostart, in their
+ * boot order. */
 static gboolean start_stopped(Turn *turn, GError **error)
 {
     const WireStrings stopped = rolling_node(turn->entry).stopped;
@@ -284,7 +286,8 @@ static const Step *find_step(const char *name)
     return steps;
 }
 
-/* A reboot that did not happen is prepared anew: guests and cluster may have changed. */
+/* If the reboot did not happen, prepares it again: the guests and the cluster may have
+ * changed. */
 static const Step *find_first_step(const Turn *turn)
 {
     const RollingNode entry = rolling_node(turn->entry);

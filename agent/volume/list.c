@@ -1,7 +1,8 @@
-/* volume.list: all storages of this node are asked, then all nodes who needs what is there.
+/* volume.list: lists all of this node's storages, then asks all nodes which guests use the
+ * volumes.
  *
- * A volume is unused when no definition in the cluster needs it, whether its guest is there or
- * not. It stays until somebody deletes it. */
+ * A volume is unused if no definition in the cluster refers to it, whether or not that guest is
+ * present. It stays until a user deletes it. */
 #include "agent/guest/disks/needs.h"
 #include "agent/rpc/handlers.h"
 #include "agent/storage/ask.h"
@@ -20,7 +21,7 @@ enum { LIST_SECONDS = 20 };
 typedef struct {
     ClusterNeeds *needs;
     json_t *catalog;
-    char *storage; /* the only one that is meant, or NULL */
+    char *storage; /* list only this one; NULL: all */
     gboolean unused;
 } Work;
 
@@ -45,13 +46,13 @@ static void add_volumes(json_t *all, const json_t *listing, const StorageDriver 
         (void)storage_format_from_name(wire_get_string(volume, "format", ""), &format);
         g_autofree char *where = driver->where(place, name, format);
         json_object_set_new(volume, "volume", json_sprintf("%s:%s", place->name, name));
-        if (volume_name_owner(name, NULL)) /* images to make guests from are everybody's */
+        if (volume_name_owner(name, NULL)) /* installation images have no owner */
             json_object_set_new(volume, "where", wire_string(where));
         json_array_append(all, volume);
     }
 }
 
-/* One that can't be asked is left out, and told of. */
+/* A storage that cannot be queried is skipped and reported in silent. */
 static void list_storage(const Work *work, const char *name, json_t *volumes, json_t *silent)
 {
     g_autoptr(GError) failure = NULL;
@@ -65,7 +66,7 @@ static void list_storage(const Work *work, const char *name, json_t *volumes, js
         json_object_set_new(silent, name, wire_string(failure->message));
 }
 
-/* "users" of those that have "where", by as many questions as it takes. */
+/* Sets "users" on the volumes that have "where", querying in batches. */
 static gboolean note_users(const Work *work, const json_t *volumes, GError **error)
 {
     g_autoptr(GPtrArray) paths = g_ptr_array_new(), asked = g_ptr_array_new();

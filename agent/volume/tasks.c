@@ -1,7 +1,7 @@
-/* volume.*: making, changing and deleting volumes by themselves.
+/* volume.*: creates, changes and deletes volumes independently of guests.
  *
- * Each asks first what the kind of storage can (storage_driver_permits()), and all nodes who
- * needs the volume: one that a guest has is changed with its guest. */
+ * Each task first checks the storage driver's capabilities (storage_driver_permits()) and asks
+ * all nodes who uses the volume: a volume that a guest uses is changed through that guest. */
 #include "agent/guest/change/protection.h"
 #include "agent/guest/create/volumes.h"
 #include "agent/task/start.h"
@@ -14,7 +14,7 @@
 
 #include <string.h>
 
-/* What the methods of volumes have in common, and the journal of one that is being made. */
+/* Parameters common to the volume methods; also the journal of a volume being created. */
 #define VOLUME_NAMES(X) X(STRING, volume) X(STRING, storage) X(STRING, name)
 WIRE_STRUCT(VolumeNames, volume_names, VOLUME_NAMES)
 
@@ -34,7 +34,7 @@ static gboolean open_volume(const TaskRequest *request, StorageHandle *volume, G
     g_autofree char *storage = g_strndup(text, (gsize)(colon - text));
     if (!storage_handle_open(catalog_of(request), storage, colon + 1, volume, error))
         return FALSE;
-    /* As a volume, even a protected backup could be deleted. */
+    /* Otherwise even a protected backup could be deleted as a volume. */
     if (volume->driver->contents & STORAGE_BACKUP && storage_name_is_of_backups(volume->volume))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "volume",
                                "%s is not a volume, it belongs to the backups: see 'gantry "
@@ -44,9 +44,9 @@ static gboolean open_volume(const TaskRequest *request, StorageHandle *volume, G
     return TRUE;
 }
 
-/* ---- new ones ---- */
+/* ---- creating volumes ---- */
 
-/* In the journal before it is made, so that no half of it stays when the task is killed. */
+/* Journals the volume before creating it, so that a killed task leaves no partial volume. */
 static gboolean make(const TaskRequest *request, const VolumeCreateParams *params,
                      const StorageHandle *from, const Job *job, json_t **result, GError **error)
 {
@@ -76,14 +76,15 @@ static gboolean make(const TaskRequest *request, const VolumeCreateParams *param
         return FALSE;
     if (!storage_make(driver, &place, &spec, from ? &(StorageOrigin){from} : NULL, job,
                       error)) {
-        /* It leaves no part of one; and one of that name may be another's by now. */
+        /* A failure leaves no partial volume, and one of that name may be someone else's by
+         * now. */
         (void)job_note(job, NULL, NULL);
         return FALSE;
     }
     if (spec.format == STORAGE_TREE)
         guest_volumes_warn_unlimited(job, driver, &place, name, spec.size);
     *result = json_pack("{s:o}", "volume", json_sprintf("%s:%s", place.name, name));
-    return TRUE; /* the journal stays until the result is written, so that a kill finds either
+    return TRUE; /* the journal stays until the result is written, so a kill leaves one of them
                   */
 }
 
@@ -110,9 +111,9 @@ static gboolean run_copy(const TaskRequest *request, const Job *job, json_t **re
            make(request, &copy, &volume, job, result, error);
 }
 
-/* After a task that was killed. A volume is there as a whole or not at all, so only what it had
- * not finished goes. A whole one stays: on a shared storage another node may have made it while
- * this one was off. *there says whether there is one. */
+/* Cleans up after a killed task. Volumes are created atomically, so only unfinished parts are
+ * removed. A complete volume stays: on shared storage another node may have created it while
+ * this one was down. Sets *there if the volume exists. */
 static gboolean sweep(const TaskRequest *request, const char *storage, const char *volume,
                       gboolean *there, GError **error)
 {
@@ -144,7 +145,7 @@ static gboolean recover_new(const TaskRequest *request, const json_t *journal, c
     return job_note(job, NULL, error);
 }
 
-/* ---- those that are there ---- */
+/* ---- changing existing volumes ---- */
 
 static gboolean resize(const TaskRequest *request, const StorageHandle *volume, const Job *job,
                        GError **error)
@@ -233,8 +234,8 @@ static gboolean recover_delete(const TaskRequest *request, const json_t *journal
     return job_note(job, NULL, error);
 }
 
-/* It was killed in the middle: a volume that is half rolled back is nobody's, so it is done
- * once more. What is done already says so. */
+/* Recovers by repeating the change, since a half rolled back volume is unusable. A change that
+ * was already complete fails with NOT_FOUND or STATE, which is ignored. */
 static gboolean finish_change(const TaskRequest *request, const json_t *journal, const Job *job,
                               char **outcome, GError **error)
 {
@@ -251,7 +252,7 @@ static gboolean finish_change(const TaskRequest *request, const json_t *journal,
 
 /* ---- in the agent ---- */
 
-/* Its object is the volume: two tasks on one wait for nobody, the second is refused. */
+/* The task's object is the volume: a second task on it is refused, not queued. */
 static gboolean check(TaskStart *start, GError **error)
 {
     const VolumeNames names = volume_names(start->params);

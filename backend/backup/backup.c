@@ -7,9 +7,9 @@
 
 #include <string.h>
 
-/* What is newest must be found by its name, also when two backups begin within a second, or on
- * nodes whose clocks differ a little. One from the far future is not followed: all later ones
- * would have false dates, and retention would take them for those of one day. */
+/* The newest backup must sort last by name, even if two backups start in the same second or on
+ * nodes with slightly different clocks. A backup dated far in the future is ignored here: all
+ * later ones would get false dates, and retention would treat them as one day's backups. */
 BackupWriter *backup_writer_new(BackupStore *store, const char *group, const Job *job,
                                 GError **error)
 {

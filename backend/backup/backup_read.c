@@ -21,7 +21,7 @@ static GBytes *unwrap(const BackupKey *key, GBytes *blob, const char *name, cons
                       GError **error)
 {
     size_t size;
-    guint8 usual[16 << 10]; /* a list reads thousands of manifests */
+    guint8 usual[16 << 10]; /* fast path: a listing reads thousands of manifests */
     if (blob_open(key, g_bytes_get_data(blob, NULL), g_bytes_get_size(blob), usual,
                   sizeof usual, &size, NULL))
         return g_bytes_new(usual, size);
@@ -187,7 +187,8 @@ static GBytes *get_file(const BackupReader *reader, const char *file, size_t max
     return bytes;
 }
 
-/* By the signature, since the oldest of Proxmox's backups name no fingerprint. */
+/* Finds the key by the manifest's signature, as the oldest Proxmox backups have no key
+ * fingerprint. */
 static gboolean find_key(const BackupReader *reader, GError **error)
 {
     char expected[CHUNK_DIGEST_TEXT];
@@ -307,7 +308,7 @@ BackupIndex *backup_reader_index(const BackupReader *reader, const char *file, G
     backup_index_sum(index, &sum);
     if (!check_sum(reader, file, &sum, error))
         return NULL;
-    /* The sum is that of the chunks alone. */
+    /* The checksum covers only the chunks, so check the size and the index type separately. */
     if (backup_file_size(reader->manifest, file) != (gint64)index->size ||
         index->fixed != g_str_has_suffix(file, ".fidx"))
         return wire_fail_null(

@@ -1,4 +1,4 @@
-/* Between a chunk's data and its blob. */
+/* Conversion between a chunk's data and its blob. */
 #include "backend/backup/backup.h"
 #include "backend/backup/blob.h"
 #include "backend/base/error.h"
@@ -21,7 +21,7 @@ static gboolean name_chunk(const BackupSession *session, const ChunkDigest *dige
     return FALSE;
 }
 
-/* A backup that is only signed has a key, and plain chunks. */
+/* A backup that is signed but not encrypted has a key, yet its chunks are plaintext. */
 static gboolean unwrap(const BackupSession *session, GBytes *wrapped, const ChunkDigest *digest,
                        void *data, size_t length, GError **error)
 {
@@ -46,7 +46,8 @@ gboolean backup_chunk_read(BackupSession *session, const ChunkDigest *digest, vo
            name_chunk(session, digest, error);
 }
 
-/* Damage must not spread to a copy. Without the key, only the checksum can show it. */
+/* Verifies a chunk so that corruption does not spread to a copy. Without the key, only the
+ * checksum can be verified. */
 static gboolean check_copy(const BackupChunk *chunk, GBytes *wrapped, GError **error)
 {
     gsize stored;

@@ -3,10 +3,10 @@
 #include "backend/base/error.h"
 #include "backend/base/wait.h"
 
-/* In "unprotected" of a backup that was encrypted on the way: the signature that its original
- * would have. It proves which chunk of the one is which of the other. */
+/* Key in "unprotected" of a backup that was encrypted while being copied: the signature that
+ * its original would have. It proves that the chunks of the two correspond. */
 #define ORIGINAL "gantry-original"
-/* There too, in every copy. */
+/* Key in "unprotected" that marks every copy. */
 #define COPY "gantry-copy"
 
 enum { THREADS = 4 };
@@ -14,12 +14,12 @@ enum { THREADS = 4 };
 typedef struct {
     const BackupCopy *copy;
     BackupReader *reader;
-    BackupWriter writer; /* its session has a key if the backup is encrypted on the way */
+    BackupWriter writer; /* its session has a key if the copy is being encrypted */
     JobLimit limit;
-    BackupIndex *index; /* that is being copied; its digests become the target's */
-    gint next;          /* atomic: the place in it that a thread takes next */
-    GMutex mutex;       /* over all below */
-    GHashTable *copied; /* the target's ChunkDigest by the source's */
+    BackupIndex *index; /* being copied; its digests become the target's */
+    gint next;          /* atomic: the next index position to copy */
+    GMutex mutex;       /* protects the fields below */
+    GHashTable *copied; /* source ChunkDigest -> target ChunkDigest */
     double done;        /* bytes of data */
     BackupCopyStats stats;
     GError *failure;
@@ -43,7 +43,7 @@ gboolean backup_is_copy(const json_t *manifest)
     return wire_get_boolean(json_object_get(manifest, "unprotected"), COPY, FALSE);
 }
 
-/* ---- what the target has ---- */
+/* ---- chunks already in the target ---- */
 
 static gboolean is_original(const BackupReader *original, const BackupReader *encrypted,
                             const BackupKey *key)
@@ -55,7 +55,8 @@ static gboolean is_original(const BackupReader *original, const BackupReader *en
            g_str_equal(signature, wire_get_string(unprotected, ORIGINAL, ""));
 }
 
-/* It only saves work, so what can't be read is passed over. */
+/* Loads the chunk mapping of the previous backup. This is only an optimization, so read errors
+ * are ignored. */
 static void learn_previous(const Copying *copying)
 {
     const BackupCopy *copy = copying->copy;
@@ -167,7 +168,7 @@ static gboolean copy_index(Copying *copying, const char *file, GError **error)
     return wire_pass(error, &copying->failure);
 }
 
-/* Which blobs hold secrets is not known here, so all are kept like those. */
+/* It is not known here which blobs hold secrets, so all are stored as secret. */
 static gboolean copy_blob(Copying *copying, const char *file, GError **error)
 {
     BackupSession *session = copying->writer.session;
@@ -182,7 +183,7 @@ static gboolean copy_blob(Copying *copying, const char *file, GError **error)
                : session->store->ops->put_blob(session, file, bytes, TRUE, error);
 }
 
-/* That the original was verified says nothing of the copy. */
+/* Drops the verify state: verifying the original says nothing about the copy. */
 static gboolean finish(Copying *copying, GError **error)
 {
     char signature[CHUNK_DIGEST_TEXT];

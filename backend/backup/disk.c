@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-/* What the server says of each chunk. */
+/* Whether the NBD server reports anything to read in a chunk. */
 enum { NOTHING, SOME };
 enum {
     ASK_AT_ONCE = 1 << 30,
@@ -21,7 +21,7 @@ enum {
 
 typedef struct nbd_handle Nbd;
 
-/* Without a goodbye the server logs an error. */
+/* Without a clean disconnect the server logs an error. */
 static void close_disk(Nbd *nbd)
 {
     if (nbd_aio_is_ready(nbd) == 1)
@@ -30,7 +30,7 @@ static void close_disk(Nbd *nbd)
 }
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(Nbd, close_disk)
 
-/* reason: 0 for the last that libnbd knows. */
+/* reason is an errno, or 0 to use libnbd's last error. */
 static gboolean refuse(const DiskServer *server, const char *what, int reason, GError **error)
 {
     const char *said = reason ? g_strerror(reason) : nbd_get_error();
@@ -41,19 +41,19 @@ static gboolean refuse(const DiskServer *server, const char *what, int reason, G
 
 static Nbd *open_disk(const DiskServer *server, const char *context, GError **error)
 {
-    /* QEMU hangs up on a client that stands still for ten seconds of its handshake. A backup
-     * has a low priority, and does so on a node that is very busy. */
+    /* Retry once: QEMU disconnects a client that stalls for ten seconds in the handshake. A
+     * backup runs at low priority, so that can happen on a very busy node. */
     for (int tries = 2;;) {
         g_autoptr(Nbd) nbd = nbd_create();
         if (nbd && nbd_set_export_name(nbd, server->name) == 0 &&
-            /* A writer that asks for no block size may write any range, also where the
-             * storage has sectors of 4 KiB. */
+            /* A writer that does not request block size constraints may write any range, even
+             * on storage with 4 KiB sectors. */
             (context ? nbd_add_meta_context(nbd, context)
                      : nbd_set_request_block_size(nbd, false)) == 0 &&
             nbd_connect_unix(nbd, server->socket) == 0) {
             (void)setsockopt(nbd_aio_get_fd(nbd), SOL_SOCKET, SO_SNDBUFFORCE,
                              &(int){WRITE_PIECE}, sizeof(int));
-            /* What could not be read is not used. */
+            /* Skip zeroing the buffer: it is not used after a failed read. */
             (void)nbd_set_pread_initialize(nbd, FALSE);
             return g_steal_pointer(&nbd);
         }
@@ -64,7 +64,7 @@ static Nbd *open_disk(const DiskServer *server, const char *context, GError **er
     }
 }
 
-/* ---- bytes ---- */
+/* ---- reading and writing ---- */
 
 static int on_transferred(void *user, int *error)
 {
@@ -82,9 +82,9 @@ static gint64 begin_piece(Nbd *nbd, gboolean write, guint8 *data, size_t length,
                  : nbd_aio_pread(nbd, data, length, offset, done, 0);
 }
 
-/* Several pieces at a time. The sizes for reading were measured: smaller pieces wake QEMU's
- * threads too often, and for more at once a VM's QEMU takes fresh memory from the kernel each
- * time. *reason: an error number, or 0 when libnbd knows more. */
+/* Transfers several pieces concurrently. The read sizes were measured: smaller pieces wake
+ * QEMU's threads too often, and with more in flight a VM's QEMU allocates fresh memory from the
+ * kernel each time. *reason is an errno, or 0 if libnbd has the error. */
 static gboolean transfer(Nbd *nbd, gboolean write, guint8 *data, size_t length, guint64 offset,
                          int *reason)
 {
@@ -104,14 +104,14 @@ static gboolean transfer(Nbd *nbd, gboolean write, guint8 *data, size_t length, 
     return good;
 }
 
-/* ---- what there is to read ---- */
+/* ---- finding the chunks to read ---- */
 
 typedef struct {
     const char *context;
     gboolean dirty; /* the context is a dirty bitmap */
     guint64 size, chunk_size;
-    guint8 *chunks;   /* NOTHING or SOME of each */
-    guint64 answered; /* up to where the last answer went */
+    guint8 *chunks;   /* NOTHING or SOME for each chunk */
+    guint64 answered; /* end offset of the last reply */
 } Map;
 
 static int on_extents(void *user, const char *context, uint64_t offset, uint32_t *entries,
@@ -150,7 +150,7 @@ static gboolean ask(Nbd *nbd, const DiskServer *server, Map *map, GError **error
     return TRUE;
 }
 
-/* ---- saving ---- */
+/* ---- backing up ---- */
 
 static void tell_progress(const DiskServer *server, const char *doing, guint64 done,
                           guint64 size)
@@ -178,7 +178,8 @@ static gboolean read_chunk(Nbd *nbd, const DiskServer *server, Packer *packer,
     return TRUE;
 }
 
-/* The digest that the place had, if the disk had it. */
+/* Returns the previous backup's digest for the chunk at place, or NULL if it has no matching
+ * chunk. */
 static const ChunkDigest *known(const BackupIndex *index, const BackupIndex *before,
                                 guint place)
 {
@@ -245,7 +246,7 @@ BackupIndex *disk_save(const DiskServer *server, Packer *packer, const BackupInd
         memset(chunks, SOME, index->count);
     if ((can_tell && !ask(nbd, server, &map, error)) ||
         !read_chunks(nbd, server, packer, &map, before, index, &found, error)) {
-        /* Chunks that are on their way have their places in the index. */
+        /* Chunks still in flight write to the index, so wait before freeing it. */
         (void)packer_wait(packer, NULL);
         return NULL;
     }
@@ -257,10 +258,10 @@ BackupIndex *disk_save(const DiskServer *server, Packer *packer, const BackupInd
 
 struct DiskWriter {
     DiskServer server;
-    GAsyncQueue *idle; /* connections */
+    GAsyncQueue *idle; /* idle connections */
     guint64 stale_block;
     GMutex mutex;
-    guint8 *touched; /* a bit for each such block that has no stale data any more */
+    guint8 *touched; /* one bit per stale_block: set once it has no stale data */
 };
 
 DiskWriter *disk_writer_new(const DiskServer *server, guint64 stale_block)
@@ -283,7 +284,8 @@ void disk_writer_free(DiskWriter *writer)
     g_free(writer);
 }
 
-/* A hole would be a discard, which such a storage may ignore. */
+/* Writes real zeros: a hole would be a discard, which a thin pool with stale blocks may
+ * ignore. */
 static gboolean write_zeros(Nbd *nbd, guint64 from, guint64 to)
 {
     for (; from < to; from += ZERO_PIECE)
@@ -292,8 +294,8 @@ static gboolean write_zeros(Nbd *nbd, guint64 from, guint64 to)
     return TRUE;
 }
 
-/* The first write to a block zeroes the rest of it, and others into that block wait for that.
- */
+/* The first write to a block zeroes the rest of that block; other writes to it wait until
+ * then. */
 static gboolean zero_around(DiskWriter *writer, Nbd *nbd, guint64 from, guint64 to)
 {
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&writer->mutex);
@@ -339,7 +341,7 @@ gboolean disk_writer_flush(DiskWriter *writer, GError **error)
 
 /* ---- restoring ---- */
 
-/* Threads take the next chunk in turn. */
+/* State shared by the restore threads, each of which claims the next chunk. */
 typedef struct {
     DiskWriter *writer;
     const DiskServer *server;
@@ -371,7 +373,7 @@ static gboolean restore_chunk(Restore *restore, guint8 *buffer, guint place, GEr
     return TRUE;
 }
 
-/* One at a time: a job is no place for two threads. */
+/* Reports progress and checks for cancellation under the mutex: a Job is not thread-safe. */
 static gboolean goes_on(Restore *restore, guint place, GError **error)
 {
     g_mutex_lock(&restore->mutex);

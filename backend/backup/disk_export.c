@@ -17,17 +17,17 @@
 enum { REQUEST_MAGIC = 0x25609513, REPLY_MAGIC = 0x67446698 };
 enum { OPTION_EXPORT_NAME = 1, OPTION_ABORT = 2, COMMAND_READ = 0, FLAG_NO_ZEROES = 2 };
 enum { OPTION_MAX = 8192, READ_MAX = 32 << 20 };
-/* A file system goes back and forth between its tables and its data. */
+/* A file system alternates between reading its metadata and its data. */
 enum { CACHED_CHUNKS = 8 };
 
 typedef struct {
-    ChunkReader *reader; /* keeps the chunk that it has read last */
+    ChunkReader *reader; /* caches the chunk that it read last */
     guint place;
 } Slot;
 
 typedef struct {
     BackupIndex *index;
-    Slot slots[CACHED_CHUNKS]; /* the last used first */
+    Slot slots[CACHED_CHUNKS]; /* most recently used first */
 } Chunks;
 
 struct DiskExport {
@@ -56,7 +56,7 @@ static void put(guint8 *bytes, size_t length, guint64 number)
         bytes[i] = (guint8)number;
 }
 
-/* "Fixed newstyle", with the one option that every client must know. */
+/* The "fixed newstyle" handshake, with only the option that every client must support. */
 static gboolean negotiate(const DiskExport *export, int client)
 {
     guint8 flags[4], head[16], data[OPTION_MAX], reply[134] = {0};
@@ -68,7 +68,7 @@ static gboolean negotiate(const DiskExport *export, int client)
         if (option == OPTION_EXPORT_NAME) {
             memset(reply, 0, sizeof reply);
             put(reply, 8, export->size);
-            put(reply + 8, 2, 3); /* it has flags, and is read-only */
+            put(reply + 8, 2, 3); /* has flags, read-only */
             return io_send_all(client, reply, flags[3] & FLAG_NO_ZEROES ? 10 : sizeof reply);
         }
         put(reply, 8, OPTION_REPLY_MAGIC);
@@ -91,7 +91,8 @@ static gboolean read_disk(DiskExport *export, guint64 offset, guint8 *data, size
     return FALSE;
 }
 
-/* Anything but a read ends the connection: a goodbye, or what a read-only disk is not asked. */
+/* Serves reads. Any other request ends the connection: it is a disconnect, or invalid for a
+ * read-only disk. */
 static void transmit(DiskExport *export, int client)
 {
     guint8 request[28], reply[16];

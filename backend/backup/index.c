@@ -6,7 +6,7 @@
 #include <openssl/rand.h>
 #include <string.h>
 
-/* Offsets in the head; those from 64 on are of fixed indexes only. */
+/* Offsets in the header; those from 64 on apply only to fixed indexes. */
 enum { UUID = 8, CREATED = 24, SUM = 32, SIZE = 64, UNIT = 72, HEAD = 4096 };
 enum { UUID_LENGTH = 16, END_LENGTH = 8 };
 
@@ -37,7 +37,8 @@ void chunk_digest_print(const ChunkDigest *digest, char text[CHUNK_DIGEST_TEXT])
     text[CHUNK_DIGEST_TEXT - 1] = '\0';
 }
 
-/* A store may list any digests, also ones that were made to collide in a known hash. */
+/* Uses a random seed: a store may contain arbitrary digests, including ones crafted to collide
+ * in a known hash function. */
 static guint hash_digest(gconstpointer digest)
 {
     static gsize seed;

@@ -12,7 +12,8 @@
 #include <string.h>
 
 enum { BOX_HEAD = BACKUP_KEY_NONCE + BACKUP_KEY_TAG, DERIVED_ROUNDS = 10, SALT = 32 };
-/* What Proxmox writes, and how much more work a file may ask for. */
+/* The parameters that Proxmox writes, and upper limits on the work that a key file may
+ * demand. */
 enum { SCRYPT_N = 65536, SCRYPT_R = 8, SCRYPT_P_MAX = 4, SCRYPT_MEMORY_MAX = 300 << 20 };
 enum { PBKDF2_ROUNDS_MAX = 2000000 };
 
@@ -23,7 +24,8 @@ WIRE_STRUCT(KeyFile, key_file, KEY_FILE)
 #define DERIVATION(X) X(INTEGER, n) X(INTEGER, r) X(INTEGER, p) X(INTEGER, iter) X(STRING, salt)
 WIRE_STRUCT(Derivation, derivation_of, DERIVATION)
 
-/* These fail only without memory or randomness, and nothing may be written then. */
+/* Aborts if an OpenSSL call failed. That happens only without memory or randomness, and nothing
+ * may be written then. */
 static void require(gboolean good)
 {
     if (!good)
@@ -68,7 +70,7 @@ BackupKey *backup_key_new(const guint8 bytes[BACKUP_KEY_BYTES])
                               EVP_sha256(), sizeof key->derived, key->derived));
     chunk_digest_make(subject, strlen(subject), &input);
     backup_key_digest(key, input.bytes, sizeof input.bytes, &digest);
-    for (size_t i = 0; i < sizeof digest.bytes; i++) /* the last colon finds no room */
+    for (size_t i = 0; i < sizeof digest.bytes; i++) /* the last colon is truncated */
         g_snprintf(key->fingerprint + 3 * i, sizeof key->fingerprint - 3 * i,
                    "%02x:", digest.bytes[i]);
     return key;
@@ -132,9 +134,10 @@ gboolean backup_key_decrypt(const BackupKey *key, const guint8 *box, size_t leng
     return good;
 }
 
-/* ---- the file ---- */
+/* ---- the key file ---- */
 
-/* The key that a passphrase stands for. NULL: the file names no way, or one without end. */
+/* Derives a key from a passphrase. Returns NULL if the file specifies no KDF, or one that
+ * exceeds the limits. */
 static BackupKey *derive(const json_t *kdf, const char *passphrase)
 {
     const json_t *scrypt = json_object_get(kdf, "Scrypt");

@@ -40,7 +40,7 @@ typedef struct {
     const char *group;
     BackupRow row;
     gconstpointer user;
-    gint *count; /* of the rows of all groups; atomic */
+    gint *count; /* total rows of all groups; atomic */
     json_t *rows;
     GError *failure;
 } Part;

@@ -14,26 +14,26 @@ typedef struct Piece {
     size_t length;
     gboolean has_before, reread, has_digest;
     ChunkDigest before, digest;
-    struct Piece *next; /* of those that are hashed together */
+    struct Piece *next; /* next in the batch that is hashed together */
 } Piece;
 
 struct Packer {
     BackupSession *session;
     const BackupStoreOps *ops;
     GThreadPool *pool;
-    Piece *gathered;  /* of one length, fewer than SHA256_LANES; only the caller's thread */
-    gboolean gathers; /* and has the buffers for that */
-    GMutex mutex;     /* over all below */
+    Piece *gathered;  /* < SHA256_LANES, of equal length; caller's thread only */
+    gboolean gathers; /* the extra buffers for batching were added */
+    GMutex mutex;     /* protects the fields below */
     GCond changed;
-    GPtrArray *idle; /* buffers */
+    GPtrArray *idle; /* idle buffers */
     guint buffers, busy;
     GError *failure;
     PackerStats stats;
-    size_t zeros_length; /* of the chunk of zeros that was stored last; 0: none */
+    size_t zeros_length; /* of the last stored zero chunk; 0: none */
     ChunkDigest zeros;
 };
 
-/* Whether the chunk is stored; put says what it took. */
+/* Stores a chunk unless it is already there; put receives what was written. */
 static gboolean store_piece(const Packer *packer, const Piece *piece, ChunkDigest *digest,
                             ChunkPut *put, GError **error)
 {
@@ -51,7 +51,7 @@ static gboolean store_piece(const Packer *packer, const Piece *piece, ChunkDiges
     return packer->ops->put_chunk(packer->session, &chunk, put, error);
 }
 
-/* From here on each of them goes its own way. */
+/* Queues each piece of a batch separately. */
 static void scatter(Packer *packer, Piece *pieces)
 {
     while (pieces) {
@@ -114,7 +114,7 @@ Packer *packer_new(BackupSession *session, guint threads)
 {
     Packer *packer = g_new0(Packer, 1);
     if (threads == 0)
-        threads = MIN(g_get_num_processors() + 1 /* that waits for the disk */, THREADS_MAX);
+        threads = MIN(g_get_num_processors() + 1 /* for one waiting on I/O */, THREADS_MAX);
     packer->session = session;
     packer->ops = session->store->ops;
     packer->buffers = threads + 3; /* an archive's three streams hold one each */
@@ -172,7 +172,8 @@ void packer_return(Packer *packer, guint8 *buffer)
     g_mutex_unlock(&packer->mutex);
 }
 
-/* A disk's chunks have one length, but for the last, and wait until they fill the lanes. */
+/* Batches pieces until they fill the SHA-256 lanes. All chunks of a disk but the last have the
+ * same length. */
 static void gather(Packer *packer, Piece *piece)
 {
     if (packer->gathered && packer->gathered->length != piece->length)
@@ -232,7 +233,7 @@ gboolean packer_append_known(Packer *packer, BackupIndex *index, const ChunkDige
     return TRUE;
 }
 
-/* The first time, the chunk is stored; from then on only its digest is needed. */
+/* Stores the zero chunk the first time; later calls reuse its digest. */
 gboolean packer_put_zeros(Packer *packer, BackupIndex *index, guint place, GError **error)
 {
     size_t length = backup_index_length(index, place);

@@ -5,7 +5,8 @@
 static const char *const formats[] = {"%s", "%Y-%m-%d %H", "%Y-%m-%d", "%G-%V", "%Y-%m", "%Y"};
 static const char *const names[] = {"last", "hourly", "daily", "weekly", "monthly", "yearly"};
 
-/* Why a backup is kept and counts for nothing; NULL: the rules decide. */
+/* Returns why a backup is kept without counting towards any rule, or NULL if the rules
+ * decide. */
 static const char *kept_anyway(const Backup *backup)
 {
     if (backup->is_protected)
@@ -36,7 +37,7 @@ static gboolean has_failed_test(const Backup *backup)
     return g_strcmp0(notes.tested, "failed") == 0;
 }
 
-/* places: of the backups that count, as guint. */
+/* places: the indexes, as guint, of the backups that count. */
 static void choose_by(const char *format, const char *name, guint count,
                       const GPtrArray *backups, const GArray *places, const char **why)
 {

@@ -27,11 +27,11 @@ static const guint32 K[64] = {
     0xc67178f2};
 
 #define ROTR(x, n) ((x) >> (n) | (x) << (32 - (n)))
-/* Unrolled and inlined, the arrays below are registers. */
+/* With unrolling and inlining, the arrays below stay in registers. */
 #define UNROLL _Pragma("GCC unroll 64")
 #define INLINE static inline __attribute__((always_inline, target("avx2")))
 
-/* Four big-endian words of each message, from that byte on. */
+/* Loads four big-endian words of each message, starting at byte `at`. */
 INLINE void load(Words w[4], const guint8 *const data[SHA256_LANES], size_t at)
 {
     const __m256i swap = _mm256_broadcastsi128_si256(
@@ -52,7 +52,7 @@ INLINE void load(Words w[4], const guint8 *const data[SHA256_LANES], size_t at)
     w[3] = (Words)_mm256_unpackhi_epi64(c, d);
 }
 
-/* Round t. The eight working variables turn round in v instead of being moved. */
+/* Round t. The eight working variables rotate by index in v instead of being moved. */
 INLINE void step(Words v[8], Words w[16], int t)
 {
     if (t >= 16) {
@@ -97,21 +97,21 @@ compress_avx2(Words state[8], const guint8 *const data[SHA256_LANES], size_t len
     compress(state, data, length);
 }
 
-/* For its rotations and its 32 registers. Vectors of 512 bits would slow older Xeons' clocks,
- * for the guests too. */
+/* AVX-512VL is used for its rotate instructions and 32 registers. 512-bit vectors would lower
+ * the clock of older Xeons, also for the guests. */
 __attribute__((target("avx512vl"))) static void
 compress_avx512(Words state[8], const guint8 *const data[SHA256_LANES], size_t length)
 {
     compress(state, data, length);
 }
 
-/* glibc's answer obeys GLIBC_TUNABLES; its macro for AVX512VL overflows an int. */
+/* glibc's check honours GLIBC_TUNABLES, but its macro for AVX512VL overflows an int. */
 static gboolean has_avx512(void)
 {
     return CPU_FEATURE_ACTIVE(AVX512F) && __builtin_cpu_supports("avx512vl");
 }
 
-/* With the instructions for SHA, OpenSSL is faster than AVX2. */
+/* On a CPU with the SHA extensions, OpenSSL is faster than AVX2. */
 gboolean sha256_has_lanes(void)
 {
     return has_avx512() || (CPU_FEATURE_ACTIVE(AVX2) && !CPU_FEATURE_ACTIVE(SHA));

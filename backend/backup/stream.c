@@ -10,8 +10,8 @@ enum { SMALLEST = 1 << 20, WINDOW = 64 };
  * depend on the whole window. */
 static const guint64 CUT_MASK = 0x3fffffull << 42;
 
-/* 256 arbitrary numbers (splitmix64), the same at all times: else equal data would be cut
- * differently by each run. */
+/* The gear hash table: 256 arbitrary numbers (splitmix64). They must never change, or each run
+ * would cut equal data differently. */
 static const guint64 *gear(void)
 {
     static guint64 table[256];
@@ -33,8 +33,8 @@ struct ChunkStream {
     Packer *packer;
     BackupIndex *index;
     gboolean reread;
-    guint8 *buffer;        /* NULL: none is begun */
-    size_t length, looked; /* bytes in it, and how many of them were looked at for a cut */
+    guint8 *buffer;        /* NULL: no chunk started */
+    size_t length, looked; /* bytes in buffer, and bytes scanned for a cut */
     guint64 hash;
     guint64 start; /* of the buffer in the stream */
 };
@@ -61,7 +61,7 @@ guint64 chunk_stream_position(const ChunkStream *stream)
     return stream->start + stream->length;
 }
 
-/* Where the chunk in the buffer ends; 0: not in what is there. */
+/* Returns the end of the chunk in the buffer, or 0 if more data is needed. */
 static size_t find_cut(ChunkStream *stream)
 {
     const guint64 *table = gear();
@@ -77,7 +77,7 @@ static size_t find_cut(ChunkStream *stream)
     return stream->length == PACKER_BUFFER ? PACKER_BUFFER : 0;
 }
 
-/* Sends the first bytes of the buffer away; the rest begins the next chunk. */
+/* Submits the first length bytes of the buffer as a chunk; the rest starts the next one. */
 static gboolean send(ChunkStream *stream, size_t length, GError **error)
 {
     size_t rest = stream->length - length;

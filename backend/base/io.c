@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* In place of an offset. */
+/* Special values for the offset argument. */
 enum { STREAM = -1, SOCKET = -2 };
 
 static void close_keeping_errno(int descriptor)
@@ -22,7 +22,8 @@ static void close_keeping_errno(int descriptor)
     errno = cause;
 }
 
-/* After a read or a write has failed. */
+/* Returns whether a failed read or write may be retried; waits until a non-blocking descriptor
+ * is ready. */
 static gboolean may_retry(int descriptor, short event)
 {
     if (errno != EAGAIN)

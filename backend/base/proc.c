@@ -9,8 +9,8 @@
 
 enum {
     CAPACITY_FIRST = 8192,
-    /* seq_file hands out a page at a time, cut between records; every record of the
-     * files read here is far below half a page, so a shorter read is the last. */
+    /* seq_file returns up to a page per read, split between records. Every record of the files
+     * read here is far below half a page, so a shorter read is the last one. */
     LAST_READ_BELOW = 2048,
     ATTRIBUTE_MAX = 4096,
     SAFE_DIGITS = 19,
@@ -108,7 +108,7 @@ bool proc_scan_number(const char **cursor, guint64 *number)
     guint64 value = 0;
     for (; *at >= '0' && *at <= '9'; at++)
         value = value * 10 + (guint64)(*at - '0');
-    /* Nineteen digits always fit; the rare longer number takes the slow way. */
+    /* Nineteen digits cannot overflow; the rare longer number takes the slow path. */
     *number = at - start <= SAFE_DIGITS ? value : g_ascii_strtoull(start, NULL, 10);
     *cursor = at;
     return true;
@@ -144,31 +144,32 @@ char *proc_boot_id(void)
 /* The last number in the line that begins with that word, or 0. */
 static guint64 find_value(const char *text, const char *name)
 {
-guint64 value = 0;
-for (bool more = text != NULL; more; more = proc_scan_line(&text)) {
-const char *word;
-size_t length;
-if (!proc_scan_word(&text, &word, &length) || length != strlen(name) || memcmp(word, name, length) != 0)
-continue;
-for (guint64 number; proc_scan_number(&text, &number);)
-value = number;
-break;
-}
-return value;
+    guint64 value = 0;
+    for (bool more = text != NULL; more; more = proc_scan_line(&text)) {
+        const char *word;
+        size_t length;
+        if (!proc_scan_word(&text, &word, &length) || length != strlen(name) ||
+            memcmp(word, name, length) != 0)
+            continue;
+        for (guint64 number; proc_scan_number(&text, &number);)
+            value = number;
+        break;
+    }
+    return value;
 }
 
 guint64 proc_zfs_cache(const char *arcstats)
 {
-g_autofree char *text = NULL;
-if (!arcstats && g_file_get_contents("/proc/spl/kstat/zfs/arcstats", &text, NULL, NULL))
-arcstats = text;
-const guint64 size = find_value(arcstats, "size"), least = find_value(arcstats, "c_min");
-return size - MIN(size, least);
+    g_autofree char *text = NULL;
+    if (!arcstats && g_file_get_contents("/proc/spl/kstat/zfs/arcstats", &text, NULL, NULL))
+        arcstats = text;
+    const guint64 size = find_value(arcstats, "size"), least = find_value(arcstats, "c_min");
+    return size - MIN(size, least);
 }
 
 guint64 proc_memory_available(void)
 {
-g_autofree char *text = proc_attribute_read(AT_FDCWD, "/proc/meminfo");
-const guint64 available = find_value(text, "MemAvailable:") * 1024;
-return available ? available + proc_zfs_cache(NULL) : 0;
+    g_autofree char *text = proc_attribute_read(AT_FDCWD, "/proc/meminfo");
+    const guint64 available = find_value(text, "MemAvailable:") * 1024;
+    return available ? available + proc_zfs_cache(NULL) : 0;
 }

@@ -18,11 +18,11 @@ enum { PIECE = 16384, COMPLAINT_MAX = 4096, LOOK_MS = 200 };
 typedef struct {
     const char *const *words;
     Subprocess child;
-    int *pipes; /* its standard output and its standard error; -1: at their end */
+    int *pipes; /* stdout and stderr; -1 after EOF */
     GString *texts[2];
-    const char *input; /* NULL: nothing to read */
+    const char *input; /* stdin; NULL: empty */
     guint seconds;
-    gint64 end;     /* monotonic */
+    gint64 end;     /* deadline, monotonic time */
     const Job *job; /* of program_work() */
     const char *doing;
     int *status; /* gets its exit status; may be NULL */
@@ -53,7 +53,7 @@ static gboolean start(Program *program, GError **error)
     return started;
 }
 
-/* As poll(), until the program's time is over or its job is cancelled: then 0. */
+/* Like poll(), but returns 0 when the program times out or its job is cancelled. */
 static int wait_for(const Program *program, struct pollfd *descriptors, nfds_t count)
 {
     int ready;
@@ -66,7 +66,7 @@ static int wait_for(const Program *program, struct pollfd *descriptors, nfds_t c
     return ready;
 }
 
-/* Why wait_for() gave up. */
+/* Sets the error after wait_for() returned 0: cancelled or timed out. */
 static gboolean set_timeout(const Program *program, GError **error)
 {
     if (program->job && !job_continue(program->job, error))
@@ -76,7 +76,7 @@ static gboolean set_timeout(const Program *program, GError **error)
                      program->seconds);
 }
 
-/* The last percentage in what it just said; the text itself is not kept. */
+/* Reports the last percentage in a piece of output as progress; the text is discarded. */
 static void take_progress(const Program *program, const char *piece, size_t length)
 {
     const char *percent = memrchr(piece, '%', length);
@@ -124,7 +124,7 @@ static gboolean take_output(Program *program, GError **error)
     return TRUE;
 }
 
-/* One that closed its output may still go on. */
+/* Waits for the program to exit: it may keep running after closing its output. */
 static gboolean wait_for_end(const Program *program, GError **error)
 {
     struct pollfd end = {.fd = (int)syscall(SYS_pidfd_open, program->child.pid, 0),
@@ -148,7 +148,7 @@ static void explain(const Program *program, int status, GError **error)
                    *text ? ": " : "", text);
 }
 
-/* Starts it and sees it to its end. */
+/* Starts the program and waits for it to exit. */
 static gboolean run(Program *program, GError **error)
 {
     if (!start(program, error))
@@ -234,7 +234,8 @@ gboolean program_work(const char *const *words, const Job *job, const char *doin
     return run(&program, error);
 }
 
-/* The file, and each directory above it: who can write to one can replace the file. */
+/* Checks the file and every parent directory: write access to any of them allows replacing the
+ * file. */
 static char *find_unsafe(const char *file)
 {
     g_autofree char *path = g_strdup(file);

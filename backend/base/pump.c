@@ -11,8 +11,8 @@
 
 typedef struct {
     int from, to;
-    size_t begin, end; /* what waits in the buffer */
-    gboolean ended;    /* from is at its end */
+    size_t begin, end; /* the pending data in buffer */
+    gboolean ended;    /* from has reached EOF */
     char buffer[PUMP_BUFFER];
 } Direction;
 
@@ -21,7 +21,7 @@ static gboolean is_peer_gone(int number)
     return number == EPIPE || number == ECONNRESET || number == EIO;
 }
 
-/* FALSE when there is nothing more to do in this direction: error set or not. */
+/* Reads into the buffer and records EOF. Returns FALSE with error set if reading fails. */
 static gboolean read_some(Direction *way, GError **error)
 {
     ssize_t got = read(way->from, way->buffer + way->end, PUMP_BUFFER - way->end);
@@ -77,12 +77,12 @@ gboolean pump_run(PumpEnd left, PumpEnd right, GError **error)
         g_unix_set_fd_nonblocking(ways[i].to, TRUE, NULL);
     }
     g_autoptr(GError) problem = NULL;
-    gboolean half = FALSE; /* the left has ended, and the right was told */
+    gboolean half = FALSE; /* left reached EOF, and right was half-closed */
     while (!is_over(&ways[1])) {
         if (!half && is_over(&ways[0])) {
             half = shutdown(right.output, SHUT_WR) == 0;
             if (!half)
-                return TRUE; /* gone already, or no socket: it can't be told */
+                return TRUE; /* right is closed or not a socket: cannot half-close */
         }
         struct pollfd polls[4];
         for (size_t i = 0; i < 2; i++) {
@@ -92,7 +92,7 @@ gboolean pump_run(PumpEnd left, PumpEnd right, GError **error)
             polls[2 * i] = (struct pollfd){room ? ways[i].from : -1, POLLIN, 0};
             polls[2 * i + 1] = (struct pollfd){full ? ways[i].to : -1, POLLOUT, 0};
         }
-        /* Nothing is read from the left any more: its going away shows here. */
+        /* The left side is no longer read, so detect its hangup on the output. */
         if (half)
             polls[3].fd = left.output;
         if (half && ways[1].end == ways[1].begin)
@@ -110,7 +110,8 @@ gboolean pump_run(PumpEnd left, PumpEnd right, GError **error)
                 return wire_pass(error, &problem);
             if (i == 1)
                 return TRUE;
-            /* The right takes no more, but may have said why. */
+            /* The right side accepts no more data, but keep reading: it may have sent a
+             * reason. */
             ways[0].begin = ways[0].end = 0;
             ways[0].ended = half = TRUE;
         }

@@ -5,7 +5,7 @@
 #include "backend/wire/message.h"
 #include "backend/wire/params/task.h"
 
-/* How long the agent is asked to wait at once: so late a cancelled job is noticed. */
+/* Timeout of each task.wait call, and thus the delay in noticing a cancelled job. */
 enum { WAIT_SECONDS = 1 };
 
 void task_watch_clear(TaskWatch *watch)
@@ -25,7 +25,7 @@ static gboolean is_given_up(TaskWatch *watch, const GError *failure)
            now - watch->silent_since >= (gint64)watch->patience * G_USEC_PER_SEC;
 }
 
-/* Steals the agent's answer, which is a task or a failure. */
+/* Takes ownership of the agent's answer, which is either task or failure. */
 static TaskState take(TaskWatch *watch, json_t *task, GError *failure, GError **error)
 {
     if (!task && !is_given_up(watch, failure)) {
@@ -43,7 +43,8 @@ static TaskState take(TaskWatch *watch, json_t *task, GError *failure, GError **
     watch->result = json_is_object(result) ? result : NULL;
     watch->percent = wire_get_number(task, "progress", 0);
     watch->silent_since = 0;
-    /* A guard that only the task can apply refuses in the same way as one of the agent. */
+    /* A safety check that only the task can make fails with the same error code as one made by
+     * the agent. */
     gboolean refused =
         g_str_equal(wire_get_string(task, "code", ""), wire_error_name(WIRE_ERROR_NOT_ALLOWED));
     if (watch->state == TASK_FAILED || watch->state == TASK_CANCELLED)

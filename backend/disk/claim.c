@@ -39,8 +39,9 @@ void disk_pin_free(DiskPin *pin)
     g_free(pin);
 }
 
-/* By the text of the links: to follow them could mean to wait for a dead server. A link's mode
- * is that of its open file. Readers come and go: udev, LVM, smartctl. */
+/* Compares the text of the fd symlinks: following them could block on a dead server. A link's
+ * mode is the access mode of its open file. Readers are ignored, as they are transient: udev,
+ * LVM, smartctl. */
 static gboolean is_writer(const char *process, const DiskPin *pin,
                           const char *const *partitions)
 {
@@ -59,7 +60,7 @@ static gboolean is_writer(const char *process, const DiskPin *pin,
     return FALSE;
 }
 
-/* QEMU and dd do not ask the kernel to keep a device for them. */
+/* Scans /proc for writers: QEMU and dd do not open a device exclusively. */
 static gboolean check_writers(const DiskPin *pin, const char *const *partitions, GError **error)
 {
     g_autoptr(GDir) processes = g_dir_open("/proc", 0, NULL);
@@ -75,7 +76,8 @@ static gboolean check_writers(const DiskPin *pin, const char *const *partitions,
     return TRUE;
 }
 
-/* A descriptor, or -1. While it is open nobody can mount or map the device or a partition. */
+/* Opens the device exclusively; returns the descriptor or -1. While it is open, neither the
+ * device nor its partitions can be mounted or mapped. */
 static int claim(const DiskPin *pin, const char *const *partitions, int mode, GError **error)
 {
     struct stat pinned, claimed;
@@ -104,7 +106,8 @@ gboolean disk_check_idle(const DiskPin *pin, const char *const *partitions, GErr
     return file >= 0 && (close(file), TRUE);
 }
 
-/* ZFS and Ceph keep more there than the signature that wipefs erases. */
+/* Zeroes both ends of the device: ZFS and Ceph store more there than the signature that wipefs
+ * erases. */
 static gboolean zero_ends(int file)
 {
     g_autofree char *zeros = g_malloc0(END_BYTES);
@@ -114,7 +117,7 @@ static gboolean zero_ends(int file)
            io_write_all_at(file, zeros, length, size - (off_t)length) && fsync(file) == 0;
 }
 
-/* --force, since the caller's claim would keep wipefs out too. */
+/* --force is needed because the caller's exclusive open would also block wipefs. */
 static gboolean erase(const char *path, const Job *job, GError **error)
 {
     const char *argv[] = {"wipefs", "--all", "--force", "--quiet", path, NULL};

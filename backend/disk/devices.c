@@ -54,7 +54,7 @@ GPtrArray *disk_devices_flatten(const json_t *devices)
     return all;
 }
 
-/* SCSI pads its texts with blanks. */
+/* SCSI pads its strings with spaces. */
 static void trim(json_t *device, const char *key)
 {
     g_autofree char *text = g_strstrip(g_strdup(wire_get_string(device, key, "")));
@@ -83,7 +83,7 @@ json_t *disk_devices_parse(const char *text, GError **error)
     return disks;
 }
 
-/* ---- what is on a device ---- */
+/* ---- device contents ---- */
 
 json_t *disk_signatures(const char *path, GError **error)
 {
@@ -115,7 +115,7 @@ static void probe_device(json_t *device)
     JSON_EACH (one, signatures) {
         const char *type = wire_get_string(one, "type", "data");
         gboolean table = g_str_equal(wire_get_string(one, "usage", ""), "partition-table");
-        /* Of several, the one that may belong to a pool decides. */
+        /* If there are several signatures, a pool member's takes precedence. */
         if (json_object_get(device, table ? "pttype" : "fstype") &&
             !g_str_has_suffix(type, "_member"))
             continue;
@@ -177,7 +177,8 @@ static void describe_disk(json_t *disk)
     g_autofree char *goes = read_attribute(entry, "loop/autoclear");
     g_autofree char *number = read_attribute(entry, "diskseq");
     g_autofree char *boot = proc_boot_id();
-    /* With NVMe's own multipath a disk is below its subsystem, which links the controllers. */
+    /* With native NVMe multipath, a disk is below its subsystem, which links to the
+     * controllers. */
     g_auto(GStrv) controllers = find(pattern);
     json_t *hardware = json_array();
     add_hardware(hardware, entry);
@@ -191,7 +192,8 @@ static void describe_disk(json_t *disk)
         json_sprintf("%.8s-%s", boot, number ? number : disk_device_name(disk)));
 }
 
-/* The paths that match, by the device that each leads to; with `read`, by the one it names. */
+/* Indexes the matching paths by the device that each resolves to or, with `read`, by the device
+ * named in the file. */
 static json_t *index_paths(const char *pattern, gboolean read)
 {
     json_t *index = json_object();
@@ -218,8 +220,9 @@ static gboolean shares_number(const json_t *devices, const json_t *disk, const c
     return FALSE;
 }
 
-/* A name with the model says more than a WWN, and both outlast a move to another port. But of
- * disks with one number, udev gives the name to whichever it has seen last. */
+/* Prefers a name with the model, which is more informative than a WWN; both survive a move to
+ * another port. But if disks share a serial number or WWN, udev gives the name to the one it
+ * saw last. */
 const char *disk_device_stable_path(const json_t *devices, const json_t *disk,
                                     const json_t *device)
 {
@@ -246,7 +249,7 @@ char *disk_stable_path(const json_t *devices, const char *path)
     g_autofree char *name = g_path_get_basename(real ? real : path);
     g_autoptr(json_t) links = index_paths("/dev/disk/by-*/*", FALSE);
     g_autoptr(json_t) device = json_pack("{s:O*}", "links", json_object_get(links, name));
-    const json_t *disk = NULL; /* stays so for a drive, or a device made of several disks */
+    const json_t *disk = NULL; /* NULL for a drive, or a multi-disk device */
     JSON_EACH (one, devices) {
         const json_t *part = wire_array_find(json_object_get(one, "children"), "kname", name);
         if (g_str_equal(disk_device_name(one), name) || disk_device_is(part, "part"))
@@ -295,7 +298,7 @@ json_t *disk_devices_read(const json_t *probe, gboolean passive, GError **error)
         g_autoptr(json_t) one = json_pack("[O]", disk);
         g_autoptr(GPtrArray) family = disk_devices_flatten(one);
         gboolean wanted = is_among(family, probe);
-        /* Whoever reads a LUN without a path waits for ever. */
+        /* Reading a LUN that has no path would block forever. */
         if (wire_get_boolean(disk, "hidden", FALSE) || wire_get_boolean(disk, "remote", FALSE))
             continue;
         for (guint i = 0; i < family->len; i++)

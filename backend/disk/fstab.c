@@ -28,7 +28,7 @@ char *disk_fstab_read(const char *path, GError **error)
     return wire_fail_null(error, WIRE_ERROR_STORAGE, "%s", failure->message);
 }
 
-/* The field of that index, without quotes and escapes; "" in a comment. */
+/* Returns the field at index, without quotes and escapes, or "" for a comment line. */
 static char *field_of(const char *line, int index)
 {
     const char *at = line + strspn(line, " \t");
@@ -69,8 +69,8 @@ char *disk_fstab_find(const char *text, const json_t *device)
     return NULL;
 }
 
-/* A key or a header is a device, or a file on one: FILE:DEVICE for systemd, DEVICE:FILE for
- * Debian's passdev. A device's name may have colons of its own. */
+/* Returns whether a key or header is on device. It is a device, or a file on one: FILE:DEVICE
+ * for systemd, DEVICE:FILE for Debian's passdev. A device name may itself contain colons. */
 static gboolean lies_on(const char *place, const json_t *device)
 {
     for (const char *colon = place; (colon = strchr(colon, ':')); colon++) {

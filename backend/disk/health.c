@@ -5,7 +5,7 @@
 
 #define POOL_KEY "disk-pool/%s/%s"
 
-/* Takes the text. */
+/* Takes ownership of text. */
 static void add(json_t *alarms, const char *key, gboolean error, char *text)
 {
     json_object_set_new(alarms, key,

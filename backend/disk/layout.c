@@ -31,8 +31,8 @@ static gboolean check_program(const char *name, GError **error)
     return path || subprocess_fail_missing(name, error);
 }
 
-/* Whether one of the disks is in a pool of the layout's name. They were blank, so it is ours.
- */
+/* Returns whether one of the disks is in a pool with the layout's name. The disks were blank,
+ * so that pool was created for this layout. */
 static gboolean has_pool(const DiskLayout *layout)
 {
     JSON_EACH (disk, layout->disks)
@@ -76,7 +76,7 @@ static gboolean dir_prepare(const DiskLayout *layout, GError **error)
                                    "%s %s: choose another name", place, why);
 }
 
-/* systemd makes its mount units from the file. */
+/* systemd generates its mount units from fstab. */
 static void reload_fstab(void)
 {
     const char *argv[] = {"systemctl", "daemon-reload", NULL};
@@ -88,7 +88,7 @@ static gboolean dir_make(const DiskLayout *layout, const Job *job, GError **erro
 {
     const char *device = text_of(json_array_get(layout->disks, 0), "path");
     g_autofree char *place = place_of(layout), *uuid = g_strconcat("uuid=", layout->uuid, NULL);
-    /* No blocks are kept for root: QEMU, which fills it, is not root. */
+    /* No blocks are reserved for root: QEMU, which writes the data, does not run as root. */
     const char *ext4[] = {"mkfs.ext4", "-q", "-m", "0", "-U", layout->uuid, device, NULL};
     const char *xfs[] = {"mkfs.xfs", "-q", "-m", uuid, device, NULL};
     const char *mount[] = {"mount", "--types", layout->filesystem, device, place, NULL};
@@ -97,7 +97,7 @@ static gboolean dir_make(const DiskLayout *layout, const Job *job, GError **erro
         !directory_make(place, error) ||
         !disk_fstab_add(DISK_FSTAB, layout->uuid, place, layout->filesystem, error))
         return FALSE;
-    /* systemd unmounts at once what it takes for the mount of an absent device. */
+    /* Wait for udev: systemd immediately unmounts a mount whose device it considers absent. */
     disk_await_udev();
     reload_fstab();
     return (is_mount_point(place) || program_run(mount, QUICK_SECONDS, NULL, error)) &&
@@ -105,7 +105,8 @@ static gboolean dir_make(const DiskLayout *layout, const Job *job, GError **erro
                                                "%s did not stay mounted at %s", device, place));
 }
 
-/* What has just been made may be busy for a moment: udev and the agent look at it. */
+/* Retries a command: a new pool or file system may be busy briefly while udev and the agent
+ * probe it. */
 static gboolean run_until_free(const char *const *argv, GError **error)
 {
     Waiter waiter = wait_tries(NULL, 10, G_USEC_PER_SEC);
@@ -132,14 +133,16 @@ static gboolean dir_undo(const DiskLayout *layout, GError **error)
     return TRUE;
 }
 
-/* A storage's marker, and the lock that stays when its last backup has gone. */
+/* Matches a storage's own files: its marker, and the lock file that remains after its last
+ * backup is deleted. */
 static gboolean is_own(const char *name, const struct stat *status)
 {
     return g_str_equal(name, MARKER) ||
            (g_str_equal(name, ".lock") && S_ISREG(status->st_mode) && status->st_size == 0);
 }
 
-/* The first that is no folder, nor a storage's own. Caller frees. */
+/* Returns the first entry below directory that is neither a directory nor a storage's own file,
+ * or NULL. The caller frees it. */
 static char *find_file(const char *directory)
 {
     g_autoptr(GDir) listing = g_dir_open(directory, 0, NULL);
@@ -164,8 +167,8 @@ static gboolean refuse_content(const DiskLayout *layout, const char *what, GErro
                      layout->name, what);
 }
 
-/* A walk sees neither other subvolumes nor what a mount covers. A line of fstab that is left
- * without its file system stops the next boot. */
+/* Also checks mounts and fstab: a directory walk sees neither other subvolumes nor files hidden
+ * by a mount, and an fstab line without its file system stops the next boot. */
 static gboolean check_no_files(const DiskLayout *layout, const char *uuid, const char *place,
                                GError **error)
 {
@@ -220,7 +223,7 @@ static gboolean lvm_prepare(const DiskLayout *layout, GError **error)
     return check_program("vgcreate", error);
 }
 
-/* Without it LVM makes the pool, and can't activate it after the next boot. */
+/* Without thin_check, LVM creates the pool but cannot activate it after the next boot. */
 static gboolean thin_prepare(const DiskLayout *layout, GError **error)
 {
     return lvm_prepare(layout, error) && check_program("thin_check", error);
@@ -237,7 +240,8 @@ static gboolean lvm_make(const DiskLayout *layout, const Job *job, GError **erro
     return lvm_change(&(StoragePlace){layout->name, NULL}, 0, (const char *const *)argv, error);
 }
 
-/* A pool can grow but not shrink. What stays free lets its metadata grow when that is full. */
+/* A thin pool can grow but not shrink, so some space is left free for extending its
+ * metadata. */
 static gboolean thin_make(const DiskLayout *layout, const Job *job, GError **error)
 {
     enum { METADATA_MIN = 4, METADATA_MAX = 16192 /* MiB */ };
@@ -255,7 +259,7 @@ static gboolean thin_make(const DiskLayout *layout, const Job *job, GError **err
                       layout->name);
 }
 
-/* With --devices, LVM can't take another group of that name for it. */
+/* --devices keeps LVM from removing another group of the same name. */
 static gboolean lvm_undo(const DiskLayout *layout, GError **error)
 {
     const StoragePlace place = {layout->name, NULL};
@@ -283,7 +287,7 @@ static gboolean lvm_check_empty(const DiskLayout *layout, gboolean whole, GError
             return refuse_content(layout, what, error);
         }
     }
-    /* Docker and containerd keep devices in a thin pool that LVM does not list. */
+    /* Docker and containerd create thin devices in a pool that LVM does not list. */
     if (layout->thin_pool &&
         lvm_number(lvm_find_row(volumes, layout->thin_pool), "data_percent") > 0)
         return wire_fail(error, WIRE_ERROR_STATE,
@@ -293,7 +297,7 @@ static gboolean lvm_check_empty(const DiskLayout *layout, gboolean whole, GError
     return volumes != NULL;
 }
 
-/* Without --force, LVM itself keeps a group that has a volume by now. */
+/* Without --force, vgremove refuses a group that has gained a volume meanwhile. */
 static gboolean lvm_remove(const DiskLayout *layout, gboolean whole, GError **error)
 {
     const StoragePlace place = {layout->name, NULL};
@@ -307,7 +311,7 @@ static gboolean lvm_remove(const DiskLayout *layout, gboolean whole, GError **er
 
 static const struct {
     const char *name, *vdev;
-    size_t least, width; /* of disks; in a vdev, 0: all */
+    size_t least, width; /* minimum disks; disks per vdev (0: all) */
 } levels[] = {{"single", NULL, 1},   {"mirror", "mirror", 2}, {"raid10", "mirror", 4, 2},
               {"raidz", "raidz", 3}, {"raidz2", "raidz2", 4}, {"raidz3", "raidz3", 5}};
 
@@ -345,7 +349,7 @@ static json_t *zfs_parameters(const DiskLayout *layout)
     return json_pack("{s:s}", "pool", layout->name);
 }
 
-/* The pool is mounted there. */
+/* Checks that /NAME, where the pool will be mounted, is unused. */
 static gboolean zfs_prepare(const DiskLayout *layout, GError **error)
 {
     g_autofree char *place = g_strconcat("/", layout->name, NULL);
@@ -384,7 +388,7 @@ static gboolean zfs_make(const DiskLayout *layout, const Job *job, GError **erro
                      "%s has no name in /dev/disk: if it gets another name, run 'zpool import "
                      "%s'",
                      text_of(disk, "path"), layout->name);
-    /* Guests must get through the directory that zpool makes. */
+    /* Guests need search permission on the directory that zpool creates. */
     mode_t mask = program_reset_umask();
     gboolean made = program_work((const char *const *)argv, job, "making the pool", error);
     (void)umask(mask);
@@ -409,7 +413,8 @@ static gboolean zfs_check_empty(const DiskLayout *layout, gboolean whole, GError
         return FALSE;
     if (strchr(names, '\n'))
         return refuse_content(layout, strrchr(names, '\n') + 1, error);
-    /* Else its files can't be seen, nor is it known which directories are storages on it. */
+    /* Unless the pool is mounted at /NAME, its files cannot be checked, and it is unknown which
+     * directory storages are on it. */
     if (!g_str_has_prefix(mount, "yes\n/") ||
         !g_str_equal(strchr(mount, '/') + 1, layout->name))
         return wire_fail(error, WIRE_ERROR_STATE,
@@ -423,11 +428,11 @@ static gboolean zfs_remove(const DiskLayout *layout, gboolean whole, GError **er
     return zfs_undo(layout, error);
 }
 
-/* ---- all ---- */
+/* ---- all kinds ---- */
 
 typedef struct {
     const char *kind;
-    const char *pool, *signature; /* its kind in pools.h, and on its disks; NULL: no pool */
+    const char *pool, *signature; /* pools.h kind and on-disk signature; NULL: no pool */
     json_t *(*parameters)(const DiskLayout *layout);
     gboolean (*prepare)(const DiskLayout *layout, GError **error);
     gboolean (*make)(const DiskLayout *layout, const Job *job, GError **error);
@@ -447,7 +452,7 @@ static const Kind kinds[] = {
      zfs_check_empty, zfs_remove},
 };
 
-/* The method's row allows no other. */
+/* The method's parameter table has already rejected unknown kinds. */
 static const Kind *kind_of(const DiskLayout *layout)
 {
     size_t i = G_N_ELEMENTS(kinds) - 1;
@@ -516,7 +521,7 @@ gboolean disk_layout_owns(const DiskLayout *layout, const json_t *row)
            g_str_equal(wire_get_string(row, "label", layout->name), layout->name);
 }
 
-/* ---- taking down ---- */
+/* ---- removing ---- */
 
 static const json_t *find_pool(const DiskLayout *layout, const json_t *survey)
 {
@@ -552,7 +557,8 @@ json_t *disk_layout_find(const DiskLayout *layout, const json_t *survey, GError 
         if (kind ? wire_array_has(members, text_of(row, "disk"))
                  : g_str_equal(text_of(row, "mountpoint"), place))
             json_array_append(rows, row);
-    /* Whose the disks below a mapping are is not known here. */
+    /* Refuse a member that is a mapped device: it is not known here who owns the disks below
+     * it. */
     JSON_EACH (member, members)
         if (!wire_array_find(rows, "disk", json_string_value(member)))
             return wire_fail_null(error, WIRE_ERROR_STATE,

@@ -9,10 +9,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Has an empty file for each UUID that was seen mounted since its disk appeared. */
+/* Holds an empty file for each UUID that has been seen mounted since its disk appeared. */
 #define SEEN "/run/gantry-mounted"
 
-enum { MOUNT_SECONDS = 10 /* less than a storage may take to answer */ };
+enum { MOUNT_SECONDS = 10 /* less than the timeout for a storage */ };
 
 static json_t *read_own_lines(GError **error)
 {
@@ -20,7 +20,7 @@ static json_t *read_own_lines(GError **error)
     return text ? disk_fstab_list_own(text) : NULL;
 }
 
-/* By udev's link: a search for the UUID would wake all disks. */
+/* Checks udev's symlink: searching for the UUID would wake up all disks. */
 static gboolean is_present(const char *uuid)
 {
     g_autofree char *link = g_build_filename("/dev/disk/by-uuid", uuid, NULL);
@@ -34,7 +34,7 @@ static gboolean is_mounted(const char *place)
            status.stx_attributes & STATX_ATTR_MOUNT_ROOT;
 }
 
-/* systemd checks the file system first, and goes on with that if the caller stops waiting. */
+/* systemd checks the file system first, and continues even if the caller times out. */
 static gboolean mount_place(const char *place, GError **error)
 {
     const char *by_systemd[] = {"systemctl", "start", place, NULL};

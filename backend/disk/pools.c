@@ -29,7 +29,7 @@ char *disk_pool_title(const json_t *pool)
     return g_strdup_printf("%s %s", kind, wire_get_string(pool, "pool", ""));
 }
 
-/* Borrowed from pools. */
+/* Appends a new pool to pools and returns a borrowed reference. */
 static json_t *add_pool(json_t *pools, const char *kind, const char *name)
 {
     json_t *pool = json_pack("{s:s,s:o,s:s,s:[]}", "kind", kind, "pool", wire_string(name),
@@ -38,7 +38,7 @@ static json_t *add_pool(json_t *pools, const char *kind, const char *name)
     return pool;
 }
 
-/* Takes both texts. */
+/* Takes ownership of problem and remedy. */
 static void set_problem(json_t *pool, const char *state, char *problem, char *remedy)
 {
     wire_set_text(pool, "state", state);
@@ -48,7 +48,7 @@ static void set_problem(json_t *pool, const char *state, char *problem, char *re
     g_free(remedy);
 }
 
-/* zpool leaves out a name's directory, and the partition that it has made itself. */
+/* zpool omits a device's directory, and the partition that it created itself. */
 static gboolean is_called(const json_t *device, const char *name)
 {
     g_autofree char *ending = g_strconcat("/", name, NULL);
@@ -72,7 +72,7 @@ static void add_member(json_t *pool, const GPtrArray *all, const char *name)
 
 /* ---- ZFS ---- */
 
-/* What follows "KEY:" at the start of a line, or NULL. */
+/* Returns the text after "KEY:" at the start of line, or NULL. */
 static const char *value_of(const char *line, const char *key)
 {
     const char *word = line + strspn(line, " ");
@@ -82,8 +82,8 @@ static const char *value_of(const char *line, const char *key)
 }
 
 typedef struct {
-    GString *lost, *erring; /* lists, in words */
-    gboolean spare;         /* one stands in for a disk */
+    GString *lost, *erring; /* comma-separated lists, for messages */
+    gboolean spare;         /* a spare has replaced a disk */
 } Vdevs;
 
 /* "\t    ata-ST4000_Z1  FAULTED  3  0  0  too many errors" */
@@ -101,13 +101,13 @@ static void read_vdev(json_t *pool, const GPtrArray *all, const char *line, Vdev
     if (g_strv_contains(bad, words[1]))
         g_string_append_printf(lost, "%s%s is %s", lost->len ? ", " : "",
                                was ? was + strlen(" was ") : words[0], words[1]);
-    else if (g_str_equal(words[1], "INUSE")) /* else by another pool that shares it */
+    else if (g_str_equal(words[1], "INUSE")) /* maybe by another pool sharing the spare */
         vdevs->spare |= strstr(text, "currently in use") != NULL;
     else if (g_regex_match_simple("^\\S+\\s+\\S+(\\s+0){0,2}\\s+[1-9]", text, G_REGEX_RAW, 0))
         g_string_append_printf(erring, "%s%s", erring->len ? ", " : "", words[0]);
 }
 
-/* lines: from the one after "pool:". */
+/* lines starts after the "pool:" line. */
 static void read_zpool(json_t *pool, const GPtrArray *all, char **lines)
 {
     const char *name = wire_get_string(pool, "pool", ""), *state = "ONLINE", *errors = "No ";
@@ -170,7 +170,7 @@ static void read_zfs(const json_t *devices, json_t *pools, json_t *unknown)
     g_autofree char *program = g_find_program_in_path(argv[0]), *output = NULL;
     if (program && program_run(argv, ASK_SECONDS, &output, &failure))
         disk_pools_parse_zfs(output, devices, pools);
-    else if (access("/sys/module/zfs", F_OK) == 0) /* else no pool can be imported */
+    else if (access("/sys/module/zfs", F_OK) == 0) /* no pools without the module */
         wire_set_text(unknown, "zfs", failure ? failure->message : "zpool is not installed");
 }
 
@@ -228,7 +228,8 @@ static gboolean has_child(const json_t *device, const char *type)
     return FALSE;
 }
 
-/* What is in a logical volume is a guest's. */
+/* Collects the paths of physical volumes, skipping those inside a logical volume, which belong
+ * to a guest. */
 static void add_physical_volumes(const json_t *devices, json_t *paths)
 {
     JSON_EACH (device, devices) {
@@ -243,7 +244,7 @@ static void add_physical_volumes(const json_t *devices, json_t *paths)
     }
 }
 
-/* Left to itself LVM reads every disk, and wakes those that sleep. */
+/* Passes --devices: by default LVM scans every disk, and wakes up sleeping ones. */
 static void read_lvm(const json_t *devices, json_t *pools, json_t *unknown)
 {
     g_autoptr(json_t) paths = json_array();
@@ -281,7 +282,7 @@ static gint64 read_number(const char *directory, const char *name)
     return g_ascii_strtoll(text, NULL, 10);
 }
 
-/* A new array, sorted; empty when there is no such directory. */
+/* Returns the directory's entries as a new sorted array; empty if it does not exist. */
 static json_t *list_names(const char *above, const char *directory)
 {
     g_autofree char *path = g_build_filename(above, directory, NULL);
@@ -294,8 +295,8 @@ static json_t *list_names(const char *above, const char *directory)
     return wire_array_of((char **)names->pdata);
 }
 
-/* A firmware's container is always inactive, and an array in a guest's volumes is the guest's.
- */
+/* Returns whether an inactive array should be running. A firmware RAID container is always
+ * inactive, and an array on a guest's volumes belongs to the guest. */
 static gboolean should_run(const char *entry, const GPtrArray *all, const json_t *members)
 {
     g_autofree char *format = read_attribute(entry, "md/metadata_version");
@@ -349,7 +350,7 @@ static gboolean has_errors(const char *device)
     return strpbrk(counts, "123456789") != NULL;
 }
 
-/* The first place where one of these devices is mounted; borrowed, or NULL. */
+/* Returns the first mount point of any of the named devices, borrowed, or NULL. */
 static const char *find_mount(const GPtrArray *all, const json_t *names)
 {
     for (guint i = 0; i < all->len; i++) {

@@ -31,7 +31,7 @@ static gint64 nested(const json_t *object, const char *outer, const char *inner)
     return wire_get_integer(json_object_get(object, outer), inner, -1);
 }
 
-/* The first source that has a value counts. */
+/* Sets key unless an earlier source has already set it. */
 static void put(const Verdict *verdict, const char *key, gint64 value)
 {
     if (value >= 0 && !json_object_get(verdict->reading, key))
@@ -49,12 +49,13 @@ static void add_count(const Verdict *verdict, const char *name, const json_t *co
 
 /* ---- ATA ---- */
 
-/* Makers give a number several meanings, so the name from smartctl's database must fit too. */
+/* Vendors use one attribute ID with different meanings, so the name from smartctl's database
+ * must match too. */
 static const struct {
     int id;
     const char *name;
-    gint64 limit;      /* of the raw value; 0: the normalised one is the life that is left */
-    const char *words; /* after the count */
+    gint64 limit;      /* for the raw value; 0: the normalised value is life remaining */
+    const char *words; /* message text after the count */
 } known_attributes[] = {
     {5, "Reallocated_Sector_Ct", SMART_REPLACED_WARNING, "replaced"},
     {197, "Current_Pending_Sector", 1, "unreadable"},
@@ -67,8 +68,9 @@ static const struct {
     {245, "Percent_Life_Remaining"},
 };
 
-/* smartctl has these two names for any unknown disk, where 0 marks a mere counter. And in 231
- * one maker has the life that is left and the one that is used, in either order. */
+/* Returns whether value is the remaining life. smartctl uses the names of 177 and 233 for any
+ * unknown disk, where 0 indicates a plain counter. In 231, one vendor stores both the remaining
+ * and the used life, in either order. */
 static gboolean tells_life(int id, gint64 value, gint64 raw)
 {
     if (id == 177 || id == 233)
@@ -81,7 +83,7 @@ static void judge_attribute(Verdict *verdict, const json_t *attribute)
 {
     const char *name = wire_get_string(attribute, "name", "");
     const json_t *flags = json_object_get(attribute, "flags");
-    /* Some makers keep other counts in the upper bytes, which the text sets apart. */
+    /* Some vendors store other counters in the upper bytes; the string form separates them. */
     const char *raw = wire_get_string(json_object_get(attribute, "raw"), "string", "");
     gint64 count = g_ascii_strtoll(raw, NULL, 10),
            value = wire_get_integer(attribute, "value", -1);
@@ -149,7 +151,7 @@ static void judge_scsi(Verdict *verdict, const json_t *answer)
              json_integer_value(defects));
 }
 
-/* ---- all ---- */
+/* ---- all disk types ---- */
 
 json_t *disk_smart_unknown(const char *why)
 {
@@ -187,14 +189,15 @@ json_t *disk_smart_parse(const char *text)
     Verdict verdict = {reading, attributes, GOOD, findings};
     put(&verdict, "wear", nested(answer, "endurance_used", "current_percent"));
     judge_nvme(&verdict, json_object_get(answer, "nvme_smart_health_information_log"));
-    /* smartctl fails an NVMe disk for any critical warning, and these are judged by now. */
+    /* smartctl reports an NVMe disk as failed for any critical warning, and those were
+     * evaluated above. */
     if (json_is_false(passed) && !findings->len)
         find(&verdict, FAILING, "%s",
              wire_get_string(json_object_get(status, "scsi"), "ie_string",
                              "it reports that it is about to fail"));
     judge_ata(&verdict, answer);
     judge_scsi(&verdict, answer);
-    /* Some USB bridges pass the attributes on, but not the verdict. */
+    /* Some USB bridges pass on the attributes, but not the overall health status. */
     if (!json_is_boolean(passed) && json_array_size(attributes) == 0)
         return explain_silence(answer);
     gint64 wear = wire_get_integer(reading, "wear", 0);
@@ -223,7 +226,7 @@ static json_t *read_as(const char *path, const char *type)
                           NULL};
     g_autoptr(GError) failure = NULL;
     g_autofree char *output = NULL;
-    /* Its exit status is a set of findings, which the answer has too. */
+    /* Ignore the exit status: it is a bitmask of findings that the JSON output also has. */
     return program_read(argv, READ_SECONDS, &output, &failure)
                ? disk_smart_parse(output)
                : disk_smart_unknown(failure->message);
@@ -233,7 +236,7 @@ json_t *disk_smart_read(const char *name)
 {
     g_autofree char *path = g_strconcat("/dev/", name, NULL);
     g_autoptr(json_t) reading = read_as(path, "--device=auto");
-    /* Nearly all bridges that are newer than smartctl's database speak the standard. */
+    /* Nearly all USB bridges newer than smartctl's database support standard SAT. */
     if (strstr(wire_get_string(reading, "finding", ""), "Unknown USB bridge"))
         return read_as(path, "--device=sat");
     return g_steal_pointer(&reading);

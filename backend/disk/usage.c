@@ -20,7 +20,8 @@ static void usage_clear(Usage *usage)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Usage, usage_clear)
 
-/* Takes use. Returns TRUE, for the rules. */
+/* Records why a device is in use. Takes ownership of use. Returns TRUE, for the rules to
+ * return. */
 G_GNUC_PRINTF(3, 4) static gboolean refuse(Usage *usage, char *use, const char *format, ...)
 {
     va_list arguments;
@@ -52,7 +53,7 @@ static const json_t *find_pool(const json_t *facts, const json_t *device)
     return NULL;
 }
 
-/* Other nodes have it, each on disks of its own. */
+/* Returns whether a storage exists only on other nodes, each with its own disks. */
 static gboolean is_elsewhere(const json_t *facts, const char *name)
 {
     const json_t *storage = json_object_get(json_object_get(facts, "storages"), name);
@@ -61,7 +62,8 @@ static gboolean is_elsewhere(const json_t *facts, const char *name)
            !wire_get_boolean(json_object_get(storage, "parameters"), "shared", FALSE);
 }
 
-/* The storage whose parameter is that value or lies below it: this node's, or else any. */
+/* Returns the storage whose parameter equals value or is a path below it, preferring one on
+ * this node. */
 static const char *find_storage(const json_t *facts, const char *kinds, const char *parameter,
                                 const char *value)
 {
@@ -94,7 +96,7 @@ static const char *find_guest_of_group(const json_t *facts, const char *group)
     return whom ? whom : find_guest_below(facts, mapped->str);
 }
 
-/* The command that takes a storage from this node, and leaves other nodes' disks in it. */
+/* Returns the command that removes a storage from this node but keeps it on the other nodes. */
 static char *release_command(const json_t *facts, const char *name)
 {
     const json_t *storage = json_object_get(json_object_get(facts, "storages"), name);
@@ -136,7 +138,7 @@ static gboolean in_group(const json_t *facts, const json_t *device, Usage *usage
                       "is in %s, which other machines may share: if none does, run 'vgremove "
                       "%s' first",
                       title, group);
-    /* Its volumes may lie on its other disks. */
+    /* The group's active volumes may be on its other disks. */
     g_autoptr(GPtrArray) all = disk_devices_flatten(json_object_get(facts, "devices"));
     for (guint i = 0; i < all->len; i++)
         if (find_pool(facts, all->pdata[i]) == pool &&
@@ -148,7 +150,7 @@ static gboolean in_group(const json_t *facts, const json_t *device, Usage *usage
     return FALSE;
 }
 
-/* "" unless it is imported. */
+/* Returns a ZFS pool's state, or "" if it is not imported. */
 static const char *zpool_state(const json_t *facts, const char *name)
 {
     JSON_EACH (pool, json_object_get(facts, "pools"))
@@ -280,7 +282,7 @@ static gboolean in_crypttab(const json_t *facts, const json_t *device, Usage *us
                             volume);
 }
 
-/* Each looks at one device. The first that holds says what it is used for. */
+/* Applies the rules to one device. The first that matches determines its use. */
 static gboolean judge(const json_t *facts, const json_t *device, Usage *usage)
 {
     static gboolean (*const rules[])(const json_t *, const json_t *, Usage *) = {
@@ -292,9 +294,9 @@ static gboolean judge(const json_t *facts, const json_t *device, Usage *usage)
     return FALSE;
 }
 
-/* ---- a device with its relatives ---- */
+/* ---- a device with its related devices ---- */
 
-/* `relation` leads from the device that is asked about to the other: "has the partition". */
+/* `relation` describes how the queried device relates to other, e.g. "has the partition". */
 static gboolean judge_relative(const json_t *facts, const json_t *other, const char *relation,
                                Usage *usage)
 {
@@ -308,7 +310,7 @@ static gboolean judge_relative(const json_t *facts, const json_t *other, const c
 static gboolean judge_partitions(const json_t *facts, const json_t *disk, const char *relation,
                                  Usage *usage)
 {
-    /* The last is the largest, as a rule, and says most. */
+    /* Start with the last partition, which is usually the largest and the most informative. */
     const json_t *children = json_object_get(disk, "children");
     for (size_t i = json_array_size(children); i-- > 0;)
         if (disk_device_is(json_array_get(children, i), "part") &&
@@ -324,7 +326,7 @@ static gboolean has_same_numbers(const json_t *disk, const json_t *other)
            json_equal(json_object_get(disk, "size"), json_object_get(other, "size"));
 }
 
-/* Two paths to one disk, without multipath. */
+/* Checks other paths to the same disk, when multipath is not in use. */
 static gboolean judge_twins(const json_t *facts, const json_t *disk, Usage *usage)
 {
     JSON_EACH (other, json_object_get(facts, "devices"))
@@ -335,14 +337,15 @@ static gboolean judge_twins(const json_t *facts, const json_t *disk, Usage *usag
     return FALSE;
 }
 
-/* These hold what the disk's other partitions need, with no signature or mount to show it. */
+/* Detects extended and boot partitions, which the disk's other partitions need although no
+ * signature or mount shows it. */
 static gboolean serves_others(const json_t *facts, const json_t *disk, const json_t *partition,
                               Usage *usage)
 {
     static const char *const extended[] = {"0x5", "0xf", "0x85", NULL};
     static const char *const boot[] = {"21686148-6449-6e6f-744e-656564454649",
                                        "c12a7328-f81f-11d2-ba4b-00a0c93ec93b", "0xef", NULL};
-    enum { EXTENDED_SIZE = 4096 }; /* at most; the kernel shows only its first sectors */
+    enum { EXTENDED_SIZE = 4096 }; /* at most; the kernel exposes only the first sectors */
     const char *type = text_of(partition, "parttype");
     g_auto(Usage) sibling = {0};
     if (g_strv_contains(extended, type) ||
@@ -356,7 +359,7 @@ static gboolean serves_others(const json_t *facts, const json_t *disk, const jso
                "is the boot partition of a disk that is in use: the node may need it to start");
 }
 
-/* Why it is not known whether the device, or one of its partitions, is in use; or NULL. */
+/* Returns why it is unknown whether the device or one of its partitions is in use, or NULL. */
 static const char *find_doubt(const json_t *facts, const json_t *device)
 {
     const json_t *unknown = json_object_get(facts, "unknown");
@@ -371,10 +374,11 @@ static const char *find_doubt(const json_t *facts, const json_t *device)
     return doubt ? doubt : wire_get_string(unknown, "guests", NULL);
 }
 
-/* What is on a device that nobody uses; NULL: nothing. */
+/* Describes the content of an unused device. Returns NULL if it is blank. */
 static char *describe_content(const json_t *facts, const json_t *device)
 {
-    /* Linux's data, LVM and ZFS. Other types may hold what has no signature: a boot loader. */
+    /* Partition types for Linux data, LVM and ZFS. Other types may hold data without a
+     * signature, such as a boot loader. */
     static const char *const plain[] = {"",
                                         "0x83",
                                         "0x8e",
@@ -418,7 +422,8 @@ static void judge_family(const json_t *facts, const json_t *disk, const json_t *
         usage->use = content;
 }
 
-/* Why what is made of a device is not this node's to take down, or NULL. Caller frees. */
+/* Returns why this node must not remove the pool or file system on a device, or NULL. The
+ * caller frees it. */
 static char *find_outsider(const json_t *facts, const json_t *disk, const json_t *device)
 {
     g_auto(Usage) usage = {0};
@@ -431,7 +436,7 @@ static char *find_outsider(const json_t *facts, const json_t *disk, const json_t
 
 /* ---- rows ---- */
 
-/* Cheap enclosures give all their disks one serial number. */
+/* Cheap enclosures report the same serial number for all their disks. */
 static gboolean has_own_number(const json_t *facts, const json_t *disk)
 {
     JSON_EACH (other, json_object_get(facts, "devices"))
@@ -538,7 +543,7 @@ json_t *disk_survey(const json_t *known, GError **error)
     g_autoptr(json_t) facts = json_deep_copy(known), pools = json_array(),
                       unknown = json_object();
     (void)json_object_update(unknown, json_object_get(facts, "unknown"));
-    /* Without udev, and without reading them, it is not known which disks are LVM's. */
+    /* Without udev, and without probing the disks, it is unknown which belong to LVM. */
     gboolean blind = FALSE;
     JSON_EACH (device, devices)
         blind |= wire_get_boolean(known, "passive", FALSE) && json_object_get(device, "unread");

@@ -1,5 +1,6 @@
-/* The agent's alarms as findings. Their texts are the alarms' own; a row adds what these lack.
- * A command is never taken from a text, which may have a guest's words in it. */
+/* Turns the agent's alarms into findings. The texts come from the alarms; a row adds what they
+ * lack. A command is never taken from an alarm's text, which may contain guest-controlled
+ * strings. */
 #include "backend/doctor/check.h"
 
 #include <string.h>
@@ -94,8 +95,8 @@ static const Check *check_of(const char *key)
     return check;
 }
 
-/* A directory is full because its file system is. Their paths do not tell, as either may be a
- * bind mount; their sizes do. */
+/* Links a full directory storage to its full file system. They are matched by size, not by
+ * path, since either may be a bind mount. */
 static void relate_to_file_system(const Exam *exam, json_t *finding, const json_t *storage)
 {
     JSON_EACH (mount, exam_fact(exam, "node", "filesystems"))
@@ -141,12 +142,13 @@ void doctor_judge_alarms(Exam *exam)
         const char *object = wire_get_string(alarm, "object", exam->node);
         Check row = *check_of(key);
         exam->check = &row;
-        /* All nodes see the same of a shared storage that is full. */
+        /* All nodes report the same alarm for a full shared storage. */
         if (g_str_has_prefix(key, "full/") &&
             wire_get_boolean(wire_array_find(exam_fact(exam, "storages", NULL), "id", object),
                              "shared", FALSE))
             row.about = ABOUT_OBJECT;
-        /* An alarm that names only its node is told from its like by its key. */
+        /* An alarm whose only object is its node is distinguished from similar ones by its
+         * key. */
         if (!exam->check->alarms)
             object = key;
         else if (g_str_equal(object, exam->node) && exam->check->about == ABOUT_NODE_OBJECT &&

@@ -1,4 +1,4 @@
-/* Checks of how a cluster is made. What is wrong with it now is an alarm: alarms.c. */
+/* Checks of a cluster's setup. Current faults are alarms: see alarms.c. */
 #include "backend/doctor/check.h"
 
 #include <string.h>

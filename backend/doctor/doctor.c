@@ -51,7 +51,7 @@ static char *as_id(const char *word)
     return g_strcanon(g_strdup(word), PLAIN, '_');
 }
 
-/* In one pass: an object's name may itself have braces. */
+/* Expands placeholders in a single pass, since an object's name may itself contain braces. */
 static json_t *fill(const Exam *exam, const char *form, const char *object, Escape *escape)
 {
     if (!form)
@@ -115,9 +115,9 @@ json_t *exam_find(Exam *exam, Severity severity, const char *object, const char 
     return finding;
 }
 
-/* ---- running the rows ---- */
+/* ---- running the checks ---- */
 
-/* skipped: failed source -> the names of the checks that it keeps from running. */
+/* skipped: failed source -> the names of the checks that need it. */
 static void run_check(Exam *exam, const Check *check, json_t *skipped)
 {
     g_auto(GStrv) needs = g_strsplit(check->needs, " ", -1);

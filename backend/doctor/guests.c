@@ -3,8 +3,8 @@
 
 enum { DAY = 86400, BACKUP_AGE_MIN = 2 * DAY };
 
-/* With its name, so that what was accepted for one guest does not pass to the next that gets
- * its number. */
+/* The finding's id includes the guest's name, so that an accepted finding does not carry over
+ * to a later guest with the same number. */
 static json_t *find_of_guest(Exam *exam, Severity severity, const json_t *guest,
                              const char *what, const char *command)
 {
@@ -29,8 +29,8 @@ static void judge_cover(Exam *exam)
     JSON_EACH (guest, exam_fact(exam, "guests", NULL)) {
         if (!is_uncovered(exam, guest) || member_is(guest, "state", "template"))
             continue;
-        /* The first job is for all guests. Which of several should grow, only a person knows.
-         */
+        /* Suggest a first job for all guests. If jobs exist, only the user knows which to
+         * extend. */
         g_autofree char *name = g_strcanon(g_strdup(wire_get_string(guest, "id", "")),
                                            G_CSET_a_2_z G_CSET_DIGITS, '-');
         g_autofree char *command =
@@ -40,7 +40,7 @@ static void judge_cover(Exam *exam)
     }
 }
 
-/* Two runs of the rarest job, so that one late run is no finding. */
+/* Allows two intervals of the least frequent job, so that one late run is not reported. */
 static gint64 allowed_age(const Exam *exam)
 {
     gint64 age = BACKUP_AGE_MIN;
@@ -52,8 +52,8 @@ static gint64 allowed_age(const Exam *exam)
     return age;
 }
 
-/* Guest -> the time of its newest good backup. One of another name is of an earlier guest with
- * that number, or from before a renaming: neither proves that the job works. */
+/* Maps each guest to the time of its newest good backup. A backup under another name is from an
+ * earlier guest with that number, or predates a rename: neither proves that the job works. */
 static json_t *newest_backups(const Exam *exam)
 {
     json_t *newest = json_object();
@@ -113,7 +113,8 @@ static void judge_nesting(Exam *exam)
                           "gantry guest set {object} nesting=no");
 }
 
-/* A container's limit is no promise, and one without a limit has all: only VMs count. */
+/* Only VMs count: a container's limit is not a reservation, and one without a limit may use all
+ * memory. */
 static void judge_memory(Exam *exam)
 {
     double total = json_number_value(exam_fact(exam, "node", "mem_total")), given = 0;

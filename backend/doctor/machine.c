@@ -45,7 +45,7 @@ static const char *storage_program(const char *kind)
     return NULL;
 }
 
-/* The source "programs" has the missing ones, each with its package. */
+/* The "programs" fact maps each missing program to its package. */
 const char *doctor_storage_package(const Exam *exam, const char *kind)
 {
     const char *program = storage_program(kind);
@@ -123,7 +123,7 @@ static void judge_units(Exam *exam)
     }
 }
 
-/* The alarms leave out a root that is an overlay or in memory. */
+/* The alarms do not cover a root file system that is an overlay or in memory. */
 static void judge_root(Exam *exam)
 {
     double total = json_number_value(exam_fact(exam, "node", "root_total"));
@@ -170,8 +170,8 @@ static void judge_certificate(Exam *exam)
 
 /* ---- the network ---- */
 
-/* Debian gives a machine's name a loopback address, and Gantry does not mind. Only corosync
- * does, where its configuration has names. */
+/* Debian maps the host name to a loopback address. That is harmless for Gantry, and matters
+ * only if corosync's configuration uses names. */
 static gboolean is_link_address(const Exam *exam, const char *name)
 {
     const json_t *own =
@@ -195,7 +195,7 @@ static void judge_name(Exam *exam)
                                 "corosync.conf names %s, which resolves to %s on that node: "
                                 "other nodes cannot reach this address",
                                 name, address);
-    /* The first address that is not a guest's or the loopback's; a bridge's comes before. */
+    /* Pick the first address that is not loopback or link-local, preferring that of vmbr0. */
     const char *best = NULL;
     JSON_EACH (link, exam_fact(exam, "links", NULL)) {
         const char *first =
@@ -204,7 +204,7 @@ static void judge_name(Exam *exam)
             !g_str_has_prefix(first, "fe80:") && (!best || member_is(link, "id", "vmbr0")))
             best = first;
     }
-    /* Debian's installer writes that line; any other is somebody's own. */
+    /* Debian's installer writes the 127.0.1.1 line; any other is the admin's own. */
     g_autofree char *script =
         best ? g_strdup_printf("s/^127[.]0[.]1[.]1\\b/%.*s/", (int)strcspn(best, "/"), best)
              : NULL;
@@ -233,7 +233,7 @@ static void judge_port(Exam *exam, const char *master, const char *port)
         return;
     }
     g_autofree char *quoted = g_shell_quote(master);
-    /* A bond takes only a port that is down. */
+    /* A port must be down to be added to a bond. */
     g_autofree char *command = g_strdup_printf(
         "ip link set {object} down && ip link set {object} master %s && ip link set {object} "
         "up",
@@ -243,12 +243,12 @@ static void judge_port(Exam *exam, const char *master, const char *port)
 
 static void judge_ports(Exam *exam)
 {
-    /* While a change is tried, files and links may differ for a moment. */
+    /* During a trial change, the files and the links may differ briefly. */
     if (json_is_object(exam_fact(exam, "networks", "trial")))
         return;
     JSON_MEMBERS (master, ports, exam_fact(exam, "ports", NULL)) {
         if (!wire_array_find(exam_fact(exam, "links", NULL), "id", master)) {
-            /* ifup alone does nothing where it remembers having made the link. */
+            /* Without --force, ifup does nothing if its state says that the link is up. */
             exam_set_command(exam,
                              exam_find(exam, ERROR, master,
                                        "%s of /etc/network/interfaces does not exist on %s",

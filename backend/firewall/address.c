@@ -92,8 +92,7 @@ GArray *firewall_ranges_new(void)
     return g_array_new(FALSE, FALSE, sizeof(FirewallRange));
 }
 
-/* A network comes before those inside it. Of two that are the same, the excluded one is last.
- */
+/* Sorts a network before those it contains. Of two equal ranges, the excluded one is last. */
 static int by_nesting(gconstpointer one, gconstpointer other)
 {
     const FirewallRange *a = one, *b = other;
@@ -103,7 +102,8 @@ static int by_nesting(gconstpointer one, gconstpointer other)
     return order ? order : a->excluded - b->excluded;
 }
 
-/* Decides the addresses from *cursor up to end as `around` says, and moves the cursor there. */
+/* Adds the addresses from *cursor up to end unless `around` is excluded, and advances the
+ * cursor to end. */
 static void cover(GArray *flat, const FirewallRange *around, FirewallAddress *cursor,
                   const FirewallAddress *end)
 {
@@ -123,8 +123,7 @@ static void cover(GArray *flat, const FirewallRange *around, FirewallAddress *cu
 void firewall_ranges_flatten(GArray *ranges)
 {
     g_autoptr(GArray) flat = firewall_ranges_new();
-    g_autoptr(GPtrArray) open =
-        g_ptr_array_new(); /* those around the cursor, outermost first */
+    g_autoptr(GPtrArray) open = g_ptr_array_new(); /* enclosing ranges, outermost first */
     FirewallAddress cursor = {{0}};
     g_array_sort(ranges, by_nesting);
     for (guint i = 0; i <= ranges->len; i++) {

@@ -22,22 +22,22 @@
 
 enum { FILE_MAX = 1 << 28 };
 
-/* nics: by interface index. holds: a Hold by native identifier. by_bridge: the kernel was seen
- * to have nf_conntrack_bridge. lean and labels: as in FirewallKernel. */
+/* nics: by interface index. holds: a Hold by native identifier. by_bridge: probing found
+ * nf_conntrack_bridge in the kernel. lean and labels: as in FirewallKernel. */
 #define STATE(X)                                                                               \
     X(JSON, nics)                                                                              \
     X(JSON, holds) X(JSON, trial) X(BOOLEAN, by_bridge) X(BOOLEAN, lean) X(BOOLEAN, labels)
 WIRE_STRUCT(State, state_of, STATE)
 
-/* present: the interfaces that there were, as an object by their indexes. */
+/* present: the interfaces that existed when the hold began, as an object keyed by index. */
 #define HOLD(X) X(INTEGER, deadline) X(JSON, present)
 WIRE_STRUCT(Hold, hold_of, HOLD)
 
-/* What is recorded, while the lock is held. */
+/* The stored plan and state, valid while the lock is held. */
 typedef struct {
     int lock;
-    json_t *plan;                 /* NULL: all is off */
-    json_t *state, *nics, *holds; /* the last two are members of the first */
+    json_t *plan;                 /* NULL: the firewall is off */
+    json_t *state, *nics, *holds; /* nics and holds are members of state */
     GPtrArray *links;
     GPtrArray *files; /* of the policy */
     FirewallPolicy *policy;
@@ -144,7 +144,7 @@ static gboolean bridges_take(const char *rule)
     return nft_try(rules, NULL);
 }
 
-/* Nothing is remembered while nft itself does not work. */
+/* Probes the kernel's connection tracking and caches the result, unless nft itself fails. */
 static FirewallTracking find_tracking(Work *work)
 {
     if (!state_of(work->state).given.by_bridge) {
@@ -241,8 +241,9 @@ static gboolean is_apart(const NetLink *bridge)
            !has_upper(bridge->name);
 }
 
-/* The kernel tracks all bridges or none. So one without a filtered port is kept apart too: what
- * is tracked there would come out of a tenant's router as known, and would get no NAT. */
+/* The kernel tracks connections on all bridges or none. So a bridge without a filtered port
+ * gets its own zone too: otherwise its connections would leave a tenant's router as already
+ * tracked, and get no NAT. */
 static GArray *find_bridges(const Work *work)
 {
     GArray *bridges = g_array_new(FALSE, FALSE, sizeof(FirewallBridge));
@@ -255,7 +256,8 @@ static GArray *find_bridges(const Work *work)
     return bridges;
 }
 
-/* The ports that were there before every hold, and those whose guests are known by now. */
+/* Returns the ports that may pass traffic during holds: those that predate every hold, and
+ * those whose guests are now known. */
 static GArray *find_open(const Work *work)
 {
     GArray *open =
@@ -366,7 +368,7 @@ static void build_policy(Work *work)
     }
 }
 
-/* Loads what is recorded, and records what has changed. *tracking may be NULL. */
+/* Loads the stored rules into the kernel, and saves the updated state. tracking may be NULL. */
 static gboolean load(Work *work, FirewallTracking *tracking, GError **error)
 {
     if (!(work->links = net_links_read(error)))
@@ -387,9 +389,9 @@ static gboolean load(Work *work, FirewallTracking *tracking, GError **error)
            nft_load(PART, rules, error);
 }
 
-/* ---- what callers do ---- */
+/* ---- public functions ---- */
 
-/* Returns the seconds of one that begins now, else 0. */
+/* Returns the trial's duration in seconds if it begins now, else 0. */
 static gint64 take_trial(const Work *work, const json_t *wanted)
 {
     FirewallTrialRules trial = firewall_trial_rules(wanted);
@@ -416,7 +418,8 @@ json_t *firewall_apply(const FirewallUpdate *update, GError **error)
     if (update) {
         work.plan = json_incref((json_t *)(gintptr)update->plan);
         add_nics(&work, update->nics);
-        /* Rules on trial are undone from that file; others are better in force than not. */
+        /* A trial needs this file for its rollback. Other rules are applied even if saving
+         * fails. */
         if (!write_json(FIREWALL_PLAN, work.plan, TRUE, &unsaved) && update->trial)
             return wire_pass_null(error, &unsaved);
     }
@@ -462,7 +465,7 @@ FirewallPlace firewall_place(const char *native, const char *name)
 {
     g_autoptr(json_t) json = read_json(FIREWALL_PLAN);
     const FirewallPlan plan = firewall_plan(json);
-    /* With a damaged plan, firewall_hold() says so. */
+    /* A damaged plan is reported by firewall_hold(). */
     if (json_object_get(plan.guests, native) || (!json && access(FIREWALL_PLAN, F_OK) == 0))
         return FIREWALL_PLANNED_HERE;
     return wire_strings_contain(plan.others, native) ||

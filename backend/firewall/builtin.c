@@ -1,9 +1,9 @@
-/* The chains of a node and of a guest: the built-in rules, with people's between them. */
+/* The chains of a node and of a guest: the built-in rules, with user rules between them. */
 #include "backend/firewall/policy_private.h"
 
 #include <string.h>
 
-/* The virtual networks mark what their gateways and tunnels must receive and send. */
+/* Virtual networks set this mark on the traffic that their gateways and tunnels need. */
 #define VNET_MARKED "meta mark & 0x00400000 != 0"
 
 #define NDP         "icmpv6/133 icmpv6/135 icmpv6/136"
@@ -15,7 +15,7 @@
 
 enum { ETHER_IP = 0x0800, ETHER_ARP = 0x0806, ETHER_IP6 = 0x86dd };
 
-/* A chain that is being filled, and whose it is. */
+/* A chain under construction, and the node or guest that it belongs to. */
 typedef struct {
     FirewallPolicy *policy;
     FirewallChain *chain;
@@ -41,7 +41,7 @@ static void accept_traffic(const Builder *builder, const char *text, const char 
                           step_of(builder, text, FIREWALL_ACCEPT), traffic);
 }
 
-/* The same, from those addresses or to them. */
+/* Like accept_traffic(), but only from or to the given addresses. */
 static void accept_with(const Builder *builder, const char *text, const char *traffic,
                         const FirewallAddresses *others)
 {
@@ -97,9 +97,9 @@ static const FirewallAddresses *addresses_of(FirewallPolicy *policy, const char 
     return policy_addresses_of(policy, name, ranges);
 }
 
-/* corosync and the agents check a key, so they are open to the members' whole networks, from
- * which a new member calls; so is the port of an invitation, which checks a code. VXLAN checks
- * nothing. */
+/* corosync and the agents authenticate with a key, so they are open to the members' whole
+ * networks, from which a new member connects; so is the invitation port, which checks a code.
+ * VXLAN has no authentication, so it is open to members only. */
 static void add_cluster_traffic(const Builder *builder)
 {
     static const char text[] = "the cluster's own traffic";
@@ -181,7 +181,8 @@ static void add_node_end(const Builder *builder)
     gboolean in = builder->chain->direction == FIREWALL_IN;
     accept_with(builder, in ? "the IP set management" : "the alias local_network", MANAGEMENT,
                 policy_addresses(policy, NULL, in ? "+management" : "local_network"));
-    /* A node that lost its lease would be lost, long after the change was confirmed. */
+    /* Otherwise the node would become unreachable when its lease expires, long after the change
+     * was confirmed. */
     accept_traffic(builder, "the node's own DHCP", in ? DHCP_ANSWER : DHCP_ASK);
 }
 
@@ -245,7 +246,7 @@ static void add_jump(const Builder *builder, const FirewallChain *to)
     policy_append(builder->chain, step);
 }
 
-/* What an option allows is the same for all guests, and so is one chain. */
+/* An option allows the same traffic for all guests, so they share one chain. */
 static void add_allowed(const Builder *builder, const char *option, const char *traffic)
 {
     g_autofree char *stem = g_strconcat("fw-option-", option, NULL);
@@ -289,7 +290,8 @@ static void append_hexadecimal(GString *text, const FirewallAddress *address)
         g_string_append_printf(text, "%02x", address->bytes[i]);
 }
 
-/* IPv6's answer to ARP. nft has a name for its target only since 1.0.9. */
+/* Filters neighbor advertisements, IPv6's ARP replies. nft has a name for their target field
+ * only since 1.0.9. */
 static void add_advertisements(const Builder *builder, const FirewallStep *filter)
 {
     const GArray *ranges = filter->source->ranges;
@@ -308,8 +310,8 @@ static void add_advertisements(const Builder *builder, const FirewallStep *filte
                 policy_text(builder->policy, "icmpv6 type 136 @th,64,128 != { %s}", own->str));
 }
 
-/* A guest has no address yet while it asks for one, asks whether one is free, or joins the
- * groups in which it would hear the answer. Nothing else may come from no address. */
+/* Drops packets from the unspecified address, except those that a guest sends to request an
+ * address, to detect duplicates, or to join the multicast groups for the replies. */
 static void add_unaddressed(const Builder *builder, const char *text)
 {
     static const char *const others[] = {
@@ -349,8 +351,8 @@ static void add_ip_filter(const Builder *builder, const FirewallNic *nic)
     add_unaddressed(builder, step.origin->text);
 }
 
-/* What is not IP. The kernel has taken one VLAN tag off; behind a second one, IP would pass
- * unseen. QEMU announces a VM that has migrated by RARP. */
+/* Filters non-IP frames. The kernel has stripped one VLAN tag; behind a second one, IP would
+ * pass unfiltered. QEMU announces a migrated VM by RARP. */
 static void add_frames(const Builder *builder)
 {
     const char *list =

@@ -10,12 +10,12 @@
 #define MARK_REJECT  "0x08000000"
 #define MARK_CLEAR   "meta mark set meta mark & 0xf1ffffff"
 
-#define REFUSED "fw-refused" /* the ports at which a packet was rejected within a second */
+#define REFUSED "fw-refused" /* ports that had a packet rejected in the last second */
 #define KNOWN   "ct state established,related "
 
-/* Labels of a connection: it began at a port, and went on to another. Two of the others, a low
- * and a high one, stand for a guest. Labels are only ever added, so nobody can take a guest's
- * away; and unlike the connection's mark, other tools hardly use them. */
+/* Conntrack labels: the connection began at a port; it was bridged to another. A pair of the
+ * remaining labels, one low and one high, identifies a guest. Labels are only ever added, so
+ * nobody can remove a guest's; and unlike the connection mark, other tools rarely use them. */
 enum {
     LABEL_OF_PORT = 0,
     LABEL_BRIDGED = 1,
@@ -40,7 +40,7 @@ static gboolean uses_marks(const Compiler *compiler)
     return compiler->family == NFT_BRIDGE && compiler->kernel->tracking != FIREWALL_BY_BRIDGE;
 }
 
-/* ---- matches: each appends its words and a blank ---- */
+/* ---- matches: each appends its expression and a space ---- */
 
 static guint count_ranges(const FirewallAddresses *addresses, int family)
 {
@@ -140,7 +140,7 @@ static void match_protocol(GString *rule, const FirewallStep *step)
         match_ports(rule, "th sport ", (gpointer)step->sport->data, step->sport->len);
 }
 
-/* ICMP that fits no connection goes by the rules, which may name any type. */
+/* ICMP in state invalid is left to the rules, which may name any type. */
 static void match_state(const Compiler *compiler, GString *rule, const FirewallStep *step)
 {
     if (step->state == FIREWALL_KNOWN)
@@ -154,7 +154,7 @@ static void match_state(const Compiler *compiler, GString *rule, const FirewallS
         g_string_append_c(g_string_append(rule, step->special), ' ');
 }
 
-/* FALSE: it names a NIC that has no port now. */
+/* Returns FALSE if iface is a NIC that currently has no port. */
 static gboolean match_interface(const Compiler *compiler, GString *rule,
                                 const FirewallChain *chain, const char *iface)
 {
@@ -264,9 +264,9 @@ static void add_rule(const Compiler *compiler, NftBlock *block, const FirewallCh
     }
 }
 
-/* ---- known connections ---- */
+/* ---- established connections ---- */
 
-/* verb: "" matches the guest's labels, "set " gives them. The caller frees it. */
+/* verb: "" matches the guest's labels, "set " assigns them. The caller frees the result. */
 static char *labels_of(const FirewallGuest *guest, const char *verb)
 {
     const char *slash = strchr(guest->id, '/');
@@ -276,8 +276,8 @@ static char *labels_of(const FirewallGuest *guest, const char *verb)
                            HIGH_LABELS + number / LABELS_EACH % LABELS_EACH);
 }
 
-/* What has not begun at a port needs no label: it is the node's own, or is older than the rules
- * and has no room for any. */
+/* A connection that did not begin at a port needs no label: it is the node's own, or it
+ * predates the rules and cannot store labels. */
 static void add_labelled(const Compiler *compiler, NftBlock *block, const FirewallChain *chain)
 {
     static const char name[] = "fw-unlabelled";
@@ -292,7 +292,7 @@ static void add_labelled(const Compiler *compiler, NftBlock *block, const Firewa
     nft_add(block, KNOWN "jump %s", name);
 }
 
-/* TRUE: that was all of the step. */
+/* Returns TRUE if the step needs no further rules. */
 static gboolean add_labels(const Compiler *compiler, NftBlock *block,
                            const FirewallChain *chain)
 {
@@ -369,7 +369,7 @@ static void add_node(const Compiler *compiler)
         if (!policy->node[direction])
             continue;
         NftBlock *block = hook(compiler, NFT_INET, name, hooks[direction], 0);
-        /* br_netfilter shows it what is only bridged, too. */
+        /* With br_netfilter this hook also sees traffic that is only bridged. */
         for (guint i = 0; direction == FIREWALL_FORWARD && bridges && i < bridges->len; i++) {
             int ifindex = g_array_index(bridges, FirewallBridge, i).ifindex;
             nft_add(block, "iif %d oif %d accept", ifindex, ifindex);
@@ -402,8 +402,8 @@ static void add_zones(const Compiler *compiler)
     }
 }
 
-/* The family inet knows the state of a packet and can reject it; the family bridge knows its
- * port. The mark carries each one's word to the other. */
+/* The inet family knows a packet's conntrack state and can reject it; the bridge family knows
+ * its port. The packet mark passes information between the two. */
 static void add_marks(const Compiler *compiler)
 {
     NftBlock *state = nft_chain(compiler->rules, NFT_INET, "fw-state", NULL);
@@ -425,8 +425,8 @@ static void add_marks(const Compiler *compiler)
             "meta mark " MARK_REJECT " drop");
 }
 
-/* The answers of the family bridge belong to no connection, so the guest's rules would drop
- * them. */
+/* Accepts the reject replies of the bridge family: they belong to no connection, so the guest's
+ * rules would drop them. */
 static void pass_answers(const Compiler *compiler, NftBlock *block)
 {
     (void)nft_set(compiler->rules, NFT_BRIDGE, REFUSED,

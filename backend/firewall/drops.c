@@ -1,4 +1,4 @@
-/* The sets in which the kernel notes what it drops: see compile.h. */
+/* The sets in which the kernel records dropped packets: see compile.h. */
 #include "backend/firewall/compile.h"
 
 #include "backend/wire/message.h"
@@ -7,15 +7,15 @@
 #include <string.h>
 
 #define CHAIN "fw-note"
-/* At that rate a set is never full, so a port scan does not hide what comes after it. */
+/* At this rate a set never fills up, so a port scan does not hide later drops. */
 #define LIMIT "limit rate 50/second burst 500 packets"
 #define SIZE  "16384"
 
-enum { WORD = 4 /* bytes: each field of a key begins at a multiple */ };
+enum { WORD = 4 /* bytes; the alignment of each key field */ };
 
 typedef struct {
     const char *name, *type, *match, *key;
-    int family; /* AF_PACKET: what is not IP, of which only bridges know */
+    int family; /* AF_PACKET: non-IP frames, seen only by bridges */
     gboolean ports;
 } DropSet;
 
@@ -38,7 +38,8 @@ static const DropSet sets[] = {
     IP(6, AF_INET6, "ip6"),
 };
 
-/* Every guest of a network drops each of its broadcasts, which would crowd out the rest. */
+/* Broadcasts are not recorded: every guest on a network drops each one, which would crowd out
+ * the rest. */
 const char *firewall_drops_chain(NftRules *rules, NftFamily family)
 {
     if (nft_has(rules, family, CHAIN))

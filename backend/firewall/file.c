@@ -136,7 +136,7 @@ static gboolean check_network(const char *text, GError **error)
            REFUSE("'%s' is not an address or a network such as 192.0.2.0/24", text);
 }
 
-/* Cuts the text at the first of these characters, and returns the rest without its blanks. */
+/* Cuts the text at the first of these characters, and returns the rest, trimmed. */
 static char *cut(char *text, const char *characters)
 {
     char *rest = text + strcspn(text, characters);
@@ -184,7 +184,7 @@ gboolean firewall_line_parse(FirewallFile *file, FirewallSectionKind kind, const
 
 typedef struct {
     FirewallFile *file;
-    FirewallSection *section; /* NULL: before the first, or in one that is refused */
+    FirewallSection *section; /* NULL: before the first section, or in an invalid one */
     GString *above;
 } Reader;
 
@@ -231,7 +231,7 @@ static gboolean read_line(Reader *reader, const char *text, GError **error)
         return REFUSE("it is in no section, such as [RULES]");
     if (!firewall_line_parse(reader->file, section->kind, text, &line, error))
         return FALSE;
-    /* Of two options or aliases with one name, the later one holds. */
+    /* Of two options or aliases with the same name, the later one wins. */
     FirewallLine *same = section->kind == FIREWALL_OPTIONS || section->kind == FIREWALL_ALIASES
                              ? firewall_line_find(section, line.name)
                              : NULL;

@@ -22,7 +22,8 @@ static char *network_of(const char *pid)
     return g_file_read_link(path, NULL);
 }
 
-/* Newer ones are called sshd-session. A container's is not the node's. */
+/* Newer versions are called sshd-session. A container's sshd is excluded by its network
+ * namespace. */
 static gboolean is_child_of_sshd(const char *pid, const char *network)
 {
     g_autoptr(GString) stat = read_of(pid, "stat");

@@ -1,5 +1,5 @@
-/* Where the names in rules lead. A guest's own aliases and sets come before the cluster's,
- * unless the name begins with "dc/" or "guest/". */
+/* Resolves the names in rules. A guest's own aliases and sets take precedence over the
+ * cluster's, unless the name begins with "dc/" or "guest/". */
 #include "backend/base/each.h"
 #include "backend/firewall/file_private.h"
 #include "backend/firewall/policy_private.h"
@@ -9,12 +9,12 @@
 #define LOCAL_ALIAS    "local_network"
 #define MANAGEMENT_SET "management"
 
-/* What a name leads to: an alias, a set, or one that exists without being written. */
+/* A resolved name: an alias, a set, or a built-in one that needs no definition. */
 typedef struct {
-    const FirewallFile *file; /* that has it */
+    const FirewallFile *file; /* that defines it */
     const FirewallLine *alias;
     const FirewallSection *set;
-    gboolean local; /* the node's own network is in it */
+    gboolean local; /* includes the node's own network */
 } Named;
 
 static gboolean find_in(const FirewallFile *file, gboolean is_set, const char *name,
@@ -51,7 +51,7 @@ static gboolean is_named(const char *text)
     return text && firewall_is_name(firewall_name_without_scope(text + (*text == '+')));
 }
 
-/* ---- names that lead nowhere ---- */
+/* ---- undefined names ---- */
 
 static char *name_problem(const FirewallFile *cluster, const FirewallFile *file,
                           const char *text)

@@ -50,7 +50,8 @@ void nft_rules_free(NftRules *rules)
     g_free(rules);
 }
 
-/* Returns a stand-in, which never reaches nft. */
+/* Records the first invalid value as an error. Returns a placeholder, which never reaches
+ * nft. */
 static const char *refuse(NftRules *rules, const char *text, const char *what)
 {
     g_autofree char *shown = g_strescape(text ? text : "", NULL);
@@ -129,7 +130,7 @@ void nft_add(NftBlock *block, const char *format, ...)
     va_start(arguments, format);
     g_string_append_vprintf(block->body, format, arguments);
     va_end(arguments);
-    /* The last guard: these would end the statement, or bring in a variable. */
+    /* Last defence against injection: these would end the statement or expand a variable. */
     if (strpbrk(block->body->str + start, "\n\r;#\\$"))
         (void)refuse(block->rules, block->body->str + start, "a rule");
     g_string_append_c(block->body, '\n');
@@ -171,7 +172,7 @@ const char *nft_mac(NftRules *rules, const char *text)
                 : refuse(rules, text, "a MAC address");
 }
 
-/* ---- as nft reads it ---- */
+/* ---- output in nft's syntax ---- */
 
 json_t *nft_rules_records(const NftRules *rules, GError **error)
 {

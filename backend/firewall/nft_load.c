@@ -1,8 +1,9 @@
-/* From the rules that are loaded to those that are wanted, in one transaction: see nft.h.
+/* Changes the loaded rules to the desired ones in one transaction: see nft.h.
  *
- * The record says what is loaded, by part, and has a random stamp. Each family's table has the
- * same stamp as the comment of a rule. The record is written before the transaction, so after a
- * kill between the two the stamps differ, and the next load is a whole one. */
+ *  The record lists the loaded rules by part, and has a random stamp. Each family's table has
+ *  the same stamp as a rule comment. The record is written before the transaction, so after a
+ *  kill between the two the stamps differ, and the next load replaces everything.
+ */
 #include "backend/firewall/nft_private.h"
 
 #include "backend/base/error.h"
@@ -20,7 +21,8 @@
 #define RECORD_FILE "loaded.json"
 #define STAMP_CHAIN "stamp"
 
-/* Beyond FEW chains, one reading of all counters is quicker than one of each chain. */
+/* For more than FEW chains, reading all counters at once is faster than reading each
+ * chain's. */
 enum { NFT_SECONDS = 120, RECORD_MAX = 1 << 28, FEW = 16 };
 
 #define RECORD(X) X(STRING, stamp) X(JSON, parts)
@@ -64,7 +66,7 @@ static gboolean uses_family(const json_t *blocks, NftFamily family)
     return FALSE;
 }
 
-/* The blocks of all parts, with the stamps: a new object. */
+/* Returns a new object with the blocks of all parts, plus the stamp chains. */
 static json_t *all_blocks(const json_t *record)
 {
     json_t *blocks = json_object();
@@ -133,7 +135,7 @@ static void print_bodies(GString *out, const json_t *changed)
         json_decref(all[family]);
 }
 
-/* What goes is emptied first and deleted last, when nothing refers to it any more. */
+/* Obsolete blocks are flushed first and deleted last, when nothing refers to them any more. */
 static void print_changes(GString *out, const json_t *old, const json_t *blocks)
 {
     g_autoptr(json_t) changed = json_object();

@@ -1,5 +1,5 @@
-/* Counters and elements, read over netlink (linux/netfilter/nf_tables.h): `nft list` takes
- * seconds for the rules of a thousand guests, and this a twentieth of one. */
+/* Reads counters and set elements over netlink (linux/netfilter/nf_tables.h): for the rules of
+ * a thousand guests `nft list` takes seconds, and this a twentieth of a second. */
 #include "backend/firewall/nft_private.h"
 
 #include "backend/base/error.h"
@@ -21,7 +21,7 @@ enum { BUFFER = 1 << 16, TRIES = 5, USERDATA_COMMENT = 0 /* nft's own numbering 
 G_STATIC_ASSERT((int)NFTA_RULE_TABLE == (int)NFTA_SET_ELEM_LIST_TABLE &&
                 (int)NFTA_RULE_CHAIN == (int)NFTA_SET_ELEM_LIST_SET);
 
-/* 0, or an error of libnl. */
+/* Returns 0 or a libnl error. */
 static int dump(NftFamily family, int type, const char *name, nl_recvmsg_msg_cb_t found,
                 gpointer user)
 {
@@ -80,7 +80,7 @@ static guint64 packets_of(const struct nlattr *expression)
 
 /* ---- counters ---- */
 
-/* User data are items of a type, a length and so many bytes. */
+/* User data is a sequence of type-length-value items. */
 static char *comment_of(const struct nlattr *userdata)
 {
     const guint8 *data = userdata ? nla_data(userdata) : NULL;
@@ -107,7 +107,7 @@ static int on_rule(struct nl_msg *message, void *counts)
 json_t *nft_read_counters(NftFamily family, const char *chain, GError **error)
 {
     g_autoptr(json_t) counts = json_object();
-    int status = -NLE_DUMP_INTR; /* somebody has changed a table meanwhile */
+    int status = -NLE_DUMP_INTR; /* a table changed during the dump */
     for (int i = 0; i < TRIES && status == -NLE_DUMP_INTR; i++) {
         json_object_clear(counts);
         status = dump(family, NFT_MSG_GETRULE, chain, on_rule, counts);

@@ -88,7 +88,8 @@ int firewall_ethertype(const char *name)
                : -1;
 }
 
-/* Every guest's file has some, and compiling their patterns would take longer than the rest. */
+/* Fast path without a regex: every guest's file has options, and compiling their patterns would
+ * take longer than everything else. */
 static gboolean is_plain_value(const FirewallOption *option, const char *value)
 {
     g_auto(GStrv) words = g_strsplit(option->values, "|", -1);

@@ -178,7 +178,7 @@ void policy_append(FirewallChain *chain, FirewallStep step)
     g_array_append_val(chain->steps, step);
 }
 
-/* Each text may be NULL, and has been checked. */
+/* Each text may be NULL, and has already been validated. */
 static FirewallStep with_service(FirewallPolicy *policy, FirewallStep step,
                                  const char *protocol, const char *dport, const char *sport)
 {
@@ -224,7 +224,7 @@ void policy_append_default(FirewallPolicy *policy, FirewallChain *chain, const c
     policy_append(chain, step);
 }
 
-/* ---- people's rules ---- */
+/* ---- user rules ---- */
 
 static const FirewallChain *group_chain(FirewallPolicy *policy, const char *name,
                                         FirewallDirection direction)
@@ -285,7 +285,7 @@ void policy_append_rules(FirewallPolicy *policy, FirewallChain *chain, const cha
     }
 }
 
-/* ---- one packet ---- */
+/* ---- evaluating a packet ---- */
 
 static gboolean has_port(const GArray *list, int port)
 {
@@ -329,7 +329,7 @@ const FirewallStep *firewall_chain_decide(const FirewallChain *chain,
     return NULL;
 }
 
-/* Where a step names no address, these stand for all. */
+/* Returns a sample address. If the step names none, a documentation address stands for any. */
 static FirewallRange any_address(const FirewallAddresses *addresses, int family)
 {
     FirewallRange any = {0};
@@ -346,7 +346,8 @@ static gboolean accepts(const FirewallChain *chain, const FirewallPacket *packet
     return !step || step->verdict == FIREWALL_ACCEPT;
 }
 
-/* Tries both ends of each of the step's sources, as an earlier step may drop a part of one. */
+/* Tries both ends of each of the step's source ranges, since an earlier step may drop part of a
+ * range. */
 static gboolean is_reached(const FirewallChain *root, const FirewallStep *step,
                            FirewallPacket packet)
 {

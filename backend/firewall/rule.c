@@ -1,4 +1,4 @@
-/* One rule, as text and back: see file.h. */
+/* Parses and prints a single rule: see file.h. */
 #include "backend/base/error.h"
 #include "backend/firewall/address.h"
 #include "backend/firewall/file_private.h"
@@ -25,7 +25,7 @@ static const struct {
     {"icmp-type", "icmp-type", offsetof(FirewallLine, icmp_type)},
 };
 
-/* The word of the list that this is, whatever its case; or NULL. */
+/* Returns the entry of words that equals word, ignoring case, or NULL. */
 static const char *one_of(const char *word, const char *const *words)
 {
     while (*words && g_ascii_strcasecmp(word, *words) != 0)
@@ -71,7 +71,7 @@ static gboolean check_ports(const FirewallLine *rule, int protocol, const char *
            REFUSE("the protocol %s has no ports", rule->proto);
 }
 
-/* Older rules have the type of ICMP as their port. */
+/* Older rules give the ICMP type as their port. */
 static gboolean check_traffic(const FirewallLine *rule, int *family, GError **error)
 {
     int protocol = rule->proto ? firewall_protocol_number(rule->proto) : FIREWALL_ANY;
@@ -93,7 +93,7 @@ static gboolean check_traffic(const FirewallLine *rule, int *family, GError **er
     return narrow_family(family, protocol == IPPROTO_ICMP ? 4 : 6, error);
 }
 
-/* -p beside a macro must be the protocol of all of it. */
+/* With a macro, -p must match the protocol of every part of the macro. */
 static gboolean check_macro(const FirewallLine *rule, GError **error)
 {
     if (!rule->macro || !rule->proto)

@@ -15,9 +15,8 @@
 typedef struct {
     GuestSource base;
     BackupReader *reader;
-    gboolean foreign; /* Proxmox has made it */
-    gboolean
-        separate; /* a container of 0.1.0: an archive for each volume, with the node's IDs */
+    gboolean foreign;  /* created by Proxmox */
+    gboolean separate; /* a container backup of 0.1.0: one archive per volume, with host IDs */
 } Source;
 
 const BackupReader *backup_source_reader(const GuestSource *source)
@@ -118,7 +117,7 @@ void backup_source_tar_ids(const GuestSource *source, TarWriter *writer)
     writer->id_count = archive_ids_root(&ids).count;
 }
 
-/* Proxmox writes one stream unless it is told to write two. */
+/* Proxmox writes a single stream unless configured to split it in two. */
 gboolean backup_source_tree(const GuestSource *source, const GuestDiskSpec *disk,
                             Archive *archive, GError **error)
 {
@@ -198,7 +197,7 @@ static char *read_text(const BackupReader *reader, const char *file, GError **er
     X(STRING, description) X(STRING, pool) X(BOOLEAN, template) X(STRING, firewall)
 WIRE_STRUCT(Document, document_of, DOCUMENT)
 
-/* document is taken over. */
+/* Takes ownership of document. */
 static gboolean fill_native(GuestSource *source, GuestKind kind, const char *definition,
                             const json_t *manifest, const BackupInfo *info, json_t *document,
                             GError **error)
@@ -332,7 +331,7 @@ static gboolean add_drive(const GuestBackup *backup, const char *drive, GBytes *
     backup_writer_begin_index(backup->writer, file);
     for (guint i = 0; i < index->count; i++) {
         const size_t length = backup_index_length(index, i);
-        guint8 *buffer = packer_take(backup->packer, NULL); /* packer_wait() tells why not */
+        guint8 *buffer = packer_take(backup->packer, NULL); /* packer_wait() has the error */
         if (!buffer)
             break;
         memcpy(buffer, data + backup_index_start(index, i), length);

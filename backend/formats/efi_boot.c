@@ -27,7 +27,7 @@ enum {
 enum { ENTRY_PATH_LENGTH = 4, ENTRY_DESCRIPTION = 6, NODE_HEAD = 4 };
 enum { NODE_MEDIA = 4, MEDIA_PARTITION = 1 };
 
-/* It borrows from the bytes that it was read from. */
+/* A UEFI variable. Its pointers borrow from the buffer that it was parsed from. */
 typedef struct {
     const guint8 *guid, *name, *data;
     size_t name_length, length;
@@ -41,7 +41,8 @@ static gboolean is_same(const Variable *one, const Variable *other)
            memcmp(one->name, other->name, one->name_length) == 0;
 }
 
-/* Whether its name has that form, in which # is a hexadecimal digit. */
+/* Returns whether the variable has this GUID and its name matches form, where # is a hex
+ * digit. */
 static gboolean is_named(const Variable *variable, const char *guid, const char *form)
 {
     if (variable->name_length != 2 * (strlen(form) + 1) ||
@@ -56,7 +57,7 @@ static gboolean is_named(const Variable *variable, const char *guid, const char 
     return TRUE;
 }
 
-/* Of two with one name the later counts. */
+/* Collects boot variables and shim's key lists. A later duplicate replaces the earlier one. */
 static void collect(GArray *variables, Variable variable)
 {
     if (!is_named(&variable, GLOBAL_GUID, "Boot####") &&
@@ -105,7 +106,7 @@ static void add_record(GByteArray *records, const Variable *variable, const GByt
 
 /* ---- OVMF's slots ---- */
 
-/* Where the first slot is, and where the space for them ends. */
+/* Finds the offset of the first slot and the end of the slot area. */
 static gboolean find_slots(const guint8 *store, size_t size, size_t *first, size_t *end)
 {
     const size_t head =
@@ -122,7 +123,7 @@ static size_t slot_size(size_t name_length, size_t length)
     return (SLOT_NAME + name_length + length + 3) & ~(size_t)3;
 }
 
-/* Its size; 0 behind the last. */
+/* Parses a slot and returns its size, or 0 past the last slot. */
 static size_t read_slot(const guint8 *store, size_t at, size_t end, Variable *variable)
 {
     const guint8 *slot = store + at;
@@ -162,10 +163,10 @@ static gboolean put_slot(guint8 *store, size_t at, size_t end, const Variable *v
     return TRUE;
 }
 
-/* ---- what is taken ---- */
+/* ---- selecting the variables to import ---- */
 
-/* Adds nothing for an entry without a partition: a firmware makes its own for drives and NICs.
- */
+/* Copies a boot entry, dropping the device path before its partition. Adds nothing if it has no
+ * partition: the firmware creates its own entries for drives and NICs. */
 static void shorten_entry(const Variable *entry, GByteArray *shorter)
 {
     const guint8 *data = entry->data;

@@ -1,18 +1,19 @@
-/* A disk image as a guest. Its file says nothing of the VM, so the rest is guessed. */
+/* Imports a bare disk image as a guest. The image does not describe a VM, so the hardware is
+ * guessed. */
 #include "backend/base/text.h"
 #include "backend/formats/foreign_vm.h"
 #include "backend/formats/format.h"
 
 #include <string.h>
 
-/* ---- files beside it ---- */
+/* ---- files next to the image ---- */
 
 static gboolean matches(const char *pattern, const char *text)
 {
     return g_regex_match_simple(pattern, text, G_REGEX_CASELESS | G_REGEX_RAW, 0);
 }
 
-/* How many of the names are the stem, and then what the pattern says. */
+/* Counts the names that consist of stem followed by a match of pattern. */
 static guint count_named(GStrv names, const char *stem, const char *pattern)
 {
     g_autofree char *whole = g_strconcat("^", pattern, "$", NULL);
@@ -32,8 +33,8 @@ static gboolean has_virtualbox_snapshots(const ImportFile *file)
     return count_named(names, "", "\\{[-0-9a-f]{36}\\}\\.(vdi|vmdk|vhd)") > 0;
 }
 
-/* From its first snapshot on, a hypervisor writes to other files. The disk that a person would
- * pick by its name then boots, but lacks all that has happened since. */
+/* Refuses an image that has newer snapshots. After the first snapshot a hypervisor writes to
+ * other files, so the file with the obvious name still boots but lacks all later writes. */
 static void check_newest(GuestSource *source, const ImportFile *file, const ForeignDisk *disk,
                          GStrv names)
 {
@@ -84,7 +85,7 @@ static void look_around(GuestSource *source, const ImportFile *file, const Forei
 
 /* ---- the format ---- */
 
-/* What it is not, foreign_disk_open() says. */
+/* Accepts any file; foreign_disk_open() rejects those that are not disk images. */
 static gboolean recognise(const guint8 *head, size_t length)
 {
     return TRUE;
@@ -97,7 +98,7 @@ static GuestSource *open_disk(const ImportFrom *from, const char *id, const Job 
     g_autoptr(GuestSource) source = &vm->base;
     GuestSpec *spec = source->spec;
     g_autofree char *name = g_path_get_basename(from->file->name);
-    /* Those of KVM are for its drivers, and every system knows SATA. */
+    /* KVM's image formats imply virtio drivers. Others get SATA, which every OS supports. */
     const gboolean foreign = matches("\\.(vmdk|a?vhdx?|vpc|vdi)(\\.\\w+)?$", name);
     const GuestDiskSpec *disk =
         foreign_vm_add_disk(vm, "the disk", foreign ? FOREIGN_SATA : FOREIGN_VIRTIO_SCSI,

@@ -16,19 +16,19 @@
 
 /* One thread reads, while the others inflate or wait for their writes. */
 enum { THREADS = 4, ZERO_BLOCK = 64 << 10 };
-enum { QCOW2_SNAPSHOTS = 60 /* where its header counts them */ };
+enum { QCOW2_SNAPSHOTS = 60 /* header offset of the snapshot count */ };
 
 typedef struct {
     ForeignDisk base;
     ImportFile *file;
     gboolean packed;
-    enum { RAW, STREAM, LAYERS, DECODED } kind; /* of what it is, or unpacks to */
+    enum { RAW, STREAM, LAYERS, DECODED } kind; /* after decompression, if packed */
     Vmdk *vmdk;
     size_t head_length;
     guint8 head[STORAGE_IMAGE_HEAD];
 } Disk;
 
-/* ---- a file's bytes from front to back, unpacked if it is compressed ---- */
+/* ---- sequential reading, with decompression if needed ---- */
 
 typedef struct {
     ImportFile *file;
@@ -86,7 +86,7 @@ static gboolean bytes_drain(Bytes *bytes, int to, const Job *job, GError **error
     return TRUE;
 }
 
-/* ---- what it is ---- */
+/* ---- format detection ---- */
 
 static gboolean read_head(Disk *disk, GError **error)
 {
@@ -108,7 +108,7 @@ static gboolean judge(Disk *disk, StorageImage *image, GError **error)
 {
     const ImportFile *file = disk->file;
     guint8 tail[STORAGE_IMAGE_TAIL] = {0};
-    /* Of one that is compressed, the end is judged when it has been unpacked. */
+    /* The tail of a compressed image is validated after decompression. */
     const guint64 size = !disk->packed                           ? file->size
                          : disk->head_length < sizeof disk->head ? disk->head_length
                                                                  : FOREIGN_DISK_MAX;
@@ -218,19 +218,20 @@ void foreign_disk_free(ForeignDisk *base)
 typedef struct {
     const Disk *disk;
     const ForeignSink *sink;
-    gboolean zeros; /* are written too */
-    /* It comes from one of three: a view, a stream on the bytes, or the bytes as they are. */
+    gboolean zeros; /* write zero blocks too */
+    /* The data comes from one of three sources: a view, a VMDK stream over bytes, or bytes
+     * itself. */
     ImportFile *view;
     VmdkStream *stream;
     Bytes bytes;
-    GMutex mutex;    /* over those, the job and what follows */
-    guint64 at, end; /* what is left of the view's present range of data */
+    GMutex mutex;    /* protects the sources, the job and the fields below */
+    guint64 at, end; /* unread part of the view's current data extent */
     gboolean over;
     GError *failure;
 } Copy;
 
 typedef struct {
-    VmdkBatch batch; /* its offset and length count for every kind */
+    VmdkBatch batch; /* offset and length are set for every kind of source */
     guint8 data[VMDK_BATCH];
 } Piece;
 
@@ -272,7 +273,7 @@ static gboolean next_of_view(Copy *copy, Piece *piece, GError **error)
                             error);
 }
 
-/* A fixed VHD has a footer behind its disk. */
+/* A fixed VHD has a footer after the disk data. */
 static gboolean next_of_bytes(Copy *copy, Piece *piece, GError **error)
 {
     const guint64 size = copy->disk->base.size, at = copy->bytes.at;
@@ -288,7 +289,7 @@ static gboolean next_of_bytes(Copy *copy, Piece *piece, GError **error)
                      copy->disk->file->name);
 }
 
-/* Its length is 0 at the end. */
+/* Reads the next piece, whose length is 0 at the end of the disk. */
 static gboolean next_piece(Copy *copy, Piece *piece, GError **error)
 {
     const VmdkBatch *batch = &piece->batch;
@@ -305,7 +306,7 @@ static gboolean is_zeros(const guint8 *data, size_t length)
     return !*data && memcmp(data, data + 1, length - 1) == 0;
 }
 
-/* In runs of data and of zeros, which begin where the blocks of storages do. */
+/* Writes a piece as runs of data and of zeros, aligned to storage block boundaries. */
 static gboolean write_piece(const Copy *copy, const Piece *piece, GError **error)
 {
     const guint64 offset = piece->batch.offset;

@@ -11,8 +11,8 @@
 
 enum { POLL_US = 5000, SECTOR = 512, ASK_AT_ONCE = 1 << 30 };
 
-/* QEMU takes what lies behind a file's end for zeros. So the file is shown to be larger, and a
- * read there tells that it is cut short. */
+/* QEMU reads zeros past the end of a file. So the export advertises a larger size, and a read
+ * past the real end reveals that the file is truncated. */
 #define SHOWN_SIZE (G_GUINT64_CONSTANT(1) << 47)
 
 typedef struct {
@@ -24,7 +24,7 @@ typedef struct {
     struct nbd_handle *nbd;
 } Decoded;
 
-/* A compressed cluster is read up to a sector's end. */
+/* QEMU rounds the read of a compressed cluster up to the end of a sector. */
 static gboolean serve_image(gpointer user, guint64 offset, guint8 *data, size_t length,
                             GError **error)
 {
@@ -60,7 +60,7 @@ static gboolean decoded_read(ImportFile *file, guint64 offset, void *data, size_
 }
 
 typedef struct {
-    guint64 begin, end; /* the same while no data is found */
+    guint64 begin, end; /* equal until data is found */
 } Range;
 
 static int on_extents(void *user, const char *context, uint64_t offset, uint32_t *entries,
@@ -77,7 +77,8 @@ static int on_extents(void *user, const char *context, uint64_t offset, uint32_t
     return 0;
 }
 
-/* One extent at a time: of an image in many pieces, QEMU would list thousands for each. */
+/* Queries one extent at a time: for a fragmented image QEMU would return thousands per
+ * query. */
 static gboolean decoded_find_data(ImportFile *file, guint64 offset, guint64 *begin,
                                   guint64 *end, GError **error)
 {
@@ -107,8 +108,8 @@ static void decoded_clear(ImportFile *file)
     import_file_unref(decoded->image);
 }
 
-/* It would take the size of some VHDs from their geometry, and drop their ends. It ends when
- * its one client does. */
+/* Starts qemu-nbd, which exits when its only client disconnects. Without force_size_calc it
+ * would derive the size of some VHDs from their geometry and truncate them. */
 static gboolean start_server(Decoded *decoded, const char *format, const char *from,
                              const char *to, GError **error)
 {
@@ -156,7 +157,7 @@ ImportFile *foreign_qemu_open(ImportFile *image, const char *format, const guint
     decoded->head = g_bytes_new(head, length);
     decoded->export = disk_export_start_reader(SHOWN_SIZE, serve_image, decoded, from, error);
     const gboolean good = decoded->export && start_server(decoded, format, from, to, error);
-    /* Both are connected, and now a kill leaves nothing behind. */
+    /* Both sockets are connected. Remove them now, so that a kill leaves no files behind. */
     (void)g_unlink(from);
     (void)g_unlink(to);
     (void)g_rmdir(place);

@@ -23,7 +23,7 @@ enum { GPT_FLAGS_AT = 48, GPT_BIOS_BOOTABLE = 4 };
 
 static const struct {
     const char *name;
-    const char *bus, *model; /* here; bus NULL: QEMU has no such controller for libvirt */
+    const char *bus, *model; /* in Gantry; bus NULL: not available with QEMU and libvirt */
 } controllers[] = {
     [FOREIGN_IDE] = {"IDE", "ide"},
     [FOREIGN_SATA] = {"SATA", "sata"},
@@ -36,7 +36,8 @@ static const struct {
     [FOREIGN_VIRTIO] = {"VirtIO", "virtio"},
 };
 
-/* What describes VMware's host, tools or own devices, and so is not missed. */
+/* Keys that describe VMware's host, tools or own devices. They are dropped without a
+ * warning. */
 static const char bookkeeping[] =
     "^(\\.encoding|config\\.|virtualHW\\.|pciBridge|hpet0|vmci|svga\\.|mks\\.|vmotion\\.|"
     "migrat"
@@ -202,13 +203,13 @@ ForeignVm *foreign_vm_new(const char *name)
     vm->settings = g_ptr_array_new_with_free_func(g_free);
     spec->bios = "seabios";
     spec->ostype = "other";
-    /* For the console, and for whoever installs the agent later. */
+    /* For the console, and in case the guest agent is installed later. */
     GUEST_SET(spec, serial, true);
     GUEST_SET(spec, agent, true);
     return vm;
 }
 
-/* ---- what it has ---- */
+/* ---- the source VM's hardware ---- */
 
 gboolean foreign_vm_set_system(ForeignVm *vm, const char *system, GError **error)
 {
@@ -258,8 +259,8 @@ void foreign_vm_set_cpus(ForeignVm *vm, guint64 count, guint64 cores_per_socket)
             (int)wanted, SOCKETS_MAX);
 }
 
-/* VMware puts the bytes into SMBIOS as they come, but since SMBIOS 2.6 the first three groups
- * are read as little-endian: its article 53609. */
+/* VMware copies the UUID bytes into SMBIOS in order, but since SMBIOS 2.6 the first three
+ * groups are read as little-endian. See VMware's article 53609. */
 void foreign_uuid_swap(char uuid[37])
 {
     static const guint8 pairs[][2] = {{0, 6}, {2, 4}, {9, 11}, {14, 16}};
@@ -271,8 +272,8 @@ void foreign_uuid_swap(char uuid[37])
     }
 }
 
-/* The hexadecimal digits of a text in the place of each x of the form; NULL if they do not fit.
- */
+/* Returns form with each x replaced by the next hex digit of text, or NULL if text does not
+ * fit. */
 static char *fill_form(const char *form, const char *text)
 {
     g_autofree char *filled = g_strdup(form);
@@ -310,7 +311,8 @@ static Drive *add_drive(ForeignVm *vm, const char *place, ForeignController cont
     return drive;
 }
 
-/* Any bytes are a raw disk, so only its name and its VM can tell that it is not whole. */
+/* Warns of a raw disk that may be damaged. Any file is a valid raw disk, so only its name and
+ * the VM's declared capacity can reveal that. */
 static void doubt_raw(ForeignVm *vm, const char *name, guint64 size, guint64 capacity)
 {
     if (matches("(?<!-flat|-f\\d{3})\\.vmdk$|\\.(vhdx?|vdi|qcow2)$", name))
@@ -430,7 +432,7 @@ void foreign_vm_boot_from_drives(ForeignVm *vm, gboolean cdrom)
             add_to_boot(vm, disk);
 }
 
-/* Cloud images have a way for both kinds of firmware. */
+/* Returns whether the disk boots only with UEFI. Cloud images support both BIOS and UEFI. */
 static gboolean needs_uefi(const guint8 *head)
 {
     gboolean uefi = FALSE;
@@ -494,7 +496,7 @@ void foreign_vm_add_tpm(ForeignVm *vm)
                       "key, so suspend BitLocker before the move");
 }
 
-/* ---- what it gets ---- */
+/* ---- mapping to Gantry's hardware ---- */
 
 static guint count_disks(const ForeignVm *vm)
 {
@@ -504,7 +506,8 @@ static guint count_disks(const ForeignVm *vm)
     return count;
 }
 
-/* Why a disk can't stay on its controller, or NULL. Only the first disk needs the firmware. */
+/* Returns why a disk cannot stay on its controller, or NULL. Only the first disk needs firmware
+ * support. */
 static const char *find_obstacle(const ForeignVm *vm, ForeignController controller)
 {
     const GuestSpec *spec = vm->base.spec;
@@ -525,9 +528,9 @@ static const char *find_obstacle(const ForeignVm *vm, ForeignController controll
     return NULL;
 }
 
-/* Every VM of VMware and VirtualBox has IDE, so that driver is even in an initramfs that was
- * made for just that machine, and Windows starts it at boot. Of SATA that holds only if it had
- * one. */
+/* Picks a replacement controller. Every VMware and VirtualBox VM has IDE, so even a host-only
+ * initramfs has that driver, and Windows loads it at boot. For SATA this holds only if the VM
+ * had a SATA controller. */
 static ForeignController find_substitute(const ForeignVm *vm)
 {
     const Drive *first = vm->drives->pdata[0];
@@ -581,7 +584,8 @@ static void label_drives(GuestSpec *spec)
     }
 }
 
-/* Which kind of controller comes first, VMware keeps in the settings of its BIOS. */
+/* Reports that the boot disk is a guess. VMware stores the order of controller types in its
+ * BIOS settings. */
 static void doubt_boot(ForeignVm *vm)
 {
     const guint count = count_disks(vm);
@@ -596,7 +600,7 @@ static void doubt_boot(ForeignVm *vm)
                             first->disk->label, first->place);
 }
 
-/* A BIOS shows a boot loader only the disks that are in the order. */
+/* A BIOS exposes to the boot loader only the disks that are in the boot order. */
 static void order_boot(ForeignVm *vm)
 {
     GuestSpec *spec = vm->base.spec;

@@ -16,7 +16,7 @@ enum { PIECE = 1 << 20, BLOCK = 4096 };
 
 #define DISK_MAX (G_GUINT64_CONSTANT(64) << 40)
 
-/* The file as it is so far. */
+/* The state of the image while it is being prepared. */
 typedef struct {
     ImportImage *image;
     const char *directory;
@@ -39,7 +39,7 @@ static int make_scratch(const Work *work, GError **error)
     return file;
 }
 
-/* By which other programs open it. */
+/* Returns the path by which other programs can open the scratch file. */
 static char *scratch_path(int file)
 {
     return g_strdup_printf("/proc/%d/fd/%d", (int)getpid(), file);
@@ -59,7 +59,7 @@ static void take_scratch(ImportImage *image, int file)
 static gboolean write_sparse(int file, const guint8 *data, size_t length, off_t offset)
 {
     static const guint8 zeros[BLOCK];
-    size_t begin = 0; /* of the data that is not written yet */
+    size_t begin = 0; /* start of the unwritten data */
     for (size_t at = 0; at < length; at += BLOCK) {
         size_t size = MIN(BLOCK, length - at);
         if (memcmp(data + at, zeros, size) != 0)
@@ -115,9 +115,9 @@ static gboolean unpack(Work *work, GError **error)
     return unpack_into(work, input, file, error);
 }
 
-/* ---- what it is ---- */
+/* ---- format detection ---- */
 
-/* Sets the header. *why: it is no disk as it is; else NULL. */
+/* Fills work->header. Sets *why to the reason the file is not usable as a disk, or to NULL. */
 static gboolean examine(Work *work, const char **why, GError **error)
 {
     guint8 head[STORAGE_IMAGE_HEAD], tail[STORAGE_IMAGE_TAIL] = {0};

@@ -26,20 +26,21 @@ static const struct {
 };
 
 struct ImportInput {
-    int file, pipe; /* pipe: from the child; -1: there is none */
+    int file, pipe; /* pipe: the child's output, or -1 */
     Subprocess child;
-    guint64 size, given, limit; /* bytes of the file; and unpacked ones */
+    guint64 size, given, limit; /* size: file bytes; given, limit: unpacked bytes */
     gboolean allows_trailer;
-    const Job *job; /* hears of one */
+    const Job *job; /* receives the warning about a trailer */
 
-    /* Of an origin's file. If that is compressed, the feeder sends it through `file`. */
+    /* Used for a file of an origin. If it is compressed, the feeder thread sends it to the
+     * child through `file`. */
     ImportFile *source;
     _Atomic guint64 at;
     GThread *feeder;
-    GError *failure; /* the feeder's, until it is joined */
+    GError *failure; /* owned by the feeder until it is joined */
 };
 
-/* NULL: it is not compressed. */
+/* Returns the decompressor's argv, or NULL if the data is not compressed. */
 static const char *const *find_program(const void *head, size_t length)
 {
     for (size_t i = 0; i < G_N_ELEMENTS(compressors); i++)
@@ -105,7 +106,7 @@ static gssize read_source(ImportInput *input, void *data, size_t length, GError 
     return (gssize)length;
 }
 
-/* Until the file ends or the child does. */
+/* Sends the file to the child until EOF or until the child exits. */
 static gpointer feed(gpointer data)
 {
     ImportInput *input = data;
@@ -142,7 +143,7 @@ ImportInput *import_input_open_file(ImportFile *file, gboolean trusted, GError *
     return g_steal_pointer(&input);
 }
 
-/* ---- both ---- */
+/* ---- common to both kinds of input ---- */
 
 void import_input_close(ImportInput *input)
 {
@@ -165,8 +166,8 @@ void import_input_allow_trailer(ImportInput *input, const Job *job)
     input->job = job;
 }
 
-/* gzip says this after the checksum of the data was right. Much that is left unread would be a
- * further part whose head is damaged. */
+/* Returns whether gzip only complained of a trailer. It prints this message after verifying the
+ * checksum. A large unread remainder would be another gzip member with a damaged header. */
 static gboolean has_trailer(const ImportInput *input, const char *messages)
 {
     if (!input->allows_trailer ||
@@ -178,7 +179,7 @@ static gboolean has_trailer(const ImportInput *input, const char *messages)
     return TRUE;
 }
 
-/* To the child, a file that could not be read is one that is cut short. */
+/* The feeder's read error takes precedence, since the child sees it only as truncated input. */
 static gboolean finish(ImportInput *input, GError **error)
 {
     g_autofree char *messages = NULL;
@@ -207,7 +208,7 @@ gssize import_input_read(ImportInput *input, void *data, size_t length, GError *
     return -1;
 }
 
-/* The child reads through the same open file. */
+/* The child shares the open file description, and thus the offset. */
 double import_input_percent(const ImportInput *input)
 {
     const double done =

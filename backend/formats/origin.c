@@ -62,7 +62,7 @@ char *import_name_clean(const char *name)
     return g_string_free(clean, FALSE);
 }
 
-/* The name as the origin spells it, or NULL. */
+/* Looks up name case-insensitively. Returns the origin's spelling, or NULL. */
 static char *find_spelling(ImportOrigin *origin, const char *name)
 {
     g_auto(GStrv) parts = g_strsplit(name, "/", -1);
@@ -213,7 +213,8 @@ GStrv import_file_list_beside(const ImportFile *file)
     return origin && origin->ops->list ? origin->ops->list(origin, folder, NULL) : NULL;
 }
 
-/* A hypervisor's own host says itself whether a VM runs. */
+/* Skips the lock file check on a hypervisor's host, which itself reports whether a VM is
+ * running. */
 gboolean import_file_check_unlocked(const ImportFile *file, GError **error)
 {
     g_autofree char *name = g_path_get_basename(file->name),
@@ -268,7 +269,7 @@ ImportFile *import_file_of_bytes(GBytes *bytes, const char *name)
     return &file->base;
 }
 
-/* ---- a file of this machine ---- */
+/* ---- a local file ---- */
 
 typedef struct {
     ImportFile base;
@@ -290,7 +291,7 @@ static gboolean local_find_data(ImportFile *file, guint64 offset, guint64 *begin
     const int descriptor = ((Local *)file)->descriptor;
     const off_t data = lseek(descriptor, (off_t)offset, SEEK_DATA);
     if (data < 0) {
-        /* A file that has become shorter has no data there either, and fails to be read. */
+        /* ENXIO can also mean that the file has shrunk; then let the read fail. */
         const gboolean none =
             errno == ENXIO && lseek(descriptor, 0, SEEK_END) >= (off_t)file->size;
         *begin = none ? file->size : offset;
@@ -321,12 +322,12 @@ ImportFile *import_file_of_descriptor(int descriptor, const char *name, GError *
     return &file->base;
 }
 
-/* ---- a directory of this machine ---- */
+/* ---- a local directory ---- */
 
 typedef struct {
-    ImportOrigin base; /* its name is its real path */
+    ImportOrigin base; /* base.name is the directory's real path */
     int descriptor;
-    char *named; /* the file that the person has chosen */
+    char *named; /* the file that the user chose */
 } Directory;
 
 static int open_beneath(ImportOrigin *origin, const char *name, int flags, GError **error)
@@ -353,7 +354,7 @@ static int open_beneath(ImportOrigin *origin, const char *name, int flags, GErro
                               origin->name, g_strerror(errno));
 }
 
-/* What counts is the file that a name has led to, through any links. */
+/* Checks the file that was actually opened, after resolving symlinks. */
 static gboolean check_part(const ImportOrigin *origin, int file, const char *name,
                            GError **error)
 {
@@ -401,7 +402,8 @@ static void directory_clear(ImportOrigin *origin)
     g_free(((Directory *)origin)->named);
 }
 
-/* The files that it names lie beside it, and not beside a link to it. */
+/* Resolves symlinks first: referenced files are next to the real file, not next to a link to
+ * it. */
 ImportFile *import_file_of_path(const char *path, GError **error)
 {
     static const ImportOriginOps ops = {directory_open, directory_list, directory_clear,

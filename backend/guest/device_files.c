@@ -15,7 +15,7 @@ gboolean guest_mount_points_check(const char *config, GError **error)
     return lxc_mounts_check_targets(config, error);
 }
 
-/* The node's number for one of the container's; -1: it has none. table: uid_map or gid_map. */
+/* Maps a container ID to the node's ID; returns -1 if unmapped. table: uid_map or gid_map. */
 static gint64 map_id(int pid, const char *table, gint64 id)
 {
     g_autofree char *path = g_strdup_printf("/proc/%d/%s", pid, table), *text = NULL;
@@ -65,8 +65,8 @@ static gboolean has_own_file(const GuestDeviceSpec *device)
     return device->mode && g_regex_match_simple("^dev[0-9]+$", device->name, G_REGEX_RAW, 0);
 }
 
-/* The tmpfs covers /run in mounts that are this thread's alone. trees gets a mount for each
- * file. */
+/* Creates the device nodes on a tmpfs over /run, in a mount namespace private to this thread.
+ * trees receives a detached mount for each file. */
 static gboolean make_files(const GuestSpec *spec, int pid, GArray *trees, GError **error)
 {
     int root = unshare(CLONE_NEWNS) == 0 &&
@@ -127,7 +127,8 @@ typedef struct {
     GError **error;
 } Visit;
 
-/* A thread of its own: it ends where it went, so nothing has to find back. */
+/* Runs in its own thread, which exits in the container's namespace and so need not switch
+ * back. */
 static gpointer visit(gpointer data)
 {
     const Visit *work = data;

@@ -27,18 +27,19 @@
 enum {
     SLICE_MS = 50,
     OUTPUT_MAX = 1 << 16, /* the last bytes of a phase's output are kept */
-    QUOTED_MAX = 500,     /* of them in an error */
+    QUOTED_MAX = 500,     /* bytes of it quoted in an error */
     MARK_MAX = 8192,
-    /* For a post-stop that is at work. It may be the one that has asked for this start. */
+    /* How long to wait for a running post-stop, which may itself have requested this start. */
     LOCK_SECONDS = 30,
-    /* For pre-stop when the guest must end. A node that goes down waits a minute longer than
-     * the shutdown's timeout (agent/guest/stop_all.c), and then cuts the guest's power. */
+    /* The pre-stop timeout when the guest must stop. A node that shuts down waits a minute
+     * longer than the shutdown timeout (agent/guest/stop_all.c), and then powers the guest
+     * off. */
     URGENT_SECONDS = 45,
 };
 
-/* ---- the file ---- */
+/* ---- the script file ---- */
 
-/* volume: what people know it by. */
+/* volume: the script's name in messages. */
 static gboolean check_file(const char *path, const char *volume, GError **error)
 {
     struct stat status;
@@ -63,7 +64,7 @@ char *guest_hookscript_find(const json_t *catalog, const char *volume, GError **
 {
     g_auto(GStrv) names = g_strsplit(volume, ":snippets/", 2);
     StoragePlace place;
-    /* A definition may come from anywhere. */
+    /* Validate the name: the definition may come from an untrusted source. */
     if (g_strv_length(names) != 2 || strchr(names[1], '/'))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "hookscript",
                                     "the hookscript %s is not a snippet", volume);
@@ -81,7 +82,8 @@ char *guest_hookscript_find(const json_t *catalog, const char *volume, GError **
 
 /* ---- one phase ---- */
 
-/* What it leaves in the background survives writing to an output that nobody reads any more. */
+/* Ignores SIGPIPE, so that the script's background processes survive writing to the closed
+ * pipe. */
 static void set_up_child(void)
 {
     (void)setsid();
@@ -89,7 +91,7 @@ static void set_up_child(void)
     (void)signal(SIGPIPE, SIG_IGN);
 }
 
-/* FALSE: everybody has closed it. */
+/* Returns FALSE at end of file. */
 static gboolean read_output(int descriptor, GString *output)
 {
     char piece[OUTPUT_MAX];
@@ -100,7 +102,7 @@ static gboolean read_output(int descriptor, GString *output)
     return count != 0;
 }
 
-/* For the process, not for its output, which its children may keep open. */
+/* Waits for the process to exit, not for EOF: its children may keep the output open. */
 static gboolean await(GPid pid, int descriptor, guint seconds, const Job *job, GString *output,
                       GError **error)
 {
@@ -169,7 +171,7 @@ gboolean guest_hookscript_run(const char *path, int number, const char *phase, g
                      g_strdelimit(quoted, "\n", ' '));
 }
 
-/* ---- the mark: "NUMBER PATH" ---- */
+/* ---- the marker file: "NUMBER PATH" ---- */
 
 typedef struct {
     char *path;
@@ -191,7 +193,8 @@ static Mark mark_open(const char *native)
     return (Mark){path, open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC)};
 }
 
-/* FALSE: there is none, or no longer, or somebody keeps it for longer than that. */
+/* Returns FALSE if the marker is missing, was removed, or stays locked for more than
+ * `seconds`. */
 static gboolean mark_lock(const Mark *mark, int seconds)
 {
     struct stat status;
@@ -202,7 +205,7 @@ static gboolean mark_lock(const Mark *mark, int seconds)
     return mark->file >= 0 && fstat(mark->file, &status) == 0 && status.st_nlink > 0;
 }
 
-/* Unless a later one has taken its place. */
+/* Removes the marker, unless a newer one has replaced it. */
 static void mark_remove(const Mark *mark)
 {
     struct stat status;
@@ -210,7 +213,7 @@ static void mark_remove(const Mark *mark)
         (void)unlink(mark->path);
 }
 
-/* A new one, which is locked. Whoever waits for the old one finds that it is gone. */
+/* Creates and locks a new marker. A process waiting for the old one finds it unlinked. */
 static gboolean mark_make(Mark *mark, int number, const char *script, GError **error)
 {
     g_autofree char *text = g_strdup_printf("%d %s", number, script);
@@ -225,7 +228,8 @@ static gboolean mark_make(Mark *mark, int number, const char *script, GError **e
     return TRUE;
 }
 
-/* A phase whose failure is a warning. The file is judged again: it may be another by now. */
+/* Runs a phase whose failure is only a warning. Checks the script again, since it may have been
+ * replaced. */
 static void mark_run_for(const Mark *mark, const char *phase, guint seconds, const Job *job)
 {
     char text[MARK_MAX] = "", *path;
@@ -261,7 +265,7 @@ static void log_to_syslog(const char *line, gpointer native)
            (const char *)native, line);
 }
 
-/* The mark is opened first, so that it is not the one of a later start. */
+/* Opens the marker before forking, so that it cannot be that of a later start. */
 void guest_hookscript_detach(const char *native)
 {
     static const JobEvents events = {.log = log_to_syslog};
@@ -280,9 +284,9 @@ void guest_hookscript_detach(const char *native)
     _exit(0);
 }
 
-/* ---- acts ---- */
+/* ---- operations ---- */
 
-/* One that can't be asked counts as that. */
+/* A guest whose state cannot be queried counts as active. */
 static gboolean is_active(const GuestHooked *guest)
 {
     GuestPresence here = {0};
@@ -290,7 +294,7 @@ static gboolean is_active(const GuestHooked *guest)
            here.active;
 }
 
-/* First what the last run still owes. volume may be NULL. */
+/* Runs a post-stop left over from the last run, then pre-start. volume may be NULL. */
 static gboolean prepare(const GuestHooked *guest, const char *volume, Mark *mark,
                         const Job *job, GError **error)
 {
@@ -311,7 +315,7 @@ static gboolean prepare(const GuestHooked *guest, const char *volume, Mark *mark
            mark_make(mark, guest->number, path, error);
 }
 
-/* A new text, or NULL. What keeps it from being read, the act says. */
+/* Returns a copy of the guest's hookscript name, or NULL. The operation reports read errors. */
 static char *script_of(const GuestHooked *guest)
 {
     g_autoptr(GuestSpec) spec = guest->driver->spec(guest->settings, guest->native, TRUE, NULL);
@@ -340,9 +344,10 @@ static gboolean start(const Act *act, Mark *mark, GError **error)
     if (!prepare(act->guest, volume, mark, act->job, error))
         return wire_fail_prefix(error, "%s/%d is not started: ",
                                 guest_kind_name(act->guest->driver->kind), act->guest->number);
-    /* The script may have taken minutes, in which another node has taken the guest over. */
+    /* The script may have taken minutes, during which another node may have taken over the
+     * guest. */
     if (!keeper_lets_start(act->guest->native, error) || !do_act(act, error)) {
-        /* It gives back what pre-start has taken, such as the node's graphics card. */
+        /* post-stop releases what pre-start acquired, such as the node's GPU. */
         if (volume && !is_active(act->guest))
             run_post_stop(mark, act->job);
         return FALSE;
@@ -352,7 +357,7 @@ static gboolean start(const Act *act, Mark *mark, GError **error)
     return TRUE;
 }
 
-/* Nothing keeps a guest from being stopped. */
+/* A failing hookscript never prevents a stop. */
 static gboolean stop(const Act *act, const Mark *mark, GError **error)
 {
     if (!mark_lock(mark, 0))
@@ -367,8 +372,8 @@ static gboolean stop(const Act *act, const Mark *mark, GError **error)
     return stopped;
 }
 
-/* The act ends and starts the guest as it needs to. So the phases follow it, and a guest that
- * runs before and after it only gets post-start. */
+/* A rollback stops and starts the guest as needed, so the phases run after it. A guest that
+ * runs both before and after gets only post-start. */
 static gboolean roll_back(const Act *act, Mark *mark, GError **error)
 {
     gboolean owed = mark_lock(mark, LOCK_SECONDS), done = do_act(act, error);

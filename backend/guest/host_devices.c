@@ -52,7 +52,7 @@ static char *path_of(const char *root, const char *directory, const char *name)
     return g_strconcat(root, directory, "/", name, NULL);
 }
 
-/* Without a leading 0x; "" when it is not there. */
+/* Reads a sysfs attribute, without a leading 0x. Returns "" if it is missing. */
 static char *read_value(const char *directory, const char *name)
 {
     g_autofree char *path = path_of("", directory, name), *text = NULL;
@@ -67,7 +67,7 @@ static guint64 read_hex(const char *directory, const char *name)
     return g_ascii_strtoull(text, NULL, 16);
 }
 
-/* The last name of where the link leads, or NULL. */
+/* Returns the base name of the link's target, or NULL. */
 static char *read_link(const char *directory, const char *name)
 {
     g_autofree char *path = path_of("", directory, name);
@@ -91,8 +91,9 @@ static gboolean is_within(const char *path, const char *directory)
 
 /* ---- what the node itself uses ---- */
 
-/* The kernel claims a disk that is mounted, swapped to, or part of LVM, RAID or ZFS, and one of
- * whose partitions is. Where the agent may not open it, its holders still tell. */
+/* The kernel claims a disk if it or one of its partitions is mounted, used as swap, or part of
+ * LVM, RAID or ZFS. If the agent may not open the disk, its holders in sysfs still show
+ * this. */
 static gboolean is_claimed(const char *path, const char *in_sysfs)
 {
     g_auto(GStrv) holders = list_names(in_sysfs, "/holders");
@@ -102,7 +103,8 @@ static gboolean is_claimed(const char *path, const char *in_sysfs)
     return (file < 0 && errno == EBUSY) || *holders;
 }
 
-/* How the node uses the disks and network interfaces of a device, or NULL. */
+/* Describes how the node uses a device's disks or network interfaces. Returns NULL if
+ * unused. */
 static char *find_use(const char *root, const char *device)
 {
     g_auto(GStrv) links = list_names(root, NET), disks = list_names(root, BLOCK);
@@ -113,7 +115,7 @@ static char *find_use(const char *root, const char *device)
             return g_strdup_printf("its network interface %s is up", *name);
     }
     for (char **name = disks; *name; name++) {
-        /* Below an NVMe controller is only a path to the disk. */
+        /* The entry below an NVMe controller is only a multipath path; map it to the disk. */
         g_autofree char *disk = g_regex_replace(nvme_path, *name, -1, 0, "\\1\\2", 0, NULL);
         g_autofree char *entry = path_of(root, BLOCK, *name);
         g_autofree char *file = path_of(root, "/dev", disk), *own = path_of(root, BLOCK, disk);
@@ -171,7 +173,8 @@ static gboolean find_pci(const char *root, const char *text, HostDevice *device,
     return TRUE;
 }
 
-/* The members of a group can reach each other's memory, so only one side may have them. */
+/* Devices in one IOMMU group can access each other's memory, so they cannot be split between
+ * the VM and the node. */
 static gboolean check_group(const char *root, const char *address, const char *const *together,
                             GError **error)
 {
@@ -229,14 +232,15 @@ static gboolean pci_collides(const char *root, const char *source, const char *o
     return FALSE;
 }
 
-/* The rest of the line of pci.ids that begins so, at or after *from, which moves there. */
+/* Finds the pci.ids line that begins with indent and number, at or after *from. Returns the
+ * rest of the line, and advances *from to it. */
 static char *find_name(const char **from, const char *indent, const char *number)
 {
     g_autofree char *start = g_strconcat("\n", indent, number, "  ", NULL);
     const char *line = *from ? strstr(*from, start) : NULL;
     for (const char *at = line && *indent ? *from : NULL; at && at < line; at++)
         if (at[0] == '\n' && g_ascii_isxdigit(at[1]))
-            return NULL; /* that is another vendor's */
+            return NULL; /* the match belongs to another vendor */
     *from = line ? line + strlen(start) : NULL;
     return *from ? g_strndup(*from, strcspn(*from, "\n")) : NULL;
 }
@@ -261,7 +265,7 @@ static char *describe_pci(const char *device, const char *names)
 
 /* ---- USB ---- */
 
-/* Their directories. */
+/* Returns the sysfs directories of the USB devices with this id (NULL: all), except hubs. */
 static GPtrArray *find_usb_devices(const char *root, const char *id)
 {
     GPtrArray *found = g_ptr_array_new_with_free_func(g_free);
@@ -306,7 +310,8 @@ static gboolean check_usb(const char *root, const char *id, GError **error)
 
 /* ---- disks, device files and directories ---- */
 
-/* sdb may be another disk after the next boot. A link that a person has chosen is kept. */
+/* Returns a stable path, since sdb may be another disk after a reboot. Keeps a /dev/disk link
+ * that the user chose. */
 static char *name_disk(const char *root, const char *path)
 {
     if (*root || g_str_has_prefix(path, "/dev/disk/"))
@@ -461,7 +466,7 @@ static void list_usb(const char *root, json_t *list)
     }
 }
 
-/* Those that are hardware, and whole. */
+/* Lists whole hardware disks only. */
 static void list_disks(const char *root, json_t *list)
 {
     g_auto(GStrv) names = list_names(root, BLOCK);
@@ -494,7 +499,7 @@ json_t *host_devices_list(const char *root)
 
 /* ---- CPUs and memory ---- */
 
-/* libvirt's lists may take a number out again, as ^3. */
+/* libvirt's list syntax can exclude a number, as in ^3. */
 static gboolean list_has(char *const *ranges, int number)
 {
     gboolean has = FALSE;

@@ -28,8 +28,8 @@ static gboolean owns_device(const GuestSpec *spec, const char *device)
     return FALSE;
 }
 
-/* members: the rows of pvs. A guest's group may have the name of another group, so they are
- * told apart by UUID. */
+/* members: the rows of pvs. Volume groups are compared by UUID, since a guest's group may have
+ * the same name as another. */
 static gboolean owns_group(const GuestSpec *spec, const json_t *members, const char *uuid)
 {
     gboolean found = FALSE;

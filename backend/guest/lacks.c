@@ -15,7 +15,7 @@ static void add(GString *lacks, const char *what, const char *name)
     g_string_append_printf(lacks, "%s%s%s", lacks->len ? ", " : "", what, name);
 }
 
-/* Without a check, libvirt starts the VM with the features that there are. */
+/* Without a CPU check, libvirt starts the VM with whatever features are available. */
 static gboolean lacks_cpu(KvmConnection *connection, const char *definition)
 {
     g_autoptr(KvmXml) xml = kvm_xml_parse(definition, strlen(definition), NULL);

@@ -16,18 +16,19 @@
 #include <unistd.h>
 
 enum {
-    NAMED_MAX = 3,      /* of those who need something, by name */
-    BESIDE_MAX = 30000, /* names in a directory and its VMs' folders that are looked at */
+    NAMED_MAX = 3,      /* users of a file that a message names */
+    BESIDE_MAX = 30000, /* entries scanned in a directory and its VM subdirectories */
 };
 
 struct GuestNeeds {
     char *node;
     GuestKind except_kind;
     char *except; /* or NULL */
-    char *whom;   /* whose what is added now is: one of `people` */
+    char *whom;   /* the user for paths added now; an element of `people` */
     GPtrArray *people;
-    /* By path, by "device:inode" and by name: who (GPtrArray of char *, borrowed) needs it or
-     * something in it; and who has all that is in it. */
+    /* Keyed by path, "device:inode" and name; the values are users (GPtrArray of char *,
+     * borrowed). needed: users of the file or of something below it. trees: users of the whole
+     * tree. */
     GHashTable *needed, *trees;
     GHashTable *added; /* paths and names as they were given */
 };
@@ -80,7 +81,7 @@ gboolean guest_needs_begin(GuestNeeds *needs, GuestKind kind, const char *native
     return TRUE;
 }
 
-/* ---- what a path is ---- */
+/* ---- identifying paths ---- */
 
 G_LOCK_DEFINE_STATIC(avoided);
 static GStrv avoided;
@@ -124,7 +125,7 @@ static char *file_key(const char *path)
                                  (guint64)status.st_dev, (guint64)status.st_ino);
 }
 
-/* Without links, as far as it is there. */
+/* Resolves symlinks in the part of the path that exists. */
 static char *resolve(const char *path)
 {
     g_autofree char *clean = g_canonicalize_filename(path, "/");
@@ -149,7 +150,7 @@ static void note(const GuestNeeds *needs, GHashTable *table, const char *key)
         people = g_ptr_array_new();
         g_hash_table_insert(table, g_strdup(key), people);
     }
-    /* All of one guest come in a row. */
+    /* A guest's paths are added consecutively, so checking the last entry avoids duplicates. */
     if (people->len == 0 || people->pdata[people->len - 1] != needs->whom)
         g_ptr_array_add(people, needs->whom);
 }
@@ -162,7 +163,7 @@ static void note_file(const GuestNeeds *needs, GHashTable *table, const char *pa
         note(needs, table, key);
 }
 
-/* With the directories that it is in, but for the root. */
+/* Records the path and all its parent directories except the root. */
 static void note_with_above(const GuestNeeds *needs, const char *path)
 {
     g_autofree char *at = g_strdup(path);
@@ -288,7 +289,7 @@ static gboolean has_probe(const char *directory, const char *probe)
     return *directory == '/' && !guest_needs_avoids(directory) && lstat(path, &status) == 0;
 }
 
-/* The directory lies in a tree of somebody, which is mounted elsewhere here. */
+/* Looks for the directory inside a guest's tree, which has another mount point on this node. */
 static char *locate_in_tree(const char *tree, const char *directory, const char *probe)
 {
     for (const char *rest = directory; rest; rest = strchr(rest + 1, '/')) {
@@ -319,7 +320,7 @@ char *guest_needs_locate(const GuestNeeds *needs, const char *directory, const c
     return NULL;
 }
 
-/* ---- images that no guest has ---- */
+/* ---- images that belong to no guest ---- */
 
 static gboolean is_one_of(const GPtrArray *paths, const char *path)
 {
@@ -345,7 +346,8 @@ static void add_image(GuestNeeds *needs, const GPtrArray *paths, const char *pat
     guest_needs_add(needs, below);
 }
 
-/* Also in the folders of VMs that it has. *left: how many more files are looked at. */
+/* Scans a directory and its per-VM subdirectories. *left: how many more files may be
+ * scanned. */
 static void add_directory(GuestNeeds *needs, const GPtrArray *paths, const char *directory,
                           int *left)
 {
@@ -376,11 +378,11 @@ void guest_needs_add_images(GuestNeeds *needs, const GPtrArray *paths)
     }
 }
 
-/* ---- asking ---- */
+/* ---- queries ---- */
 
-/* Whoever removes a tree would empty what is mounted in it, too. A file system of ZFS in its
- * own place, tank/x at /tank/x, is itself what is removed, by its name: it needs what is above
- * it. */
+/* Records a mount point, since removing a tree would also empty file systems mounted in it. A
+ * ZFS dataset at its default mount point (tank/x at /tank/x) is itself removed by name, so only
+ * its parent directory is recorded. */
 static void add_mount(GuestNeeds *needs, const Mount *mount)
 {
     g_autofree char *above = g_path_get_dirname(mount->path);

@@ -22,7 +22,7 @@ WIRE_STRUCT(Mapping, mapping_of, MAPPING)
 typedef struct {
     const char *name, *kind, *source, *mapping, *id, *target;
     bool optional, readonly;
-    GuestDeviceSpec *device; /* one of the two */
+    GuestDeviceSpec *device; /* either this or disk is set */
     GuestDiskSpec *disk;
 } Item;
 
@@ -76,7 +76,7 @@ static void put_source(GuestSpec *spec, Item *item, const HostDevice *found)
 
 /* ---- finding ---- */
 
-/* PCI addresses shift when a card is added, and another node has other cards there. */
+/* Compares the ID: PCI addresses shift when a card is added, and differ between nodes. */
 static gboolean check_id(const HostDevice *found, const char *id, GError **error)
 {
     return !is(found->kind, "pci") || !id || is(found->id, id) ||
@@ -125,10 +125,10 @@ static gboolean find_item(const GuestSettings *settings, const Item *item, gbool
                            text, found->kind);
 }
 
-/* ---- who else uses it ---- */
+/* ---- conflicts with other guests ---- */
 
-/* The specs of the VMs that run; none when libvirt does not answer. */
-/* Of all VMs as they start next, or of those that run as they are. */
+/* With `all`, returns the saved specs of all VMs; else the live specs of the running ones. The
+ * array is empty if libvirt does not answer. */
 static GPtrArray *read_specs(const GuestSettings *settings, gboolean all)
 {
     GPtrArray *specs = g_ptr_array_new_with_free_func((GDestroyNotify)guest_spec_free);
@@ -147,7 +147,8 @@ static GPtrArray *read_specs(const GuestSettings *settings, gboolean all)
     return specs;
 }
 
-/* The name of what the guest has that excludes the source, or NULL. except may be NULL. */
+/* Returns the name of the guest's device or disk that conflicts with source, or NULL. except
+ * may be NULL. */
 static const char *find_collision(const GuestSpec *spec, const char *kind, const char *source,
                                   const void *except)
 {
@@ -180,7 +181,8 @@ static GStrv list_functions(const GuestSpec *spec)
     return g_strsplit(all->str, ";", -1);
 }
 
-/* libvirt finds the program by its description: QEMU's docs/interop/vhost-user.json. */
+/* libvirt finds virtiofsd through a JSON descriptor: see QEMU's
+ * docs/interop/vhost-user.json. */
 static gboolean check_virtiofsd(GError **error)
 {
     glob_t files = {0};
@@ -198,7 +200,8 @@ static gboolean check_virtiofsd(GError **error)
                               g_get_host_name());
 }
 
-/* Containers share what they get with the node, and so do VMs a directory. */
+/* Checks for exclusive use. That does not apply to containers, or to a VM's directory, since
+ * these are shared with the node. */
 static gboolean check_free(const GuestSettings *settings, const GuestSpec *spec,
                            const Item *item, GError **error)
 {
@@ -218,7 +221,7 @@ static gboolean check_free(const GuestSettings *settings, const GuestSpec *spec,
                              (const char *const *)together, error);
 }
 
-/* ---- new ones ---- */
+/* ---- adding devices ---- */
 
 static gboolean is_new(const Item *item, const GuestSpec *old)
 {
@@ -230,7 +233,8 @@ static gboolean is_new(const Item *item, const GuestSpec *old)
              g_strcmp0(before->mapping, item->mapping) == 0);
 }
 
-/* A volume belongs to a guest, which its snapshots and its deletion count on. */
+/* Rejects a storage's volume: it belongs to one guest, whose snapshots and deletion rely on
+ * that. */
 static gboolean check_place(const GuestSettings *settings, const GuestSpec *spec,
                             const Item *item, GError **error)
 {
@@ -245,7 +249,7 @@ static gboolean check_place(const GuestSettings *settings, const GuestSpec *spec
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "source",
                                "%s is a volume of a storage: use 'gantry guest disk-attach'",
                                item->source);
-    /* Two devices of one IOMMU group may well go to one VM. */
+    /* One VM may have two devices of the same IOMMU group. */
     if (twin && (!other || !is(item->kind, "pci") || strstr(other->source, item->source) ||
                  strstr(item->source, other->source)))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "source", "%s has %s already, as %s",
@@ -253,7 +257,8 @@ static gboolean check_place(const GuestSettings *settings, const GuestSpec *spec
     return TRUE;
 }
 
-/* A bind mount keeps its owner, and an unprivileged container's root is nobody to the node. */
+/* A bind mount keeps its owner, and an unprivileged container's root has no rights on the
+ * node. */
 static void warn_of_owner(const GuestSpec *spec, const Item *item, const Job *job)
 {
     struct stat status;
@@ -324,7 +329,7 @@ static gint64 huge_pages_needed(const GuestSpec *spec, gint64 *kibibytes)
     return *kibibytes ? spec->memory / 1024 / *kibibytes : 0;
 }
 
-/* pages: "free", or "nr" for what is reserved at all. */
+/* pages: "free", or "nr" for all reserved huge pages. */
 static void add_missing_resources(const GuestSpec *spec, const char *pages, GPtrArray *lacks)
 {
     int cpu = spec->affinity ? host_list_find_missing("", CPUS_ONLINE, spec->affinity) : -1;
@@ -342,10 +347,10 @@ static void add_missing_resources(const GuestSpec *spec, const char *pages, GPtr
                                         (int)(needed - there), spec->hugepages, (int)size));
 }
 
-/* ---- arriving and starting ---- */
+/* ---- incoming migration and start ---- */
 
-/* What others have written into the definition is left to libvirt and LXC: people hand over the
- * node's only GPU by hooks of their own. */
+/* Returns whether Gantry manages the item. Devices added by other tools are left to libvirt and
+ * LXC, since users pass through the node's only GPU with their own hooks. */
 static gboolean is_ours(const Item *item)
 {
     return item->source &&
@@ -359,7 +364,7 @@ static gboolean follow_item(const GuestSettings *settings, GuestSpec *spec, Item
     if (!find_item(settings, item, TRUE, &found, error) ||
         (!item->mapping && !check_id(&found, item->id, error)))
         return FALSE;
-    /* The numbers of a device file may be others after each boot. */
+    /* A device file's major and minor numbers may change with each boot. */
     if ((item->mapping && !is(found.source, item->source)) ||
         (item->device && g_strcmp0(found.id, item->id) != 0)) {
         put_source(spec, item, &found);

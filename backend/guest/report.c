@@ -1,11 +1,11 @@
 #include "backend/guest/report.h"
 
 struct GuestReport {
-    gatomicrefcount references; /* the owner's and one for each item under way */
+    gatomicrefcount references; /* the owner's, and one per queued item */
     GMainContext *context;
     GuestEvents events;
     gpointer user;
-    gboolean stopped; /* only looked at and set in the context's thread */
+    gboolean stopped; /* accessed only in the context's thread */
 };
 
 typedef struct Item Item;
@@ -16,7 +16,7 @@ struct Item {
     char *text; /* native or reason */
     const GuestFigures *figures;
     size_t count;
-    gpointer owned; /* what the figures are in */
+    gpointer owned; /* the allocation that holds the figures */
     GDestroyNotify release;
     GuestDriverHealth health;
     gint64 since;

@@ -51,7 +51,7 @@ static void add_command(GString *batch, const char *verb, const char *port, gint
     g_string_append_printf(batch, "%s\n", flags);
 }
 
-/* In ranges: a trunk may have thousands. */
+/* Writes ranges, since a trunk may have thousands of VLANs. */
 static void add_commands(GString *batch, const char *verb, const char *port,
                          const GuestVlans *vlans)
 {
@@ -63,7 +63,7 @@ static void add_commands(GString *batch, const char *verb, const char *port,
     }
 }
 
-/* It leaves first, so that it is never in two. */
+/* Removes the old VLANs first, so that the port is never in the old and new ones at once. */
 gboolean guest_vlan_set_port(const char *port, gint64 tag, const char *trunks, GError **error)
 {
     const char *argv[] = {"bridge", "-json", "vlan", "show", "dev", port, NULL};

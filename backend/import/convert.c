@@ -17,7 +17,7 @@ enum { SAID_MAX = 64 << 10, LOOK_MS = 200 };
 
 gboolean import_convert_is_installed(void)
 {
-    /* Debian's package does not bring the server that it reads disks through. */
+    /* Debian's package does not pull in nbdkit, which it needs to read disks. */
     g_autofree char *path = g_find_program_in_path(PROGRAM),
                     *server = g_find_program_in_path("nbdkit");
     return path && server;
@@ -50,7 +50,8 @@ void import_convert_spec(GuestSpec *spec)
         nic->model = "virtio";
 }
 
-/* The least that virt-v2v takes. The names are those by which the system knew its disks. */
+/* Returns the minimal domain XML that virt-v2v accepts. The targets are the disk names that the
+ * guest OS knew. */
 static char *write_domain(const GuestSpec *spec)
 {
     GString *xml = g_string_new("<domain type='kvm'><name>guest</name>"
@@ -84,7 +85,8 @@ static void pass_on(const char *line, gssize length, const Job *job)
         job_log(job, "%s", clean);
 }
 
-/* Until it has said all. It takes minutes, so each line is logged as it comes. */
+/* Reads virt-v2v's output until EOF. It runs for minutes, so each line is logged as it
+ * arrives. */
 static gboolean follow(int output, GString *said, const Job *job, GError **error)
 {
     char piece[4096];
@@ -109,7 +111,7 @@ static gboolean follow(int output, GString *said, const Job *job, GError **error
 
 static gboolean start(Subprocess *child, const GuestSpec *spec, int output, GError **error)
 {
-    /* By the backend "direct", since libvirt would show the appliance as a guest. */
+    /* Use the "direct" backend, since libvirt would list the appliance as a guest. */
     /* clang-format off */
     static const char *const argv[] = {
         "bwrap", "--die-with-parent", "--unshare-net", "--unshare-pid", "--dev-bind", "/", "/",
@@ -151,7 +153,7 @@ gboolean import_convert_run(const GuestSpec *spec, const Job *job, GError **erro
                          "virt-v2v can't convert it, so import it without --convert: %s",
                          g_strchomp(messages));
     }
-    /* It calls that a success, and would give the VM emulated devices. */
+    /* virt-v2v reports success without drivers, and would give the VM emulated devices. */
     if (g_regex_match_simple("not have virtio drivers|no virtio .*driver", said->str,
                              G_REGEX_RAW, 0))
         return wire_fail(error, WIRE_ERROR_FAILED,

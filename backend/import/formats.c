@@ -27,7 +27,8 @@ ImportEntry *import_entry_add(GPtrArray *entries, const char *id, const char *na
     return entry;
 }
 
-/* Of all that comes compressed, only a disk is not known by what it unpacks to. */
+/* Checks whether a compressed file is a vzdump archive. Any other compressed file is treated as
+ * a disk. */
 static gboolean is_packed_archive(ImportFile *file, gboolean *is, GError **error)
 {
     g_autoptr(ImportInput) input = import_input_open_file(file, FALSE, error);

@@ -4,7 +4,7 @@
 #include "backend/base/wait.h"
 
 enum {
-    LOOK = 1,       /* s between looks at a guest that shuts down */
+    LOOK = 1,       /* s between polls of a guest that is shutting down */
     LAST_TRIES = 3, /* the host may hold a disk for a moment after its guest is off */
     LAST_PAUSE = 3, /* s */
     ZEROS = 1 << 20
@@ -43,8 +43,9 @@ gboolean host_write_zeros(DiskWriter *image, guint64 offset, guint64 length, GEr
     return TRUE;
 }
 
-/* *told: the host has got it, though *failure may say that the guest does not listen. A client
- * refuses until its person has agreed to this guest, and it may be that of another import. */
+/* Requests a shutdown. *told: the host received the request, though *failure may say that the
+ * guest ignores it. A client refuses until its user has approved this guest, and it may belong
+ * to another import. */
 static gboolean tell_to_stop(const HostGuest *guest, const Job *job, gboolean *told,
                              GError **failure)
 {
@@ -67,7 +68,8 @@ static gboolean tell_to_stop(const HostGuest *guest, const Job *job, gboolean *t
     return wire_error_code(*failure) == WIRE_ERROR_NOT_ALLOWED;
 }
 
-/* Hours of copying are not thrown away because it does not listen: a person can still do it. */
+/* Keeps waiting if the guest ignores the request, so as not to waste hours of copying: the user
+ * can still shut it down. */
 static gboolean shut_down(const HostGuest *guest, GuestSource *source, const Job *job,
                           GError **error)
 {
@@ -92,7 +94,7 @@ static gboolean shut_down(const HostGuest *guest, GuestSource *source, const Job
     }
 }
 
-/* A copy is worth something only if nothing has written to the disks since it began. */
+/* A copy is valid only if the disks have not been written to since it began. */
 static gboolean check_untouched(const HostGuest *guest, GuestSource *source,
                                 const GString *before, Stage *stage, GError **error)
 {
@@ -113,7 +115,7 @@ static gboolean check_untouched(const HostGuest *guest, GuestSource *source,
                                "so the copy is unusable: import it again"));
 }
 
-/* *mark: is set before anything is copied. */
+/* Runs the final pass, with retries. Sets *mark before copying anything. */
 static gboolean copy_rest(const HostGuest *guest, GuestSource *source,
                           const GuestSourceRead *read, GString **mark, GError **error)
 {
@@ -186,7 +188,7 @@ gboolean host_guest_read(const HostGuest *guest, GuestSource *source,
         stage >= STAGE_TOLD
             ? g_strdup_printf(": '%s' on the source host starts it again", guest->start)
             : NULL;
-    /* The task's engine adds by whom. */
+    /* The task engine appends who cancelled it. */
     if (wire_error_code(failure) == WIRE_ERROR_CANCELLED)
         return wire_fail(error, WIRE_ERROR_CANCELLED, "the source, %s, %s%s. The import was %s",
                          source->name, states[stage], way_back ? way_back : "",

@@ -10,7 +10,7 @@ struct HostBlocks {
     char *key, *salt;
     guint64 size, block;
     guint32 count;
-    GByteArray *sums; /* up to the last block that has had data */
+    GByteArray *sums; /* checksums, up to the last block that had data */
 };
 
 typedef struct {
@@ -19,7 +19,7 @@ typedef struct {
     const HostBlocksTarget *target;
     guint32 next;
     guint64 sent;
-    guint8 *data; /* a sum and a block */
+    guint8 *data; /* a checksum and a block */
 } Pass;
 
 HostBlocks *host_blocks_new(const char *key, guint64 size)
@@ -119,7 +119,7 @@ static gboolean take_records(Pass *pass, HostPass which, GError **error)
         guint32 index;
         memcpy(&index, record + 1, sizeof index);
         index = GUINT32_FROM_BE(index);
-        /* Its end is waited for, so that the host has let go of the volume. */
+        /* Wait for the operation to end, so that the host has released the volume. */
         if (*record == 'E' && index == blocks->count)
             return import_relay_read(pass->guest->relay, record, 1, error) >= 0;
         if (!*record || !strchr("DZS", *record) || index < pass->next || index >= blocks->count)

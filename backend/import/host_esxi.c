@@ -1,9 +1,10 @@
-/* The VMs of an ESXi host. tui/connection/relay_esxi.sh answers for it, and
- * backend/formats/vmx/vmx.h reads the files.
+/* Imports the VMs of an ESXi host. tui/connection/relay_esxi.sh answers the requests on the
+ * host, and backend/formats/vmx/vmx.h parses the files.
  *
- * VMFS lets nobody read the file that a running VM writes to. Below a snapshot that is only the
- * newest delta, and the other layers no longer change. So those are copied while it runs, and
- * the delta over them when it is off. */
+ *  VMFS locks the file that a running VM writes to. With a snapshot that is only the newest
+ *  delta, and the other layers no longer change. So those are copied while the VM runs, and
+ *  the delta is applied once it is off.
+ */
 #include "backend/base/error.h"
 #include "backend/formats/foreign_vm.h"
 #include "backend/formats/vmx/text.h"
@@ -15,14 +16,14 @@
 
 enum { DESCRIPTOR_MAX = 1 << 20, VLAN_MAX = 4094, GUESTS_MAX = 4096 };
 
-/* The source is backend/formats/vmx/vmx.h's, and these are its operations from then on. */
+/* Wraps a source from backend/formats/vmx/vmx.h and replaces its operations. */
 typedef struct {
     GuestSourceOps ops;
     const GuestSourceOps *inner;
     HostGuest guest;
     ImportOrigin *origin;
     char *vmx;
-    GString *layers; /* describe_layers() of the lower ones, when it was opened */
+    GString *layers; /* describe_layers() of the lower layers, at open time */
     const Job *job;
 } Esxi;
 
@@ -31,7 +32,7 @@ static Esxi *esxi_of(const GuestSource *source)
     return (Esxi *)(gintptr)source->ops;
 }
 
-/* ---- vim-cmd's answers ---- */
+/* ---- vim-cmd's output ---- */
 
 typedef struct {
     char *id, *name;
@@ -107,7 +108,7 @@ static GPtrArray *ask_rows(ImportRelay *relay, GError **error)
     return rows;
 }
 
-/* *problem: why it can't be imported in this state; not to be freed. */
+/* *problem: static text that says why the VM cannot be imported in this state. */
 static gboolean ask_state(ImportRelay *relay, const char *id, gboolean *running,
                           const char **problem, GError **error)
 {
@@ -131,7 +132,7 @@ static GuestSource *open_vmx(ImportOrigin *origin, const char *name, const Job *
     return file ? vmx_source_open(file, job, error) : NULL;
 }
 
-/* Why its files can't be read is for the plan to say. */
+/* Ignores errors: the import plan reports why the VM's files cannot be read. */
 static void describe_entry(ImportEntry *entry, ImportRelay *relay, const Row *row,
                            const Job *job)
 {
@@ -162,7 +163,7 @@ static gboolean list(const ImportFrom *from, GPtrArray *entries, const Job *job,
     return rows != NULL;
 }
 
-/* ---- VLANs, which are a port group's ---- */
+/* ---- VLANs of port groups ---- */
 
 /* The fields of a line of esxcli's CSV. */
 static GStrv split_fields(const char *line)
@@ -180,7 +181,7 @@ static GStrv split_fields(const char *line)
     return g_strsplit(text->str, "\n", -1);
 }
 
-/* -1: the table does not have that port group. */
+/* Returns the port group's VLAN, or -1 if the table does not list the group. */
 static gint64 find_vlan(char **lines, const char *group)
 {
     g_auto(GStrv) heads = split_fields(lines[0] ? lines[0] : "");
@@ -227,7 +228,7 @@ static gboolean find_vlans(GuestSource *source, GError **error)
 
 /* ---- copying ---- */
 
-/* Appends the size and the time of change of a file. */
+/* Appends a file's size and modification time. */
 static gboolean stamp_file(const Esxi *esxi, const ImportFile *file, GString *text,
                            GError **error)
 {
@@ -238,7 +239,7 @@ static gboolean stamp_file(const Esxi *esxi, const ImportFile *file, GString *te
     return stamp != NULL;
 }
 
-/* The same for the extents of a disk's layers, from the first that is wanted to the last. */
+/* Calls stamp_file() on the extents of a disk's layers `first` to `last`. */
 static gboolean stamp_layers(const Esxi *esxi, ImportFile *file, int first, int last,
                              GString *text, GError **error)
 {
@@ -267,7 +268,7 @@ static gboolean stamp_layers(const Esxi *esxi, ImportFile *file, int first, int 
     return parent && stamp_layers(esxi, parent, first - 1, last - 1, text, error);
 }
 
-/* The number that its newest snapshot has got, which is never given twice. */
+/* Appends the UID of the VM's newest snapshot, which is never reused. */
 static gboolean stamp_snapshots(const Esxi *esxi, GString *text, GError **error)
 {
     g_autoptr(GError) failure = NULL;
@@ -284,9 +285,10 @@ static gboolean stamp_snapshots(const Esxi *esxi, GString *text, GError **error)
     return TRUE;
 }
 
-/* A text that differs when a disk is another, or has been written to: its top layer, or else
- * those below. Names and CIDs do not tell that, since a snapshot that is removed and taken anew
- * gets the same name, and a running VM's descriptors are not kept up to date. */
+/* Returns a fingerprint that changes when a disk is replaced or written to; it covers the top
+ * layer if `top`, else the layers below. Names and CIDs do not suffice: a snapshot that is
+ * deleted and retaken gets the same name, and a running VM's descriptors are not kept up to
+ * date. */
 static GString *describe_layers(const Esxi *esxi, const GuestSource *source, gboolean top,
                                 GError **error)
 {
@@ -378,7 +380,7 @@ static gboolean source_read(GuestSource *source, const GuestSourceRead *read, GE
     return host_guest_read(&esxi_of(source)->guest, source, read, error);
 }
 
-/* Its files can't be read to find out. */
+/* A running VM's disks cannot be read to measure them, so their full size is used. */
 static gboolean data_size(GuestSource *source, const GuestDiskSpec *disk,
                           const GuestSourceRead *read, guint64 *bytes, GError **error)
 {

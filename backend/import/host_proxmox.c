@@ -1,4 +1,5 @@
-/* The guests of a Proxmox VE host. tui/connection/relay_proxmox.pl answers for it. */
+/* Imports the guests of a Proxmox VE host. tui/connection/relay_proxmox.pl answers the requests
+ * on the host. */
 #include "backend/base/error.h"
 #include "backend/firewall/file.h"
 #include "backend/formats/pveconf/config.h"
@@ -10,7 +11,7 @@
 
 #define DISK_MAX (G_GUINT64_CONSTANT(64) << 40)
 
-/* The two volumes of a VM that are no disks. */
+/* A VM's two volumes that are not disks. */
 static const struct {
     const char *key, *drive;
 } states[] = {{"efidisk0", PROXMOX_EFI_DRIVE}, {"tpmstate0", PROXMOX_TPM_DRIVE}};
@@ -18,12 +19,12 @@ static const struct {
 typedef struct {
     GuestSource base;
     HostGuest guest;
-    GHashTable *facts;  /* the pairs of the operation "guest" */
+    GHashTable *facts;  /* key-value pairs from the "guest" operation */
     GHashTable *blocks; /* HostBlocks by GuestDiskSpec */
-    gboolean changed;   /* its configuration has, and the person is told */
+    gboolean changed;   /* its configuration changed, and the user was warned */
 } Source;
 
-/* ---- answers ---- */
+/* ---- the host's replies ---- */
 
 static GHashTable *ask_pairs(ImportRelay *relay, const char *operation, const char *id,
                              GError **error)
@@ -40,14 +41,14 @@ static GHashTable *ask_pairs(ImportRelay *relay, const char *operation, const ch
     return pairs;
 }
 
-/* Of the key "KIND/NAME"; NULL: there is none. */
+/* Returns the value of the key "KIND/NAME", or NULL. */
 static const char *fact(GHashTable *facts, const char *kind, const char *name)
 {
     g_autofree char *key = g_strconcat(kind, "/", name, NULL);
     return g_hash_table_lookup(facts, key);
 }
 
-/* 0: there is none, or it is beyond all sense. */
+/* Returns 0 if the value is missing, malformed or above DISK_MAX. */
 static guint64 size_fact(GHashTable *facts, const char *kind, const char *name)
 {
     const char *text = fact(facts, kind, name);
@@ -55,7 +56,7 @@ static guint64 size_fact(GHashTable *facts, const char *kind, const char *name)
     return text && g_ascii_string_to_unsigned(text, 10, 0, DISK_MAX, &size, NULL) ? size : 0;
 }
 
-/* Its value in the present configuration, to be freed; or NULL. */
+/* Returns the key's value in the current configuration, or NULL. The caller frees it. */
 static char *setting(const char *config, const char *key)
 {
     g_auto(GStrv) lines = g_strsplit(config, "\n", -1);
@@ -65,8 +66,8 @@ static char *setting(const char *config, const char *key)
     return NULL;
 }
 
-/* Why it can't be copied now, to be freed; or NULL. managed: it runs under high availability.
- */
+/* Returns why the guest cannot be copied now, or NULL. The caller frees it. managed: the guest
+ * runs under high availability. */
 static char *find_problem(GuestKind kind, const char *id, const char *config, gboolean managed)
 {
     g_autofree char *lock = setting(config, "lock");
@@ -150,7 +151,8 @@ static gboolean has_volumes_of(GHashTable *facts, GHashTable *others)
     return TRUE;
 }
 
-/* Its present part: a backup comes and goes with a lock and a snapshot. */
+/* Returns the current settings without lock and snapshot lines, which a backup adds
+ * temporarily. */
 static char *settings_of(GHashTable *facts, GuestKind kind)
 {
     const char *config = g_hash_table_lookup(facts, guest_kind_name(kind));
@@ -183,7 +185,8 @@ static GString *mark(GuestSource *base, GError **error)
     return host_guest_ask(&((Source *)base)->guest, "mark", error);
 }
 
-/* Its volume may be much larger than it: LVM rounds up to whole extents. */
+/* Copies the UEFI or TPM state. Its volume may be much larger: LVM rounds up to whole
+ * extents. */
 static gboolean copy_state(Source *source, const char *key, const char *drive, const Job *job,
                            double percent, GError **error)
 {
@@ -272,7 +275,8 @@ static void source_clear(GuestSource *base)
     g_hash_table_unref(source->blocks);
 }
 
-/* Whether the guest has that volume. One that can't be read is a refusal. */
+/* Returns whether the guest has a volume for key. Adds a refusal if the volume is
+ * unreadable. */
 static gboolean has_volume(Source *source, const char *key)
 {
     const char *volume = key ? fact(source->facts, "volume", key) : NULL;
@@ -316,7 +320,7 @@ static gboolean fill(Source *source, GuestKind kind, const char *config, GError 
     return TRUE;
 }
 
-/* ---- what stays there ---- */
+/* ---- what is not imported ---- */
 
 /* Proxmox applies a VM's pending changes when it stops, and a container's when it starts. */
 static void tell_of_volumes(Source *source)
@@ -368,7 +372,7 @@ static void take_firewall(Source *source)
                             cluster = firewall_file_parse(shared, FIREWALL_CLUSTER, NULL);
     const gboolean dormant = firewall_option_is_on(own, FIREWALL_GUEST, "enable") &&
                              !firewall_option_is_on(cluster, FIREWALL_CLUSTER, "enable");
-    /* Of two options, the later one holds. */
+    /* If an option is repeated, the later one wins. */
     base->firewall = g_strconcat(rules, dormant ? "\n[OPTIONS]\nenable: 0\n" : "", NULL);
     base->cluster_firewall = g_strdup(shared ? shared : "");
     if (dormant)

@@ -9,9 +9,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* rsync reaches its sender through a program. That is two cats, to and from the descriptor that
- * was its own standard input. The options of the sender are the host script's, and fit these.
- * Status 24, of files that have vanished, is for the sender to judge. */
+/* rsync reaches its sender through a remote shell. Here that is two cat processes, to and from
+ * the descriptor that was rsync's standard input. The host script sets the sender's options,
+ * which match these. Exit status 24 (vanished files) is left for the sender to judge. */
 #define START "/usr/bin/rsync \"$@\" 3<&0 </dev/null; s=$?; [ $s = 24 ] || exit $s"
 #define SHELL "--rsh=/usr/bin/sh -c 'exec 4<&0; /usr/bin/cat <&4 >&3 & exec /usr/bin/cat <&3'"
 
@@ -37,7 +37,7 @@ static GStrv command(const char *key, HostPass pass, const char *directory,
                             "--numeric-ids", "--delete", "--partial", "--blocking-io",
                             "--modify-window=-1", "--filter=-x security.selinux",
                             "--filter=-x system.*", "--exclude=/lost+found", NULL);
-    if (g_str_equal(key, "rootfs")) /* which LXC fills itself */
+    if (g_str_equal(key, "rootfs")) /* LXC populates /dev itself */
         g_strv_builder_add(argv, "--exclude=/dev/*");
     if (pass == HOST_LAST)
         g_strv_builder_add(argv, "--checksum");
@@ -84,7 +84,8 @@ static gboolean run(const HostGuest *guest, const char *const *argv, Progress *p
     (void)close(ends[1]);
     if (!started)
         return FALSE;
-    /* Also after a failure: when the volume is removed, rsync must not be at work in it. */
+    /* Wait for rsync after a failure too: it must not be writing to the volume when that is
+     * removed. */
     const gboolean received = subprocess_finish(&rsync, &messages);
     if (!sent && wire_error_code(failure) != WIRE_ERROR_FAILED)
         return wire_pass(error, &failure);

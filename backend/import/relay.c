@@ -1,5 +1,5 @@
-/* The stream's process and the task meet at an abstract socket, which goes with its process,
- * and the stream's descriptor is handed over there. */
+/* The stream's process passes the stream's descriptor to the task over an abstract socket,
+ * which disappears when that process exits. */
 #include "backend/import/relay.h"
 
 #include "backend/base/error.h"
@@ -17,27 +17,27 @@
 #include <unistd.h>
 
 enum {
-    OFFERS_MAX = 32,     /* of one identifier at once */
-    SLICE = 100,         /* ms between looks at the job */
-    FIRST_PATIENCE = 90, /* s, before the client has been heard at all */
+    OFFERS_MAX = 32,     /* concurrent offers per identifier */
+    SLICE = 100,         /* ms between cancellation checks */
+    FIRST_PATIENCE = 90, /* s to wait for the client's first contact */
     PAUSE = 2,           /* s before an operation is repeated */
     CUTS_MAX = 100,
     MESSAGE_MAX = 1000
 };
 
 struct ImportRelay {
-    char *id, *name; /* without an id there is no further stream */
+    char *id, *name; /* without an id the relay cannot reconnect */
     const Job *job;
-    int stream, offer; /* -1: none. The offer's process ends when that is closed */
+    int stream, offer; /* -1: none. Closing offer ends the offering process */
     guint slot;        /* where the search for an offer begins */
     guint operation;
-    guint unended;   /* operations that have not had their RELAY_END: the last is the present */
-    size_t left;     /* bytes of the present frame of data */
-    gint64 cut_time; /* monotonic; 0: the last thing heard was good */
+    guint unended;   /* operations awaiting RELAY_END; the last is the current one */
+    size_t left;     /* unread bytes of the current data frame */
+    gint64 cut_time; /* monotonic; 0: not interrupted */
     guint cuts;
 };
 
-/* ---- the meeting ---- */
+/* ---- handing over the stream ---- */
 
 static socklen_t offer_address(struct sockaddr_un *address, const char *id, guint slot)
 {
@@ -48,7 +48,7 @@ static socklen_t offer_address(struct sockaddr_un *address, const char *id, guin
                        strlen(address->sun_path + 1));
 }
 
-/* An abstract socket has no permissions. */
+/* Checks the peer's uid, since an abstract socket has no permissions. */
 static gboolean is_our_user(int socket)
 {
     struct ucred peer;
@@ -96,7 +96,8 @@ static int listen_as(const char *id)
     return -1;
 }
 
-/* -1: the client is gone. */
+/* Waits for the task and passes it the stream. Returns its socket, or -1 if the client is
+ * gone. */
 static int await_task(int listener, int stream)
 {
     for (;;) {
@@ -180,7 +181,7 @@ static gboolean connect_stream(ImportRelay *relay, GError **error)
     return TRUE;
 }
 
-/* events: POLLIN to receive, POLLOUT to send. Changes nothing of the relay. */
+/* events: POLLIN to receive, POLLOUT to send. Does not modify the relay. */
 static gboolean move(const ImportRelay *relay, short events, guint8 *data, size_t length,
                      GError **error)
 {
@@ -214,7 +215,7 @@ static gboolean send_frame(ImportRelay *relay, RelayType type, const void *data,
     return FALSE;
 }
 
-/* The failure that a RELAY_END tells, as one line. */
+/* Turns the text of a RELAY_END into a one-line error, if it reports a failure. */
 static gboolean judge_end(char *text, GError **error)
 {
     char *space = strchr(text, ' ');
@@ -226,14 +227,14 @@ static gboolean judge_end(char *text, GError **error)
     for (char *letter = message; *letter; letter++)
         if (g_ascii_iscntrl(*letter))
             *letter = ' ';
-    /* Only the task's own cancellation is one. */
+    /* Only cancelling the task itself counts as WIRE_ERROR_CANCELLED. */
     WireErrorCode code = wire_error_from_name(text);
     return wire_fail(error, code == WIRE_ERROR_CANCELLED ? WIRE_ERROR_FAILED : code, "%s",
                      message);
 }
 
-/* Goes to the next data of the present operation, or past its end. *broken: the stream is of no
- * more use. */
+/* Advances to the current operation's next data, or past its end. Sets *broken if the stream is
+ * unusable. */
 static gboolean next_frame(ImportRelay *relay, gboolean *broken, GError **error)
 {
     guint8 head[RELAY_HEAD];
@@ -263,7 +264,7 @@ static gboolean next_frame(ImportRelay *relay, gboolean *broken, GError **error)
     return TRUE;
 }
 
-/* What one frame has, up to length; 0 at the operation's end. */
+/* Reads up to length bytes from one frame. Returns 0 at the end of the operation. */
 static gssize read_some(ImportRelay *relay, guint8 *data, size_t length, gboolean *broken,
                         GError **error)
 {
@@ -333,7 +334,7 @@ typedef struct {
     int socket, stream;
 } Input;
 
-/* In a thread, since either side may write for long before it reads. */
+/* Runs in a thread, since either side may write for a long time before it reads. */
 static gpointer send_input(gpointer data)
 {
     const Input *input = data;
@@ -345,7 +346,7 @@ static gpointer send_input(gpointer data)
         if (got < 0 || !io_send_all(input->stream, frame, RELAY_HEAD + (size_t)got))
             break;
     }
-    /* The program is gone, and the far one would wait for it for ever. */
+    /* The local program has exited; signal EOF, or the remote one would wait forever. */
     (void)shutdown(input->socket, SHUT_RDWR);
     relay_head_write(frame, RELAY_DATA, 0);
     (void)io_send_all(input->stream, frame, RELAY_HEAD);
@@ -425,7 +426,7 @@ GString *import_relay_ask(ImportRelay *relay, const char *const *words, GError *
     return g_steal_pointer(&answer);
 }
 
-/* ---- the whole ---- */
+/* ---- opening and closing ---- */
 
 ImportRelay *import_relay_of(int stream, const char *name)
 {

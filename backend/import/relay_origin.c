@@ -7,10 +7,10 @@
 
 /* In blocks. */
 enum {
-    KEPT = 4,        /* a sparse disk's tables and its data lie apart */
-    AHEAD_MAX = 256, /* asked for at once */
-    SKIP_MAX = 4,    /* to read and drop is quicker than to ask anew */
-    ZERO_RUN = 16    /* of zeros, after which the host is asked where they end */
+    KEPT = 4,        /* cached; a sparse disk's tables and data lie apart */
+    AHEAD_MAX = 256, /* maximum per request */
+    SKIP_MAX = 4,    /* reading and discarding beats a new request */
+    ZERO_RUN = 16    /* zero blocks before asking the host where they end */
 };
 
 typedef struct {
@@ -35,8 +35,8 @@ typedef struct {
 typedef struct {
     ImportFile base;
     guint number;
-    GArray *map;      /* of guint64: where ranges of data begin and end; NULL: not asked yet */
-    guint64 zero_run; /* blocks of zeros that came last */
+    GArray *map;      /* of guint64: start and end of each data range; NULL: not loaded */
+    guint64 zero_run; /* consecutive zero blocks just received */
 } File;
 
 static GString *ask(const Origin *origin, const char *operation, const char *name,
@@ -172,8 +172,8 @@ static gboolean find_by_map(ImportFile *base, guint64 offset, guint64 *begin, gu
     return TRUE;
 }
 
-/* ESXi's shell can't tell a hole from data but by reading it. That is still quicker than
- * sending it, and worth it once zeros have begun to come. */
+/* ESXi's shell can find a hole only by reading it. That is still faster than transferring it,
+ * and pays off once a run of zeros has begun. */
 static gboolean find_by_reading(ImportFile *base, guint64 offset, guint64 *begin, guint64 *end,
                                 GError **error)
 {

@@ -14,7 +14,8 @@
 #define TIMESYNCD_DIRECTORY "/run/systemd/timesync"
 
 enum { CHRONY_FIELDS = 14, CHRONY_OFFSET = 4, CHRONY_LEAP = 13, ANSWER_MAX = 4096 };
-/* Seconds after which the kernel, too, gives up: its error has grown by 500 ppm to 16 s. */
+/* Seconds after which the kernel also considers the clock unsynchronised: at 500 ppm its
+ * maximum error has grown to 16 s. */
 enum { SYNCHRONISATION_LASTS = 32000 };
 
 /* reference,name,stratum,time,offset,...,leap: offset is above 0 when the clock is slow
@@ -38,7 +39,7 @@ gboolean node_clock_parse_chrony(const char *text, NodeClock *clock)
     return TRUE;
 }
 
-/* It touches the file whenever it has set the clock: systemd-timesyncd.service(8). */
+/* timesyncd touches the file whenever it sets the clock: see systemd-timesyncd.service(8). */
 gboolean node_clock_read_timesyncd(const char *directory, gint64 now, NodeClock *clock)
 {
     g_autofree char *path = g_build_filename(directory, "synchronized", NULL);

@@ -25,7 +25,7 @@ static char *attribute(int directory, const char *path)
     return clean;
 }
 
-/* The value of "key : value" when the line is that. */
+/* Extracts the value if line is "key : value" with the given key. */
 static gboolean value_of(const char *line, const char *key, const char **value, size_t *length)
 {
     size_t key_length = strlen(key);

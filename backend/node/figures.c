@@ -24,9 +24,9 @@ struct NodeReader {
     gint64 time; /* of the last sample, CLOCK_MONOTONIC, microseconds; 0: none */
     gint64 boot;
     NodeTicks total, *cores, *cores_now;
-    double *core; /* percent; these three have core_room members */
+    double *core; /* percent; these three arrays have core_room elements */
     size_t core_room;
-    GArray *disks, *disks_now; /* of Disk: the last sample, and room for this one */
+    GArray *disks, *disks_now; /* of Disk: the previous sample, and the current one */
     GArray *rates;             /* of NodeDiskRate */
 };
 
@@ -83,8 +83,8 @@ void node_reader_free(NodeReader *reader)
     g_free(reader);
 }
 
-/* The kernel lets iowait, and so idle, go back a little now and then (proc(5)); work
- * never goes back. */
+/* The kernel's iowait counter, and so idle, occasionally decreases a little (proc(5)); the busy
+ * counter never does. */
 static double percent_busy(const NodeTicks *old, const NodeTicks *now)
 {
     if (now->busy < old->busy)
@@ -118,7 +118,7 @@ static gboolean read_processors(NodeReader *reader, NodeFigures *figures, GError
     if (!proc_file_read(&reader->stat, error))
         return FALSE;
     NodeTicks total;
-    /* A core that is off line has no line, and stays all zero. */
+    /* An offline core has no line, and stays all zero. */
     if (reader->core_room)
         memset(reader->cores_now, 0, reader->core_room * sizeof *reader->cores_now);
     size_t count = node_parse_stat(reader->stat.text, &total, reader->cores_now,
@@ -167,7 +167,7 @@ static double read_pressure(ProcFile *file)
     if (file->descriptor < 0)
         return NAN;
     if (!proc_file_read(file, NULL)) {
-        proc_file_close(file); /* switched off at boot (psi=0): it stays so */
+        proc_file_close(file); /* disabled at boot (psi=0), so do not retry */
         return NAN;
     }
     return node_parse_pressure(file->text, &some, &full) ? some : NAN;
@@ -190,7 +190,7 @@ static gboolean disk_same(const NodeDiskCounters *a, const NodeDiskCounters *b)
     return a->major == b->major && a->minor == b->minor && strcmp(a->name, b->name) == 0;
 }
 
-/* The disk of the last sample, most often at the same place. */
+/* Finds the disk in the previous sample, usually at the same index. */
 static const Disk *find_disk(const NodeReader *reader, size_t place,
                              const NodeDiskCounters *counters)
 {
@@ -206,7 +206,7 @@ static const Disk *find_disk(const NodeReader *reader, size_t place,
 static NodeDiskRate disk_rate(const NodeDiskCounters *old, const NodeDiskCounters *now,
                               double seconds)
 {
-    /* busy is 32 bits of milliseconds in the kernel and comes round in 50 days. */
+    /* The kernel keeps busy as a 32-bit count of milliseconds, which wraps after 50 days. */
     double busy = net_rate(old->busy, now->busy, seconds) / 10;
     return (NodeDiskRate){
         .read = net_rate(old->bytes_read, now->bytes_read, seconds),
@@ -247,7 +247,8 @@ static void read_disks(NodeReader *reader, double seconds, NodeFigures *figures)
     sample_disks(reader, seconds);
     NodeDiskRate all = {0}, *rates = (NodeDiskRate *)(void *)reader->rates->data;
     size_t next = 0;
-    /* Names point into the sample, which only now stays where it is. */
+    /* The names point into the sample array, so set them only now that it is no longer
+     * reallocated. */
     for (size_t i = 0; i < reader->disks->len; i++) {
         const Disk *disk = &g_array_index(reader->disks, Disk, i);
         if (!disk->physical)
@@ -267,8 +268,8 @@ static void read_disks(NodeReader *reader, double seconds, NodeFigures *figures)
     }
 }
 
-/* The start of the machine as the present clock sees it. It would wobble by a second
- * if it were worked out anew each time. */
+/* Computes the boot time by the current wall clock. The value is cached, as recomputing it each
+ * time would jitter by a second. */
 static void read_boot(NodeReader *reader, NodeFigures *figures)
 {
     struct timespec up, now;

@@ -147,8 +147,8 @@ static float ring_average(const HistoryRing *ring, size_t series)
     return ring->counts[series] ? (float)(ring->sums[series] / ring->counts[series]) : NAN;
 }
 
-/* Ends the slot under way and begins slot. Those skipped in between get cover, or are
- * a gap where cover is NULL. */
+/* Finishes the current slot and starts slot. Skipped slots are filled with cover, or become a
+ * gap if cover is NULL. */
 static void ring_move(HistoryRing *ring, HistoryShape shape, size_t series_count, gint64 slot,
                       const double *cover)
 {
@@ -223,7 +223,7 @@ void history_forget(History *history, const char *object)
         history->removals++;
 }
 
-/* The point of a slot, also of the one under way. */
+/* Returns the value of a slot, which may be the current one. */
 static float ring_point(const HistoryRing *ring, HistoryShape shape, size_t series, gint64 slot)
 {
     if (slot > ring->current || slot < ring->current - shape.length)
@@ -254,8 +254,8 @@ gboolean history_query(History *history, const char *name, HistorySpan span, gin
 
     HistoryShape shape = shapes[object->kind][span];
     const HistoryRing *ring = &object->rings[span];
-    /* While figures come in, the slot under way is not over before the next one begins:
-     * the figure that is on its way may still belong to it. */
+    /* While samples are arriving, the current slot is not complete until the next one starts: a
+     * pending sample may still belong to it. */
     gboolean fresh = time - object->added < (gint64)2 * MS * shape.step;
     gint64 end = fresh ? ring->current : history_slot(shape, time);
     gint64 first = end - shape.length;
@@ -300,7 +300,7 @@ void history_answer_widen(HistoryAnswer *answer, int step)
         return;
     size_t each = ((size_t)step - 1) / (size_t)answer->step + 1;
     size_t points = answer->points / each, rest = answer->points % each;
-    /* In place: what is written stands before what is still to be read. */
+    /* Works in place: the write position never passes the data still to be read. */
     for (size_t series = 0; series < answer->series; series++)
         for (size_t i = 0; i < points; i++)
             answer->values[series * points + i] =

@@ -1,14 +1,14 @@
-/* The file of a history. All numbers are little endian.
+/* The on-disk format of a history. All numbers are little endian.
  *
- *   header   8 bytes magic, u32 version, u32 records, u64 length of the whole,
- *            u64 checksum of the whole with this field zero (history_checksum()),
+ *   header   8 bytes magic, u32 version, u32 records, u64 file length,
+ *            u64 checksum of the file with this field zero (history_checksum()),
  *            i64 the history's time when saved, i64 CLOCK_BOOTTIME, i64 wall clock (ms),
  *            40 bytes boot id, padded with zero
  *   record   u8 kind, u8 series, u16 length of the name, the name,
- *            i64 the history's time when something was added last (ms),
- *            a series' names: u8 length, the name
- *            for each span: u32 step, u32 points, i64 slot under way, then for each
- *            series f64 sum and u32 count of the slot under way, and its points as f32
+ *            i64 the history's time of the last sample (ms),
+ *            for each series: u8 length, its name
+ *            for each span: u32 step, u32 points, i64 current slot, then for each
+ *            series f64 sum and u32 count of the current slot, and its points as f32
  */
 #include "backend/base/io.h"
 #include "backend/node/history.h"
@@ -108,7 +108,7 @@ static gboolean is_forgotten(const HistoryObject *object, gint64 time)
     return time - object->added > (gint64)shape.step * shape.length * 1000;
 }
 
-/* A little more than it will take, so that the bytes are not moved as they grow. */
+/* Slightly overestimates the file size, so that the buffer is never reallocated. */
 static guint size_about(const History *history)
 {
     GHashTableIter iter;
@@ -142,7 +142,7 @@ GBytes *history_save_bytes(History *history, HistoryTime now, const char *boot_i
     g_byte_array_append(bytes, (const guint8 *)magic, sizeof magic);
     put(bytes, VERSION, 4);
     put(bytes, g_hash_table_size(history->objects), 4);
-    put(bytes, 0, 8); /* the length and the checksum come last */
+    put(bytes, 0, 8); /* length and checksum, filled in last */
     put(bytes, 0, 8);
     put(bytes, (guint64)time, 8);
     put(bytes, (guint64)now.up, 8);
@@ -161,7 +161,7 @@ GBytes *history_save_bytes(History *history, HistoryTime now, const char *boot_i
     return g_byte_array_free_to_bytes(bytes);
 }
 
-/* What is left to read. Reading past the end gives zeros and sets broken. */
+/* A read cursor. Reading past the end yields zeros and sets broken. */
 typedef struct {
     const guint8 *at;
     size_t left;
@@ -194,7 +194,7 @@ static gboolean damaged(GError **error, const char *what)
     return wire_fail(error, WIRE_ERROR_STORAGE, "the history is damaged: %s", what);
 }
 
-/* The points of one series, into the ring, or past it when series is -1. */
+/* Reads the points of one series into the ring, or skips them if series is -1. */
 static void take_series(Reader *reader, HistoryRing *ring, HistoryShape shape, int series)
 {
     guint64 sum_bits = take(reader, 8);
@@ -228,7 +228,7 @@ static gboolean take_rings(Reader *reader, HistoryObject *object, const int *ser
         guint64 step = take(reader, 4), length = take(reader, 4);
         if (step != (guint64)shape.step || length != (guint64)shape.length)
             return damaged(error, "a ring has another size");
-        /* The slot under way is the one in which something was added last. */
+        /* The current slot is that of the last sample. */
         ring->current = history_slot(shape, object->added);
         if ((gint64)take(reader, 8) != ring->current)
             return damaged(error, "a ring's position does not match its time");
@@ -275,7 +275,7 @@ static gboolean take_object(Reader *reader, History *history, gint64 time, GErro
     return take_rings(reader, object, series, series_count, error);
 }
 
-/* How long ago it was saved, in ms; see the header for the rule. */
+/* Returns the ms since the history was saved; see the header for the rule. */
 static gint64 time_since(gint64 saved_up, gint64 saved_wall, gboolean same_boot,
                          HistoryTime now)
 {

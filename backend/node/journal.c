@@ -21,7 +21,7 @@ enum { WORD_MAX = 255, PRIORITY_INFO = 6, MINUTE = 60, HOUR = 3600, DAY = 86400 
 static const char *const priorities[] = {"emerg",   "alert",  "crit", "err",
                                          "warning", "notice", "info", "debug"};
 
-/* ---- what people type ---- */
+/* ---- parsing user input ---- */
 
 int journal_parse_priority(const char *text)
 {
@@ -70,7 +70,7 @@ static gboolean parse_span(const char *text, gint64 *span)
     return TRUE;
 }
 
-/* A day, a time of day or both, completed to ISO 8601. */
+/* Parses a date, a time of day or both, by completing the text to ISO 8601. */
 static GDateTime *parse_date(const char *text, GDateTime *now)
 {
     static const char pattern[] = "^(today|yesterday|\\d{4}-\\d\\d-\\d\\d)?[ t]*"
@@ -118,8 +118,9 @@ gboolean journal_parse_time(const char *text, GDateTime *now, gint64 *seconds)
 
 /* ---- entries ---- */
 
-/* A field is a string, an array of bytes where it is not printable, an array of those where
- * the entry has it twice, or null where journalctl found it too long. NULL: there is none. */
+/* Returns a field as text, or NULL if it is absent. In JSON it is a string, a byte array if it
+ * is not printable, an array of those if the entry has it twice, or null if journalctl found it
+ * too long. */
 static char *field_text(const json_t *entry, const char *name, size_t limit)
 {
     const json_t *value = json_object_get(entry, name);
@@ -134,7 +135,7 @@ static char *field_text(const json_t *entry, const char *name, size_t limit)
         g_string_append_c(raw, (char)json_integer_value(byte));
     while (raw->len && strchr("\r\n", raw->str[raw->len - 1]))
         g_string_truncate(raw, raw->len - 1);
-    /* One entry is one line, so that no message can pass for another program's. */
+    /* Keep each entry on one line, so that a message cannot forge another program's entry. */
     for (gsize i = 0; i < raw->len; i++)
         if (raw->str[i] == '\n')
             raw->str[i] = ' ';
@@ -208,13 +209,13 @@ static gboolean add_times(GPtrArray *options, const JournalQuery *query, GError 
     if (since > until)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "until",
                                "until (%s) is before since (%s)", query->until, query->since);
-    /* journalctl takes only one place to start from. */
+    /* journalctl accepts only one starting position. */
     if (since && is_set(query->before))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "before",
                                "give only one of since and before");
     if (since && (!is_set(query->after) || g_str_equal(query->after, START)))
         g_ptr_array_add(options, g_strdup_printf("--since=@%" G_GINT64_FORMAT, since));
-    if (is_set(query->until)) /* with all of that second, as the entries are shown */
+    if (is_set(query->until)) /* include that whole second, as entries are shown */
         g_ptr_array_add(options,
                         g_strdup_printf("--until=@%" G_GINT64_FORMAT ".999999", until));
     return TRUE;
@@ -234,14 +235,14 @@ static gboolean add_units(GPtrArray *options, const char *const *units, GError *
                 "the kernel is not a unit, and cannot be combined with units");
         g_ptr_array_add(options, kernel ? g_strdup("_TRANSPORT=kernel")
                                         : g_strconcat("--unit=", *unit, NULL));
-        /* journalctl fails when its patterns leave it no unit at all to look for. */
+        /* journalctl fails if its patterns match no unit at all, so add a dummy unit. */
         if (strpbrk(*unit, "*?"))
             g_ptr_array_add(options, g_strdup("--unit=gantry-no-such-unit.service"));
     }
     return TRUE;
 }
 
-/* The conditions, as arguments. */
+/* Converts the query's filters to journalctl arguments. */
 static GPtrArray *options_of(const JournalQuery *query, GError **error)
 {
     g_autoptr(GPtrArray) options = g_ptr_array_new_with_free_func(g_free);
@@ -266,12 +267,13 @@ static GPtrArray *options_of(const JournalQuery *query, GError **error)
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS,
                                     is_set(query->after) ? "after" : "before",
                                     "'%s' is not a journal cursor", cursor);
-    /* Not --after-cursor: that skips a match when the cursor's own entry is none. */
+    /* Not --after-cursor: it skips a matching entry if the cursor's own entry does not
+     * match. */
     g_ptr_array_add(options, g_strconcat("--cursor=", cursor, NULL));
     return g_steal_pointer(&options);
 }
 
-/* Backwards, all versions of systemd agree on which entries --lines means. */
+/* With --reverse, all systemd versions agree on which entries --lines selects. */
 static char *run_journalctl(const GPtrArray *options, guint lines, gboolean backwards,
                             gboolean long_fields, GError **error)
 {
@@ -300,7 +302,7 @@ static char *newest_cursor(GError **error)
     return output ? g_strdup(wire_get_string(entry, "cursor", START)) : NULL;
 }
 
-/* Oldest first. *more: the limits left some out. */
+/* Returns the entries oldest first. Sets *more if the limits omitted some. */
 static json_t *take_entries(const char *output, const JournalQuery *query, gboolean backwards,
                             gboolean *more)
 {
@@ -350,12 +352,13 @@ json_t *journal_read(const JournalQuery *query, GError **error)
         return NULL;
     if (access(JOURNAL_SOCKET, F_OK) != 0)
         return read_other_log(query, options, error);
-    /* Taken first: where nothing matches yet, whoever follows misses nothing from here on. */
+    /* Read the newest cursor first, so that a follower misses nothing even if no entry matches
+     * yet. */
     g_autofree char *end = is_set(query->after) ? g_strdup(query->after) : newest_cursor(error);
     if (!end)
         return NULL;
     gboolean backwards = !is_set(query->after) || g_str_equal(query->after, START), more;
-    guint lines = query->lines + 2; /* the cursor's own, and one that tells of more */
+    guint lines = query->lines + 2; /* the cursor's entry, and one to detect more */
     g_autoptr(GError) failure = NULL;
     g_autofree char *output = run_journalctl(options, lines, backwards, TRUE, &failure);
     if (!output && wire_error_code(failure) != WIRE_ERROR_LIMIT)

@@ -16,7 +16,7 @@
 /* Some Latin layouts have letters of their own in place of q, w and x. */
 enum { SECONDS = 120, LATIN_LETTERS = 20 };
 
-/* ---- what the system has ---- */
+/* ---- available layouts ---- */
 
 char *keyboard_list_read(GError **error)
 {
@@ -64,7 +64,8 @@ char *keyboard_choose(const char *list, const char *layout, const char *typed)
     return NULL;
 }
 
-/* A line is "keycode 19 = +U+0072 +U+0052 ...", with what the key gives by itself first. */
+/* A keymap line looks like "keycode 19 = +U+0072 +U+0052 ...", with the unmodified symbol
+ * first. */
 gboolean keyboard_is_latin(const char *keymap)
 {
     guint letters = 0;
@@ -75,9 +76,9 @@ gboolean keyboard_is_latin(const char *keymap)
     return letters >= LATIN_LETTERS;
 }
 
-/* ---- the file, which a shell reads ---- */
+/* ---- the configuration file, in shell syntax ---- */
 
-/* What follows "VARIABLE=" in the line, or NULL. */
+/* Returns the text after "VARIABLE=" in line, or NULL. */
 static const char *assigned(const char *line, const char *variable)
 {
     line += strspn(line, " \t");
@@ -97,7 +98,7 @@ char *keyboard_value(const char *text, const char *variable)
                                                                            : NULL;
 }
 
-/* Takes the text over. */
+/* Returns text with the variable set. Takes ownership of text. */
 static char *assign(char *text, const char *variable, const char *value)
 {
     g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
@@ -133,9 +134,9 @@ char *keyboard_edit_second(const char *text, const char *layout, const char *var
     return options && strstr(options, "grp:") ? edited : assign(edited, "XKBOPTIONS", more);
 }
 
-/* ---- changing it ---- */
+/* ---- changing the layout ---- */
 
-/* setupcon would load the keymap too, but hides it when that fails. */
+/* Loads the keymap with loadkeys: setupcon could load it too, but hides failures. */
 static gboolean apply(const Job *job, GError **error)
 {
     static const char *const compile[] = {"setupcon", "--save-keyboard", KEYMAP, NULL};

@@ -1,4 +1,4 @@
-/* Who may come in as root: authorized_keys. Lines that are not asked for stay as they are. */
+/* Manages root's authorized_keys. Unrelated lines are preserved. */
 #include "backend/base/error.h"
 #include "backend/base/program.h"
 #include "backend/net/files.h"
@@ -34,7 +34,7 @@ GPtrArray *node_keys_read(const char *path)
     return node_keys_parse(text ? text : "");
 }
 
-/* An absent file is an empty one. */
+/* A missing file reads as empty. */
 static char *read_file(const char *path, GError **error)
 {
     g_autoptr(GError) failure = NULL;
@@ -54,7 +54,7 @@ static gboolean has_key(const GPtrArray *keys, const char *print)
     return FALSE;
 }
 
-/* What was given, or what is at its address. */
+/* Returns a copy of source or, if it is an https URL, its downloaded content. */
 static char *fetch(const char *source, GError **error)
 {
     const char *const words[] = {

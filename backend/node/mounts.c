@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-/* Kernel interfaces, and file systems in memory or made of others. */
+/* Kernel interfaces, and file systems that are in memory or layered on others. */
 static const char *const without_data[] = {"autofs",
                                            "binfmt_misc",
                                            "bpf",

@@ -86,7 +86,7 @@ gboolean node_parse_memory(const char *text, NodeMemory *memory)
             break;
         }
         if (length == 6 && memcmp(key, "Shmem:", 6) == 0)
-            break; /* nothing below it is asked for */
+            break; /* no later line is needed */
     } while (proc_scan_line(&line));
     if (read.total == 0)
         return FALSE;

@@ -28,7 +28,7 @@ static gboolean failed(GError **error, const char *doing, const char *path)
     return wire_fail(error, WIRE_ERROR_STORAGE, "%s %s: %s", doing, path, g_strerror(errno));
 }
 
-/* ---- its name ---- */
+/* ---- host name ---- */
 
 static gboolean check_name(const char *name, GError **error)
 {
@@ -95,7 +95,7 @@ gboolean node_name_set(const char *name, GError **error)
     return rename_in_hosts(old, name, error);
 }
 
-/* ---- its time ---- */
+/* ---- time zone and time servers ---- */
 
 char *node_zone_read(void)
 {
@@ -135,7 +135,7 @@ static gboolean is_zone(const char *zone)
            g_file_test(path, G_FILE_TEST_IS_REGULAR);
 }
 
-/* What timedatectl does, where it can't be asked. */
+/* Sets the time zone as timedatectl would, on nodes without systemd. */
 static gboolean link_zone(const char *zone, GError **error)
 {
     g_autofree char *target = g_build_filename(ZONES, zone, NULL);

@@ -74,7 +74,7 @@ static void add_unit(json_t *units, const json_t *properties, gint64 boot)
                          "description", wire_get_string(properties, "Description", "")));
 }
 
-/* NAME=VALUE a line, and an empty line between two units. */
+/* Parses NAME=VALUE lines, with an empty line between units. */
 json_t *node_units_parse(const char *text, gint64 boot)
 {
     json_t *units = json_array();

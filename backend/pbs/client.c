@@ -10,7 +10,7 @@
 #define NAME "[A-Za-z0-9_][A-Za-z0-9_.-]*"
 
 enum { JSON_MAX = 16 << 20, QUOTED_MAX = 400, CONNECT_S = 10, SLOW = 20 };
-/* The server gives up a session's locks a moment after the session has ended. */
+/* The server releases a session's locks shortly after the session ends. */
 enum { LOCK_TRIES = 20, LOCK_PAUSE_US = 250000 };
 
 static gboolean has_form(const char *field, const char *text, const char *pattern,
@@ -87,7 +87,7 @@ static GBytes *as_body(const json_t *params)
     return g_bytes_new_take(text, strlen(text));
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 static void name_server(const PbsClient *client, GError **error)
 {
@@ -103,7 +103,7 @@ gboolean pbs_client_refuse_answer(const PbsClient *client, GError **error)
     return FALSE;
 }
 
-/* The server answers nearly every refusal with 400, so only its words tell them apart. */
+/* The server returns 400 for nearly every error, so only the message text tells them apart. */
 static WireErrorCode classify(guint status, const char *text)
 {
     static const struct {
@@ -165,7 +165,7 @@ json_t *pbs_client_parse(const PbsClient *client, GBytes *body, GError **error)
 
 /* ---- HTTP/1.1 ---- */
 
-/* A connection that was kept may have been closed by the server meanwhile. */
+/* Sends a request, and retries on a new connection if the server has closed the cached one. */
 static gboolean exchange(PbsClient *client, const PbsRequest *request, const char *headers,
                          const Job *job, PbsAnswer *answer, GError **error)
 {
@@ -185,7 +185,7 @@ static gboolean exchange(PbsClient *client, const PbsRequest *request, const cha
     return wire_pass(error, &failure);
 }
 
-/* protocol NULL: it is no upgrade. */
+/* protocol is the one to upgrade to, or NULL for a plain request. */
 static GBytes *ask(PbsClient *client, PbsRequest request, const char *protocol, const Job *job,
                    GError **error)
 {

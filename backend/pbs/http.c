@@ -55,7 +55,7 @@ static gboolean transfer(Exchange *exchange, gboolean sending, void *data, size_
     return TRUE;
 }
 
-/* Byte by byte, which TLS has buffered: after an upgrade, the next byte is HTTP/2's. */
+/* Reads byte by byte from the TLS buffer: after an upgrade, the next byte belongs to HTTP/2. */
 static gboolean read_line(Exchange *exchange, GError **error)
 {
     for (char *at = exchange->line; at < exchange->line + sizeof exchange->line; at++) {
@@ -70,7 +70,7 @@ static gboolean read_line(Exchange *exchange, GError **error)
     return refuse(error);
 }
 
-/* Memory grows with what comes, not with what is announced. */
+/* The buffer grows with the data received, not with the announced length. */
 static gboolean read_body(Exchange *exchange, guint64 length, GError **error)
 {
     for (size_t piece; (piece = MIN(length, PIECE)) > 0; length -= piece) {
@@ -82,7 +82,7 @@ static gboolean read_body(Exchange *exchange, guint64 length, GError **error)
     return TRUE;
 }
 
-/* Up to the empty line. *length stays as it is when they name none. */
+/* Reads headers up to the empty line. *length is unchanged if there is no Content-Length. */
 static gboolean read_headers(Exchange *exchange, guint64 *length, gboolean *chunked,
                              GError **error)
 {

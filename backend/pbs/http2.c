@@ -1,5 +1,5 @@
-/* HTTP/2, by nghttp2. It has no thread of its own: of the threads that wait for an answer, one
- * at a time moves the data of all. */
+/* HTTP/2, using nghttp2. There is no I/O thread: the threads that wait for a response take
+ * turns doing the I/O for all of them. */
 #include "backend/pbs/http.h"
 
 #include "backend/base/error.h"
@@ -10,7 +10,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-/* WINDOW: bytes under way to us, enough for a fast line over a long distance. */
+/* WINDOW: the receive window in bytes, enough for a fast link with high latency. */
 enum { WINDOW = 32 << 20, BUFFER = 16 << 10, READS_IN_A_ROW = 64 };
 
 typedef struct {
@@ -22,17 +22,17 @@ typedef struct {
 
 struct PbsHttp2 {
     PbsLink *link;
-    int wake;     /* ends the sleep of the thread that pumps */
-    GMutex mutex; /* over all below, and the link but for sleeping */
+    int wake;     /* eventfd that wakes the thread in pump() */
+    GMutex mutex; /* protects all below, and link except while sleeping */
     GCond changed;
-    nghttp2_session *session; /* not run after a failure: its calls are gone then */
+    nghttp2_session *session; /* unused after a failure: its Calls are gone by then */
     PbsWait wait;
     guint calls;
     gboolean pumping;
     GError *failure;
 };
 
-/* ---- what nghttp2 calls ---- */
+/* ---- nghttp2 callbacks ---- */
 
 static ssize_t on_send(nghttp2_session *session, const uint8_t *data, size_t length, int flags,
                        void *user)
@@ -85,7 +85,8 @@ static int on_data(nghttp2_session *session, uint8_t flags, int32_t stream, cons
     return 0;
 }
 
-/* A refusal may come before the whole request is sent, whose rest nobody would read. */
+/* An error response may arrive before the whole request is sent; cancel the rest, which the
+ * server would not read. */
 static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *user)
 {
     const int32_t stream = frame->hd.stream_id;
@@ -113,7 +114,7 @@ static int on_close(nghttp2_session *session, int32_t stream, uint32_t code, voi
     return 0; /* before 1.55.1, nghttp2 leaks an unsent request when this fails */
 }
 
-/* ---- moving data ---- */
+/* ---- I/O ---- */
 
 static gboolean check_result(PbsHttp2 *connection, gssize result)
 {
@@ -123,7 +124,8 @@ static gboolean check_result(PbsHttp2 *connection, gssize result)
     return !connection->failure;
 }
 
-/* Does what needs no waiting. FALSE: there may be more of that, or it has failed. */
+/* Does all I/O that is possible without blocking. Returns FALSE if there may be more, or on
+ * failure. */
 static gboolean drain(PbsHttp2 *connection)
 {
     guint8 buffer[BUFFER];
@@ -142,7 +144,7 @@ static gboolean drain(PbsHttp2 *connection)
     return FALSE;
 }
 
-/* One step, with the mutex, which it gives up while it sleeps. */
+/* Runs one I/O step. Called with the mutex held; releases it while sleeping. */
 static void pump(PbsHttp2 *connection, const Call *own)
 {
     eventfd_t count;
@@ -244,7 +246,7 @@ void pbs_http2_free(PbsHttp2 *connection)
 {
     if (!connection)
         return;
-    /* Without a goodbye, the server's log calls the session failed. */
+    /* Without a GOAWAY, the server logs the session as failed. */
     if (!connection->failure &&
         nghttp2_session_terminate_session(connection->session, NGHTTP2_NO_ERROR) == 0)
         (void)nghttp2_session_send(connection->session);

@@ -49,7 +49,8 @@ typedef struct {
     SSL *ssl;
 } Tls;
 
-/* What a call of OpenSSL has returned, as read() and write() say it. */
+/* Converts an OpenSSL result to a byte count, 0 if the call would block, or -1 with error
+ * set. */
 static gssize finish_call(Tls *tls, int result, GError **error)
 {
     int reason = errno, state = SSL_get_error(tls->ssl, result);
@@ -102,7 +103,7 @@ void pbs_link_close(PbsLink *link)
         link->close(link);
 }
 
-/* HTTP says where each answer ends, so a connection needs no proper end. */
+/* HTTP delimits each response, so an EOF without a TLS shutdown is acceptable. */
 static SSL *new_ssl(int socket, const char *host, gboolean pinned)
 {
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
@@ -142,8 +143,8 @@ static gboolean check_certificate(const SSL *ssl, const char *fingerprint, GErro
         fingerprint ? "" : X509_verify_cert_error_string(verdict));
 }
 
-/* With little unsent data in the kernel, what write() takes is what the line has carried. A
- * session may be idle for hours, which routers must not take for its end. */
+/* Limits unsent data in the kernel, so that write() progress reflects what the network has
+ * carried. Keepalives stop routers from dropping a session that is idle for hours. */
 static void tune(GSocket *socket)
 {
     g_socket_set_keepalive(socket, TRUE);

@@ -1,22 +1,23 @@
-/* The fewest migrations that even out the load: see placement_balance() in moves.h.
+/* Finds the fewest migrations that even out the load: see placement_balance() in moves.h.
  *
- * A greedy plan comes first: again and again the move that evens out most for each migration.
- * It says what can be reached, and in how many moves at most. Then plans of one, two, ...
- * migrations are searched, for as long as the budget lasts. */
+ *  A greedy plan comes first: it repeatedly takes the move with the best gain per migration.
+ *  That gives a reachable spread, and an upper bound on the moves. Then plans of one, two, ...
+ *  migrations are searched until the budget is used up.
+ */
 #include "backend/placement/unit.h"
 
 #include "backend/base/each.h"
 
-enum { BUDGET = 200000 /* moves that the search looks at */, SEARCH_DEPTH = 12 };
+enum { BUDGET = 200000 /* moves that the search evaluates */, SEARCH_DEPTH = 12 };
 
-#define WORTHWHILE 0.01 /* of the spread: no guest migrates for less */
+#define WORTHWHILE 0.01 /* minimum spread reduction that justifies a migration */
 #define ROUNDING   1e-9
 
 typedef struct {
     PlacementUnit *unit;
-    guint home, node; /* where it was, and is */
+    guint home, node; /* original and current node */
     gboolean is_ruled;
-    guint32 targets; /* those of one with rules are asked for again after each move */
+    guint32 targets; /* if is_ruled, recomputed after each move */
 } Candidate;
 
 typedef struct {
@@ -28,7 +29,7 @@ typedef struct {
     PlacementCluster *cluster;
     PlacementBalance *balance;
     GArray *candidates;
-    GArray *steps; /* that have been taken */
+    GArray *steps; /* applied so far */
     guint looked;
 } Search;
 
@@ -96,7 +97,7 @@ static guint32 targets_of(const Search *search, const Candidate *candidate)
     return candidate->is_ruled ? ask_targets(search, candidate) : candidate->targets;
 }
 
-/* Where the source is overcommitted, the target may become so, but less. */
+/* If the source is overcommitted, the target may become overcommitted too, but less so. */
 static gboolean has_memory(const Search *search, const Candidate *candidate, guint to)
 {
     const PlacementNode *source = &search->cluster->nodes[candidate->node];
@@ -137,7 +138,8 @@ static void undo_to(Search *search, guint length)
 
 /* ---- the greedy plan ---- */
 
-/* By how much the sum of load squared over capacity falls, which is least at equal shares. */
+/* Returns the decrease in the sum of load squared over capacity, which is minimal at equal
+ * shares. */
 static double gain_of(const PlacementBalance *balance, const Candidate *candidate, guint to)
 {
     double load = candidate->unit->load;
@@ -165,7 +167,8 @@ static Step find_best_step(const Search *search, guint left)
     return best;
 }
 
-/* Leaves out the moves at its end that gain next to nothing. Returns its migrations. */
+/* Builds the greedy plan, dropping trailing moves that gain almost nothing. Returns its number
+ * of migrations. */
 static guint plan_greedily(Search *search)
 {
     const PlacementBalance *balance = search->balance;
@@ -187,7 +190,7 @@ static guint plan_greedily(Search *search)
     return kept_cost;
 }
 
-/* ---- a shorter one ---- */
+/* ---- searching for a shorter plan ---- */
 
 /* Any plan that narrows the spread has a move from the fullest node or to the emptiest.
  * NOLINTNEXTLINE(misc-no-recursion): no deeper than SEARCH_DEPTH */
@@ -231,7 +234,7 @@ static gboolean search_shortest(Search *search, double goal, guint most)
     return FALSE;
 }
 
-/* Returns the steps, which are not taken. */
+/* Returns the steps without applying them. */
 static GArray *find_plan(Search *search)
 {
     const PlacementBalance *balance = search->balance;
@@ -239,7 +242,7 @@ static GArray *find_plan(Search *search)
     double reached = placement_balance_spread(search->cluster, balance);
     GArray *plan = g_array_copy(search->steps);
     undo_to(search, 0);
-    /* Guests that change places may do what no single move does. */
+    /* Swapping guests may achieve what no single move can. */
     if ((reached > balance->tolerance + ROUNDING &&
          search_shortest(search, balance->tolerance, balance->limit)) ||
         (cost > 1 && search_shortest(search, MAX(reached, balance->tolerance), cost - 1))) {
@@ -250,8 +253,8 @@ static GArray *find_plan(Search *search)
     return plan;
 }
 
-/* Of plans that are as short, the first is taken: so guests that a migration does not interrupt
- * come first, and the larger ones. */
+/* Among equally short plans the first wins, so guests that migrate without interruption sort
+ * first, then the larger ones. */
 static gint compare_units(gconstpointer a, gconstpointer b)
 {
     const PlacementUnit *one = *(PlacementUnit *const *)a, *two = *(PlacementUnit *const *)b;

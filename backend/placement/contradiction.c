@@ -1,10 +1,11 @@
-/* Whether rules can be kept at all: see placement_rule_contradiction() in rules.h. */
+/* Checks whether rules can be satisfied at all: see placement_rule_contradiction() in
+ * rules.h. */
 #include "backend/placement/rules.h"
 
 #include "backend/base/each.h"
 
-/* Keeping groups apart is graph colouring. Rules that take longer to refute are accepted, and
- * are then shown as broken. */
+/* Keeping groups apart is graph colouring. Rules that take more steps to refute are accepted,
+ * and are later shown as broken. */
 enum { STEPS_MAX = 200000 };
 
 static const char *name_of(const PlacementRules *rules, const PlacementRule *rule, guint index)
@@ -27,7 +28,7 @@ static void blame(GPtrArray *blamed, const PlacementMember *group, PlacementRule
             g_ptr_array_add(blamed, rule);
 }
 
-/* Frees why. */
+/* Returns a message that names the conflicting rules. Frees why. */
 static char *tell(const GPtrArray *blamed, char *why)
 {
     GString *text = g_string_new(blamed->len > 1 ? "the rules" : "the rule");
@@ -98,7 +99,7 @@ static char *check_apart(const PlacementRules *rules, const PlacementMember *gro
 typedef struct {
     const PlacementCluster *cluster;
     GPtrArray *groups;                  /* that rules keep apart, directly or through others */
-    guint32 taken[PLACEMENT_RULED_MAX]; /* by group: the bit of its node; 0: it has none yet */
+    guint32 taken[PLACEMENT_RULED_MAX]; /* by group: the bit of its node; 0: unassigned */
     guint steps;
 } Colouring;
 

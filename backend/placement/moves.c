@@ -130,7 +130,7 @@ void placement_unit_move(PlacementUnit *unit, PlacementCluster *cluster, guint n
     unit->moved = node;
 }
 
-/* Takes the reason. */
+/* Takes ownership of reason. */
 static void add_stay(GArray *moves, const PlacementUnit *unit, char *reason)
 {
     PlacementMove move = {g_array_index(unit->members, guint, 0), node_of(unit, 0),
@@ -138,7 +138,7 @@ static void add_stay(GArray *moves, const PlacementUnit *unit, char *reason)
     g_array_append_val(moves, move);
 }
 
-/* What keeps it where it is, whatever the target; or NULL. */
+/* Returns why the unit cannot move to any node, or NULL. */
 static char *find_obstacle(const PlacementCluster *cluster, const PlacementUnit *unit,
                            gboolean in_maintenance)
 {
@@ -151,16 +151,15 @@ static char *find_obstacle(const PlacementCluster *cluster, const PlacementUnit 
     return g_strdup(unit->pinned);
 }
 
-/* ---- mending ---- */
+/* ---- fixing rule violations ---- */
 
-/* From the most to the least pressing, so that guests which are where their own rules want them
- * are the last to give way. */
+/* Ordered by urgency, so that guests that satisfy their own rules are the last to make way. */
 typedef enum { MEND_OWN, MEND_APART, MEND_APART_AT_A_COST, MEND_ROUNDS } MendRound;
 
 typedef struct {
-    char *reason;    /* NULL: it is where it should be */
+    char *reason;    /* NULL: it need not move */
     MendRound round; /* the first in which it may move */
-    gboolean must;   /* else it only fails back */
+    gboolean must;   /* FALSE: only a failback */
     int preference;  /* of its present node */
 } Urge;
 
@@ -204,8 +203,8 @@ static guint count_elsewhere(const PlacementUnit *unit, guint node)
     return count;
 }
 
-/* The placement's choice, unless another node needs fewer migrations and failback would not
- * undo them. */
+/* Returns the node that placement chooses, unless another needs fewer migrations and failback
+ * would not undo them. */
 static guint choose_home(const PlacementCluster *cluster, const PlacementUnit *unit, int least,
                          gboolean copies)
 {
@@ -242,7 +241,7 @@ static gboolean try_mending(PlacementCluster *cluster, PlacementUnit *unit, Mend
     return node != PLACEMENT_NONE;
 }
 
-/* What speaks against each node that would do. */
+/* Returns the objections to each node that would satisfy the rules. */
 static char *why_not_mended(const PlacementCluster *cluster, const PlacementUnit *unit,
                             const Urge *urge)
 {
@@ -264,7 +263,7 @@ static char *why_not_mended(const PlacementCluster *cluster, const PlacementUnit
     return g_string_free(text, FALSE);
 }
 
-/* Of two that must part, the one whose migration costs less goes. */
+/* Of two guests that must be separated, the one that is cheaper to migrate moves. */
 static gint compare_cost(gconstpointer a, gconstpointer b)
 {
     const PlacementUnit *one = *(PlacementUnit *const *)a, *two = *(PlacementUnit *const *)b;
@@ -282,7 +281,7 @@ static gint compare_cost_down(gconstpointer a, gconstpointer b)
     return compare_cost(b, a);
 }
 
-/* *stays: how many should move, and can't. */
+/* *stays: the number of units that should move but cannot. */
 static GArray *mend_in_order(PlacementCluster *cluster, const PlacementMover *guests,
                              guint count, gboolean copies, GCompareFunc order, guint *stays)
 {
@@ -306,7 +305,8 @@ static GArray *mend_in_order(PlacementCluster *cluster, const PlacementMover *gu
     return moves;
 }
 
-/* A cheap guest may take the only node that a group could go to: then the groups go first. */
+/* A cheap guest may take the only node that a group could move to; in that case groups are
+ * moved first. */
 GArray *placement_mend(PlacementCluster *cluster, const PlacementMover *guests, guint count,
                        gboolean copies)
 {
@@ -323,7 +323,7 @@ GArray *placement_mend(PlacementCluster *cluster, const PlacementMover *guests, 
     return g_steal_pointer(&other_moves);
 }
 
-/* ---- what people ask for ---- */
+/* ---- migrations that users request ---- */
 
 static char *refuse(const PlacementCluster *cluster, const PlacementGuest *guest, guint node,
                     gboolean heeds_failback)

@@ -96,9 +96,9 @@ int placement_compare(const PlacementGuest *first, const PlacementGuest *second)
     return (first->number > second->number) - (first->number < second->number);
 }
 
-/* ---- in words ---- */
+/* ---- explanations ---- */
 
-/* A node does not reach a certain disk, but lacks "a replica". */
+/* Picks the verb: a node "does not reach" a specific disk, but "lacks" "a replica". */
 static const char *misses(const char *disks)
 {
     return disks && g_str_has_prefix(disks, "a ") ? "lacks" : "does not reach";
@@ -147,7 +147,8 @@ char *placement_objection(const PlacementCluster *cluster, const PlacementGuest 
     }
 }
 
-/* Of the nodes whose verdict is that one or worse. Frees the text, and returns its string. */
+/* Appends the objections to nodes whose verdict is `from` or worse. Frees text, and returns its
+ * string. */
 static char *add_objections(GString *text, const PlacementCluster *cluster,
                             const PlacementGuest *guest, const Placement *placement,
                             PlacementVerdict from)
@@ -194,7 +195,7 @@ static void add_memory(GString *text, const PlacementCluster *cluster,
     g_string_append_c(text, ')');
 }
 
-/* The rule for which the best node was chosen over another that could take the guest. */
+/* Returns the rule that made the best node win over another suitable node, or NULL. */
 static const PlacementRule *deciding_rule(const PlacementCluster *cluster,
                                           const PlacementGuest *guest,
                                           const PlacementRank *best)

@@ -40,7 +40,7 @@ char *placement_rule_parse_node(const char *text, int *priority)
     return g_strndup(text, strcspn(text, ":"));
 }
 
-/* ---- making a set ---- */
+/* ---- building a rule set ---- */
 
 static void rule_free(gpointer data)
 {
@@ -170,7 +170,7 @@ const PlacementMember *placement_rules_group(const PlacementRules *rules, guint 
 
 /* ---- one guest on one node ---- */
 
-/* A guest of another group that the rule keeps from this one, and is on the node. */
+/* Returns a guest on the node that the rule keeps apart from this group, or NULL. */
 static const PlacementMember *find_rival(const PlacementCluster *cluster,
                                          const PlacementRule *rule, guint group, guint node)
 {
@@ -208,7 +208,7 @@ static const PlacementRule *find_kind(const GPtrArray *rules, PlacementRuleKind 
     return NULL;
 }
 
-/* Of a group that is split already, any part may be joined. */
+/* If the group is already split, the guest may join any of its parts. */
 static void judge_group(const PlacementCluster *cluster, const PlacementGuest *guest,
                         guint index, guint node, PlacementRuling *ruling)
 {
@@ -257,7 +257,8 @@ PlacementRuling placement_rules_judge(const PlacementCluster *cluster,
     return ruling;
 }
 
-/* A rule that requires nodes of equal priority has none that is better. */
+/* Returns whether the rule favours some nodes. One that requires nodes of equal priority does
+ * not. */
 static gboolean has_better_nodes(const PlacementRule *rule)
 {
     int first = g_bit_nth_lsf(rule->nodes, -1);
@@ -282,7 +283,7 @@ const PlacementRule *placement_rules_failback(const PlacementRules *rules, int n
     return found;
 }
 
-/* ---- in words ---- */
+/* ---- explanations ---- */
 
 static char *name_nodes(const PlacementCluster *cluster, guint32 nodes)
 {

@@ -11,20 +11,20 @@
 #include <glib-unix.h>
 #include <unistd.h>
 
-/* The snapshot of the origin that a copy of its present state is made from. */
+/* Returns the name of the temporary snapshot used to copy the origin's current state. */
 static char *snapshot_for(const char *name)
 {
     return g_strconcat("gantry:for-", name, NULL);
 }
 
-/* ---- through a stream ---- */
+/* ---- copying through a stream ---- */
 
 typedef struct {
     const StorageHandle *volume;
     StorageSendOptions options;
     StorageChannel channel;
     GError *failure;
-    gint failed; /* set before the receiver can notice */
+    gint failed; /* set before the receiver can notice the failure */
 } Sender;
 
 static gpointer run_sender(gpointer user)
@@ -36,7 +36,8 @@ static gpointer run_sender(gpointer user)
     return NULL;
 }
 
-/* Whichever side fails first makes the other one fail, and has the reason. */
+/* Sends and receives through a pipe. When one side fails, so does the other; the first error is
+ * reported. */
 static gboolean stream(const StorageDriver *driver, const StoragePlace *place,
                        const VolumeSpec *spec, const StorageOrigin *origin, const Job *job,
                        GError **error)
@@ -61,7 +62,8 @@ static gboolean stream(const StorageDriver *driver, const StoragePlace *place,
     return FALSE;
 }
 
-/* The stream of a snapshot brings that snapshot, which the copy is not to have. */
+/* Copies a snapshot by stream, then deletes the snapshot that the stream created on the
+ * copy. */
 static gboolean stream_snapshot(const StorageDriver *driver, const StoragePlace *place,
                                 const VolumeSpec *spec, const StorageOrigin *origin,
                                 const Job *job, GError **error)
@@ -72,7 +74,7 @@ static gboolean stream_snapshot(const StorageDriver *driver, const StoragePlace 
            driver->snapshot_release(&copy, origin->snapshot, error);
 }
 
-/* ---- by the kind's own clones ---- */
+/* ---- copying with the driver's native clones ---- */
 
 static gboolean link_snapshot(const VolumeSpec *spec, const StorageOrigin *origin,
                               GError **error)
@@ -83,7 +85,8 @@ static gboolean link_snapshot(const VolumeSpec *spec, const StorageOrigin *origi
            volume->driver->commit(&part, spec, error);
 }
 
-/* Within a kind that has link(). Both ways start from a snapshot. */
+/* Copies between volumes of one driver that has link(). Linked and full copies both start from
+ * a snapshot. */
 static gboolean copy_natively(const StoragePlace *place, const VolumeSpec *spec,
                               StorageOrigin origin, const Job *job, GError **error)
 {
@@ -120,17 +123,18 @@ gboolean storage_link_check(const StorageHandle *origin, StorageFormat *format, 
     return storage_driver_permits(driver, *format, STORAGE_CAN_LINKED_CLONE, FALSE, error);
 }
 
-/* ---- by reading it ---- */
+/* ---- copying by reading the origin ---- */
 
-/* Within a storage that has no link(), clone() does. */
+/* Returns whether the copy will share blocks with its origin. If the driver has no link(),
+ * clone() shares them within one storage. */
 static gboolean shares_blocks(const StoragePlace *place, const StorageOrigin *origin)
 {
     return origin->linked || (!origin->history && !origin->volume->driver->link &&
                               g_str_equal(origin->volume->place.name, place->name));
 }
 
-/* Those of the origin, where the copy is made by them; or NULL. From ZFS to ZFS, the stream has
- * only the data. */
+/* Returns the origin's extents if the copy is to be made extent by extent, else NULL. From ZFS
+ * to ZFS, the stream already omits the holes. */
 static GArray *read_extents(const StorageDriver *driver, const StoragePlace *place,
                             const StorageOrigin *origin, const Job *job)
 {
@@ -181,7 +185,7 @@ static gboolean copy_extents(const StorageDriver *driver, const StoragePlace *pl
     return FALSE;
 }
 
-/* A snapshot that has no address is read through a clone that is never committed. */
+/* A snapshot without an address is read through a temporary clone that is never committed. */
 static gboolean copy_content(const StorageDriver *driver, const StoragePlace *place,
                              const VolumeSpec *spec, const StorageOrigin *origin,
                              const GArray *extents, const Job *job, GError **error)
@@ -238,7 +242,7 @@ static gboolean read_free(const StorageDriver *driver, const StoragePlace *place
     return TRUE;
 }
 
-/* Only its storage knows how much of a thin block device is in use. */
+/* Only the storage knows how much of a thin block device is allocated. */
 gboolean storage_data_size(const StorageHandle *volume, guint64 *bytes, GError **error)
 {
     StorageListing listing = {0};
@@ -289,8 +293,8 @@ void storage_warn_grown(const StorageHandle *volume, guint64 before, guint64 siz
         warn_thin(name, size, left, job);
 }
 
-/* A pool that runs full stops all of its guests, so the data is known to fit before a copy goes
- * there. On a file system only the copy fails. */
+/* A full thin pool stops all of its guests, so check that the data fits before copying to one.
+ * On a file system only the copy would fail. */
 gboolean storage_make(const StorageDriver *driver, const StoragePlace *place,
                       const VolumeSpec *spec, const StorageOrigin *origin, const Job *job,
                       GError **error)

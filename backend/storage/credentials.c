@@ -1,5 +1,5 @@
-/* DIRECTORY/STORAGE.key is the key, and STORAGE.json says what it is for:
- * {"config", "pool", "user", "version"}. The version is random, and changes with the key. */
+/* DIRECTORY/STORAGE.key holds the key, and STORAGE.json its metadata: {"config", "pool",
+ * "user", "version"}. The version is random, and changes with the key. */
 #include "backend/storage/credentials.h"
 
 #include "backend/base/error.h"
@@ -37,7 +37,7 @@ static json_t *read_about(const char *storage)
     return json_load_file(path, 0, NULL);
 }
 
-/* By storage; a new object. */
+/* Returns a new object with the metadata of all keys, by storage name. */
 static json_t *read_all(void)
 {
     json_t *all = json_object();
@@ -81,7 +81,7 @@ gboolean storage_credential_put(const char *storage, const StorageCredential *cr
         json_pack("{s:s,s:s,s:s,s:s}", "config", credential->config, "pool", credential->pool,
                   "user", credential->user, "version", version);
     g_autofree char *text = json_dumps(about, 0);
-    /* A new key never stands beside the old version, which libvirt would take for done. */
+    /* Never leave a new key with the old version: libvirt's secret would look up to date. */
     (void)unlink(path);
     return write_file(storage, KEY, credential->key, error) &&
            write_file(storage, ABOUT, text, error);
@@ -96,7 +96,7 @@ void storage_credential_remove(const char *storage)
 
 char *storage_credential_file(const json_t *network)
 {
-    /* The name may come from a definition, and goes into QEMU's options. */
+    /* Validate the name: it may come from a guest definition, and goes into QEMU's options. */
     const char *storage = wire_get_string(network, "credential", "");
     if (!*storage || storage[strspn(storage, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "-_.")])
         return NULL;
@@ -143,8 +143,8 @@ static gboolean set_refused(const char *storage, GError **error)
                      storage, virGetLastErrorMessage());
 }
 
-/* Nobody can read a private secret, so its description tells which key it has. That is written
- * last. */
+/* Stores the key in a libvirt secret. A private secret cannot be read back, so its description
+ * records the key's version. The description is written last. */
 static gboolean publish(virConnectPtr connection, const char *storage, const char *version,
                         GError **error)
 {
@@ -169,8 +169,8 @@ static gboolean publish(virConnectPtr connection, const char *storage, const cha
 
 gboolean storage_credentials_publish(virConnectPtr connection, GError **error)
 {
-    /* One process at a time: else the slower one could put an older key under a newer version,
-     * or define a second secret of the same usage. */
+    /* Serialize processes: otherwise a slower one could store an older key under a newer
+     * version, or define a second secret with the same usage. */
     int lock = lock_directory(DIRECTORY, LOCK_EX);
     if (lock < 0)
         return TRUE;

@@ -51,7 +51,7 @@ static gboolean can(const StorageAbility *ability, StorageAct act, gboolean runn
     return ability && ((running ? ability->running : ability->stopped) & (unsigned)act) != 0;
 }
 
-/* What would work instead: the guest stopped, or another format. */
+/* Returns a hint at what would work instead: stopping the guest, or another format. */
 static char *way_out(const StorageDriver *driver, const StorageAbility *ability, StorageAct act,
                      gboolean running)
 {
@@ -166,7 +166,7 @@ guint64 storage_place_limit(const StoragePlace *place)
     return (guint64)wire_get_integer(place->parameters, "limit", 0);
 }
 
-/* What every storage has, of whatever kind. */
+/* Returns whether name is a parameter common to all storage kinds. */
 static gboolean is_common(const char *name)
 {
     static const char *const common[] = {"storage", "kind",      "content", "nodes",

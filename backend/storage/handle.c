@@ -114,7 +114,7 @@ static gint compare_candidates(gconstpointer a, gconstpointer b)
     return longer ? longer : strcmp(one->storage, other->storage);
 }
 
-/* The storages that could have it by its name, inner ones first. */
+/* Returns the storages that could contain where, judging by name alone, innermost first. */
 static GArray *find_candidates(const json_t *catalog, const char *where)
 {
     GArray *candidates = g_array_new(FALSE, FALSE, sizeof(Candidate));
@@ -142,7 +142,7 @@ const char *storage_name_at(const json_t *catalog, const char *where, char **vol
     return g_array_index(candidates, Candidate, 0).storage;
 }
 
-/* Two clusters of Ceph may have pools of one name. */
+/* Also compares the config: two Ceph clusters may have pools of the same name. */
 static gboolean is_same(const StorageAddress *one, const StorageAddress *other)
 {
     return one->kind == other->kind &&
@@ -174,14 +174,14 @@ static gboolean probe(const json_t *catalog, const Candidate *candidate,
         return FALSE;
     if (!listed || !is_same(&found.address, address))
         return TRUE;
-    /* The guest's definition knows the format better than the file's name. What lies in a btrfs
-     * storage and is no subvolume is a file like any other. */
+    /* The format in the guest's definition is more reliable than the file name. In a btrfs
+     * storage, anything that is not a subvolume is handled as a plain file. */
     found.address.format = address->format;
     if (address->kind == STORAGE_AT_FILE && address->format == STORAGE_QCOW2 &&
         !storage_driver_ability(found.driver, STORAGE_QCOW2))
         found.driver = &storage_driver_dir;
     *handle = found;
-    memset(&found, 0, sizeof found); /* it is the caller's now */
+    memset(&found, 0, sizeof found); /* the caller owns it now */
     return TRUE;
 }
 
@@ -208,7 +208,7 @@ gboolean storage_handle_at(const json_t *catalog, const StorageAddress *address,
          !found.driver->activate_tree(&found.place, found.volume, error)))
         return FALSE;
     *handle = found;
-    memset(&found, 0, sizeof found); /* it is the caller's now */
+    memset(&found, 0, sizeof found); /* the caller owns it now */
     return TRUE;
 }
 

@@ -19,7 +19,7 @@ enum { RENEW_SECONDS = STORAGE_LOCK_SECONDS / 3 };
 struct StorageLock {
     char *name, *token;
     int file;
-    gint64 end; /* of the lease, monotonic; 0: the cluster has not given it */
+    gint64 end; /* lease expiry, monotonic time; 0: no cluster lease */
 };
 
 static StorageLockCall call_agent;
@@ -66,7 +66,7 @@ StorageLock *storage_lock_take(const char *name, gboolean cluster, GError **erro
         g_autoptr(GError) failure = NULL;
         if (try_once(lock, cluster, &failure))
             return g_steal_pointer(&lock);
-        /* At random, so that no node always asks just after another. */
+        /* Random jitter, so that no node always retries just after another. */
         waiter.interval = g_random_int_range(pause, 2 * pause) * G_TIME_SPAN_MILLISECOND;
         if (wire_error_code(failure) != WIRE_ERROR_BUSY || !wait_next(&waiter))
             return wire_fail_null(error, wire_error_code(failure),
@@ -79,7 +79,7 @@ guint storage_lock_seconds_left(const StorageLock *lock)
     return (guint)MAX((lock->end - g_get_monotonic_time()) / G_USEC_PER_SEC, 0);
 }
 
-/* One that can't be given back expires. */
+/* Errors are ignored: a cluster lock that cannot be released expires. */
 void storage_lock_release(StorageLock *lock)
 {
     if (!lock)
@@ -102,7 +102,8 @@ static void release_kept(void)
     G_UNLOCK(kept);
 }
 
-/* A lock that is written again is a new one to the agents. A renewal may fail twice. */
+/* Renews the kept locks: the agents treat a rewritten lock as new. The interval tolerates two
+ * failed renewals. */
 static gpointer renew_kept(gpointer user)
 {
     for (gboolean more = TRUE; more;) {
@@ -121,7 +122,7 @@ static gboolean keep(const char *name, GError **error)
     for (const GSList *one = kept; one; one = one->next)
         if (g_str_equal(((const StorageLock *)one->data)->name, name))
             return TRUE;
-    G_UNLOCK(kept); /* the others are renewed while this one is waited for */
+    G_UNLOCK(kept); /* let the other locks be renewed during the wait */
     StorageLock *lock = storage_lock_take(name, TRUE, error);
     G_LOCK(kept);
     if (lock && !kept) {

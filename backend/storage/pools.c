@@ -34,7 +34,7 @@ static const xmlNode *child(const xmlNode *node, const char *name)
     return NULL;
 }
 
-/* Takes text of libxml2's; an empty one is NULL. */
+/* Frees a libxml2 string and returns a copy, or NULL if it is empty. */
 static char *take_text(xmlChar *text)
 {
     char *copy = text && *text ? g_strdup((const char *)text) : NULL;

@@ -17,7 +17,7 @@ struct SecretKey {
 
 /* ---- the key pair: its file holds the seed ---- */
 
-/* Of two processes that make one at once, both go on with the first one's. */
+/* If two processes create a seed at the same time, both use the first one. */
 static gboolean make_seed(const char *path, GError **error)
 {
     g_autoptr(GError) failure = NULL;
@@ -88,7 +88,7 @@ gboolean secret_has_box(const json_t *sealed, const char *node)
     return json_object_get(json_object_get(entries_of(sealed), node), "box") != NULL;
 }
 
-/* An entry whose key is none stays without a box. */
+/* Seals text for the entry's public key. An entry with an invalid key gets no box. */
 static void fill(json_t *entry, const char *text)
 {
     gsize key_size = 0, length = strlen(text);
@@ -118,7 +118,7 @@ static char *open_entry(const SecretKey *key, const json_t *entry)
                : NULL;
 }
 
-/* By the key and not by the name: a node may have been renamed. */
+/* Finds the entry by key rather than by node name: a node may have been renamed. */
 char *secret_open(const SecretKey *key, const json_t *sealed)
 {
     JSON_MEMBERS (node, entry, entries_of(sealed)) {
@@ -148,7 +148,8 @@ void secret_share(const SecretKey *key, const char *node, const char *const *mem
     json_t *entries = entries_of(sealed), *entry = json_object_get(entries, node);
     const char *name;
     void *next;
-    /* The only box may be for a key that this node has lost, and that can still be restored. */
+    /* Keep the only box: it may be for a key that this node has lost but that can still be
+     * restored. */
     if (!text && json_object_size(entries) == 1 && entry)
         return;
     if (!text || !is_for(key, entry))
@@ -158,7 +159,8 @@ void secret_share(const SecretKey *key, const char *node, const char *const *mem
     json_object_foreach_safe(entries, next, name, entry)
     {
         gboolean member = !members || g_str_equal(name, node) || g_strv_contains(members, name);
-        /* A stranger's request stays: removed, it would be made again at once, without end. */
+        /* Keep a non-member's request: if removed, it would be added again at once, in an
+         * endless loop. */
         if (!member && json_object_get(entry, "box"))
             (void)json_object_del(entries, name);
         else if (member && !json_object_get(entry, "box"))
@@ -170,7 +172,7 @@ gboolean storage_secret(const StoragePlace *place, const char *name, char **text
                         GError **error)
 {
     const json_t *value = json_object_get(place->parameters, name);
-    /* storage.scan has what somebody has just typed. */
+    /* storage.scan passes the secret as typed by the user, not yet sealed. */
     if (!secret_is_sealed(value)) {
         *text = json_string_length(value) ? g_strdup(json_string_value(value)) : NULL;
         return TRUE;

@@ -32,7 +32,7 @@ void storage_free(Storage *storage)
     g_free(storage);
 }
 
-/* The number of the mount that a descriptor lies on, from its fdinfo. */
+/* Reads the mount ID of a descriptor from its fdinfo. */
 static gboolean mount_of(int descriptor, guint64 *mount)
 {
     char path[64];

@@ -59,7 +59,7 @@ static gboolean await(const StorageStream *stream, int descriptor, short events,
     return FALSE;
 }
 
-/* Moves all the bytes, in a way that the job can cancel. */
+/* Reads or writes all the bytes; cancelling the job interrupts it. */
 static gboolean move_bytes(const StorageStream *stream, int descriptor, short direction,
                            guint8 *bytes, size_t length, GError **error)
 {
@@ -168,7 +168,8 @@ static gboolean child_start(Child *child, gboolean reads, GError **error)
     return TRUE;
 }
 
-/* failure, which is taken, is what has ended the section early: the program is killed then. */
+/* Waits for the program. Takes ownership of failure, the error that ended the section early, if
+ * any; the program is then killed. */
 static gboolean child_end(Child *child, gboolean strict, GError *failure, GError **error)
 {
     g_autofree char *reason = NULL;
@@ -221,7 +222,8 @@ gboolean storage_stream_to_program(StorageStream *stream, const char *const *arg
     while (storage_stream_get(stream, &length, &failure) && length) {
         siginfo_t end = {0};
         reads = reads && move_bytes(stream, child.pipe, POLLOUT, stream->frame, length, NULL);
-        /* It has failed, and says why; or it needs no more, and the rest is padding. */
+        /* The program stopped reading. Either it failed, and reports why, or it has all it
+         * needs and the rest is padding. */
         if (!reads && job_continue(stream->channel->job, NULL) &&
             waitid(P_PID, (id_t)child.process.pid, &end, WEXITED | WNOWAIT) == 0 &&
             end.si_status)

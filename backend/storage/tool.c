@@ -11,7 +11,7 @@
 
 enum { DEVICE_LOOKS = 200, DEVICE_PAUSE = 50000 /* microseconds */ };
 
-/* Takes failure. */
+/* Takes ownership of failure. */
 static void explain(const StoragePlace *place, const StorageToolWord *known, GError *failure,
                     GError **error)
 {

@@ -1,5 +1,5 @@
-/* A stream is a row of steps. Each is a header (Step), then one state of the volume in the
- * step's encoding, whole or as what differs from the step before it. */
+/* A stream is a sequence of steps. Each is a header (Step), then one state of the volume in the
+ * step's encoding, either in full or as a delta from the previous step. */
 #include "backend/storage/transfer.h"
 
 #include "backend/base/error.h"
@@ -18,12 +18,13 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-/* The encodings that every kind has; the others are named by StorageDriver.stream. */
+/* The encodings that all storage kinds support; the others are named by
+ * StorageDriver.stream. */
 #define BLOCKS "blocks"
-#define QCOW2  "qcow2" /* the blocks of the file, with the snapshots that are in it */
+#define QCOW2  "qcow2" /* the file's own blocks, including its internal snapshots */
 #define TAR    "tar"
 
-/* ACLs and capabilities go as the extended attributes that they are. */
+/* ACLs and capabilities are transferred as extended attributes. */
 #define TAR_OPTIONS                                                                            \
     "--file=-", "--numeric-owner", "--xattrs", "--xattrs-include=*",                           \
         "--xattrs-exclude=btrfs.*", "--xattrs-exclude=system.nfs4*"
@@ -37,11 +38,11 @@ static gboolean is_tree(const StorageHandle *volume)
     return volume->address.format == STORAGE_TREE;
 }
 
-/* ---- which steps, in which encoding ---- */
+/* ---- planning the steps and the encoding ---- */
 
 typedef struct {
     const char *encoding;
-    GPtrArray *snapshots; /* of char *: the states that are sent; NULL is the present one */
+    GPtrArray *snapshots; /* of char *: the states to send; NULL is the current state */
 } Plan;
 
 static void plan_clear(Plan *plan)
@@ -63,7 +64,7 @@ static gboolean locate(const StorageHandle *volume, const char *snapshot,
     return volume->driver->snapshot_locate(volume, snapshot, &source->address, error);
 }
 
-/* The stream of btrfs leaves out nested subvolumes and flags. */
+/* Returns whether no state has nested subvolumes or file flags, which a btrfs stream omits. */
 static gboolean is_plain(const StorageHandle *volume, const GPtrArray *snapshots)
 {
     gboolean plain = TRUE;
@@ -156,7 +157,7 @@ gboolean storage_send_check(const StorageHandle *volume, const StorageSendOption
 
 static gboolean send_tree(const char *path, StorageStream *stream, GError **error)
 {
-    /* tar warns of each file where the file system has no attributes, as NFS 3. */
+    /* tar warns about every file if the file system has no extended attributes, as on NFS 3. */
     gboolean bare = listxattr(path, NULL, 0) < 0 && errno == ENOTSUP;
     const char *argv[] = {"tar",
                           "--create",
@@ -237,11 +238,11 @@ gboolean storage_send(const StorageHandle *volume, const StorageSendOptions *opt
 typedef struct {
     const StorageDriver *driver;
     const StoragePlace *place;
-    const VolumeSpec *spec; /* of a new volume; NULL: it takes an increment */
-    StorageHandle volume;   /* a new one has no driver until it is begun */
+    const VolumeSpec *spec; /* of a new volume; NULL when receiving an increment */
+    StorageHandle volume;   /* for a new volume, no driver until begin() */
     StorageStream stream;
-    gboolean as_file; /* the blocks that come are those of its file */
-    char *last;       /* the snapshot that the volume is as; NULL: none yet */
+    gboolean as_file; /* the incoming blocks are those of the qcow2 file */
+    char *last;       /* the snapshot that the volume matches; NULL: none yet */
 } Receiver;
 
 static void receiver_clear(Receiver *receiver)
@@ -255,7 +256,7 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Receiver, receiver_clear)
 
 static gboolean begin(Receiver *receiver, guint64 size, GError **error)
 {
-    if (receiver->volume.driver || !receiver->spec) /* it is begun, or was there before */
+    if (receiver->volume.driver || !receiver->spec) /* already begun, or an existing volume */
         return TRUE;
     VolumeSpec spec = *receiver->spec;
     spec.backing = NULL;
@@ -284,7 +285,8 @@ static gboolean grow(guint64 size, gpointer user, GError **error)
                      g_strerror(errno));
 }
 
-/* Each state of a tree comes whole. Its top stays: that may be a subvolume or a mount point. */
+/* Empties a tree, as each state arrives in full. The top directory stays: it may be a subvolume
+ * or a mount point. */
 static gboolean empty_tree(const char *path, GError **error)
 {
     g_autoptr(GDir) directory = g_dir_open(path, 0, NULL);
@@ -337,7 +339,7 @@ static gboolean receive_state(Receiver *receiver, const Step *step, GError **err
             driver->snapshot(volume, step->snapshot, stream->channel->job, error));
 }
 
-/* An increment begins where the volume is as it was at the base. */
+/* Rolls the volume back to the base snapshot, where an increment starts. */
 static gboolean return_to_base(Receiver *receiver, const Step *step, GError **error)
 {
     const StorageHandle *volume = &receiver->volume;

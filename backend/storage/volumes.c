@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Names looked at in one listing, so that a directory of other people's files costs
+/* Maximum entries examined per listing, so that a directory full of unrelated files takes
  * bounded time. */
 enum { ENTRIES_MAX = 100000, STAT_BLOCK = 512 };
 
@@ -117,7 +117,7 @@ static void walk_entry(Walk *walk, int directory, const char *name, const char *
     }
 }
 
-/* Takes the descriptor. A directory that can't be read below the first counts as empty. */
+/* Takes ownership of descriptor. An unreadable subdirectory counts as empty. */
 static void walk_directory(Walk *walk, int descriptor, const char *prefix, int depth)
 {
     DIR *directory = fdopendir(descriptor);

@@ -72,7 +72,7 @@ void apt_report_read(AptReport *report, const char *line)
     } else if ((rest = after(line, "After this operation, "))) {
         report->grows = parse_growth(rest);
     } else if ((rest = after(line, "E: ")) || (rest = after(line, "dpkg: error "))) {
-        if (!after(rest, "Some index files failed")) /* it has named them already */
+        if (!after(rest, "Some index files failed")) /* already reported individually */
             add_error(report, rest);
     }
 }
@@ -82,7 +82,7 @@ void apt_report_read(AptReport *report, const char *line)
 typedef struct {
     int file;
     off_t offset;
-    GString *line; /* whose end has not come yet */
+    GString *line; /* the incomplete last line */
     const Job *job;
     AptReport *report;
 } Output;
@@ -91,7 +91,7 @@ static void end_line(Output *output)
 {
     g_autofree char *line = g_utf8_make_valid(output->line->str, (gssize)output->line->len);
     g_string_truncate(output->line, 0);
-    /* That one is a progress bar of twenty lines. */
+    /* "Reading database" is a progress bar of twenty lines. */
     if (!*g_strchomp(line) || after(line, "(Reading database ..."))
         return;
     job_log(output->job, "%s", line);
@@ -112,8 +112,8 @@ static void read_output(Output *output)
     }
 }
 
-/* Without Gantry's own variables, by which what a dead task left running is found and killed:
- * neither dpkg nor a daemon that it has restarted may be. */
+/* Omits the GANTRY_ variables, by which a dead task's leftover processes are found and killed:
+ * neither dpkg nor a daemon that it restarted may be killed. */
 static GStrv make_environment(void)
 {
     static const char *const fixed[][2] = {
@@ -133,8 +133,8 @@ static GStrv make_environment(void)
     return environment;
 }
 
-/* Between fork and exec. Packages' scripts expect what a login shell has, not what a task has.
- */
+/* Runs between fork and exec. Package scripts expect a login shell's process state, not a
+ * task's. */
 static void set_up(void)
 {
     (void)setsid();
@@ -155,7 +155,7 @@ static gboolean start(const char *const *words, int file, GPid *process, GError 
     return started;
 }
 
-/* Returns its status of wait(). */
+/* Logs the output until the process exits. Returns its wait() status. */
 static int follow(const AptCall *call, GPid process, Output *output)
 {
     int status = -1;
@@ -201,7 +201,7 @@ gboolean apt_run(const AptCall *call, const Job *job, AptReport *report, GError 
                      WIFSIGNALED(status) ? "was killed" : "failed");
 }
 
-/* ---- others at work ---- */
+/* ---- locks and unfinished dpkg runs ---- */
 
 gboolean apt_check_unlocked(GError **error)
 {

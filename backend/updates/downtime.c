@@ -114,7 +114,7 @@ static gboolean loses_quorum(const json_t *cluster)
            left < wire_get_integer(cluster, "quorum", 0);
 }
 
-/* Guests under high availability that would be on the other nodes then. */
+/* Counts the HA guests that would be on other nodes during the downtime. */
 static guint count_endangered(const DowntimeFacts *facts, const json_t *rows)
 {
     guint count = 0;

@@ -63,7 +63,7 @@ static char *find_lapsed(const char *what, const json_t *names, const json_t *ob
     return NULL;
 }
 
-/* A pool that is gone shows in the storages that it held. */
+/* A missing pool is reported through the storages that it held. */
 static char *find_pool_problem(const json_t *pools, const json_t *baseline, gboolean whole)
 {
     JSON_EACH (pool, pools) {
@@ -139,7 +139,8 @@ char *health_ceph_parse(const char *text)
 
 gboolean health_has_ceph_daemons(const char *directory)
 {
-    /* As packages keep them, and as cephadm does. A removed daemon leaves an empty folder. */
+    /* The layouts of Ceph's packages and of cephadm. A removed daemon leaves an empty
+     * directory. */
     static const char *const daemons[] = {"osd/*", "mon/*", "*/osd.*", "*/mon.*", NULL};
     gboolean has = FALSE;
     for (const char *const *daemon = daemons; *daemon && !has; daemon++) {

@@ -9,7 +9,8 @@ enum { SECONDS = 120, NAMED_MAX = 10 };
 
 #define KERNEL "linux-image-[0-9]*"
 
-/* Patterns of glob(7). Without one of these no guest runs, or nobody gets in. */
+/* glob(7) patterns. Removing one of these packages stops guests from running, or locks users
+ * out. */
 static const char *const vital[] = {"gantry",
                                     "gantry-agent",
                                     "libvirt-daemon",
@@ -36,7 +37,7 @@ static gboolean fits(const char *name, const char *const *patterns)
     return FALSE;
 }
 
-/* ---- what waits ---- */
+/* ---- pending updates ---- */
 
 /* Inst libc6 [2.36-9] (2.36-9+deb12u4 Debian:12/stable, Debian-Security:12/x-security [amd64])
  * Remv exim4 [4.96-15] */
@@ -115,7 +116,7 @@ json_t *packages_pending(gboolean idle, GError **error)
                : NULL;
 }
 
-/* ---- what is there ---- */
+/* ---- installed packages ---- */
 
 json_t *packages_parse_installed(const char *text)
 {
@@ -125,7 +126,8 @@ json_t *packages_parse_installed(const char *text)
         g_auto(GStrv) fields = g_strsplit(*line, "\t", 4);
         if (g_strv_length(fields) < 4 || strlen(fields[0]) < 2)
             continue;
-        /* As in dpkg -l: what is wanted, what is so, and R if it must be installed again. */
+        /* As in dpkg -l: desired action, current status, and R if reinstallation is
+         * required. */
         const char *status = fields[0], *name = fields[1];
         if (strchr("HUFWt", status[1]) || status[2] == 'R')
             json_array_append_new(unfinished, wire_string(name));
@@ -147,7 +149,7 @@ json_t *packages_installed(GError **error)
                                                          : NULL;
 }
 
-/* ---- questions ---- */
+/* ---- queries ---- */
 
 char *packages_join(const json_t *names)
 {

@@ -23,7 +23,7 @@ enum {
     HEADER_BASE = 0x200,
     LIST_MAX = 1 << 16,
     MODULES_MAX = 16 << 20,
-    ROOM_LEAST = 64 << 20 /* bytes, where there is no kernel to go by */
+    ROOM_LEAST = 64 << 20 /* bytes; for when there is no kernel to measure */
 };
 
 static char *read_kernel_value(const char *name)
@@ -38,7 +38,7 @@ char *reboot_kernel_release(void)
     return read_kernel_value("osrelease");
 }
 
-/* 6.1.0-18-cloud-amd64 -> 6.1.0-18: of two flavours neither is the newer one. */
+/* 6.1.0-18-cloud-amd64 -> 6.1.0-18: the flavour must not affect version comparison. */
 static char *without_flavour(const char *release)
 {
     const char *end = release;
@@ -53,7 +53,8 @@ static gboolean is_newer(const char *release, const char *than)
     return strverscmp(one, other) > 0;
 }
 
-/* NULL: none is newer than the running one. */
+/* Returns the newest installed kernel release, or NULL if none is newer than the running
+ * one. */
 static char *find_newer_kernel(const RebootPlaces *places)
 {
     g_autoptr(GDir) boot = g_dir_open(places->boot, 0, NULL);
@@ -70,8 +71,8 @@ static char *find_newer_kernel(const RebootPlaces *places)
     return newest;
 }
 
-/* Debian replaces a kernel under its old name as long as its ABI stays. An x86 image holds the
- * text of uname -v; unlike a file's time, that does not depend on a clock. */
+/* Debian replaces a kernel under the same name as long as its ABI is unchanged. An x86 image
+ * contains the text of uname -v, which, unlike the file's mtime, does not depend on a clock. */
 static gboolean is_replaced(const RebootPlaces *places)
 {
     g_autofree char *path = g_strdup_printf("%s/" IMAGE "%s", places->boot, places->release);
@@ -147,7 +148,7 @@ static gboolean has_zfs_pools(const RebootPlaces *places)
     return FALSE;
 }
 
-/* DKMS passes over a kernel whose headers are missing, and apt succeeds. */
+/* DKMS skips a kernel whose headers are missing, and apt still succeeds. */
 static gboolean lacks_zfs(const RebootPlaces *places, const char *release)
 {
     g_autofree char *path = g_build_filename(places->modules, release, "modules.dep", NULL);
@@ -184,7 +185,7 @@ gboolean reboot_check_kernel(GError **error)
     return reboot_check_kernel_in(&places, error);
 }
 
-/* ---- going down ---- */
+/* ---- shutdown ---- */
 
 #define GOING_FILE "/run/gantry-going-down"
 
@@ -222,7 +223,7 @@ gboolean reboot_check_staying(GError **error)
                      "its next boot");
 }
 
-/* ---- room ---- */
+/* ---- free space ---- */
 
 static guint64 find_largest(const char *directory, const char *prefix)
 {
@@ -242,7 +243,7 @@ gboolean reboot_check_room(const char *boot, GError **error)
     struct statvfs space;
     if (statvfs(boot, &space) != 0)
         return TRUE;
-    /* A trigger may build the new initrd a second time, beside the first. */
+    /* A dpkg trigger may build the new initrd a second time, next to the first. */
     guint64 needed = find_largest(boot, IMAGE) + 2 * find_largest(boot, INITRD);
     guint64 available = (guint64)space.f_bfree * space.f_frsize;
     needed = MAX(needed, ROOM_LEAST);

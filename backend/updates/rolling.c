@@ -104,7 +104,7 @@ gboolean rolling_record(json_t *run, const char *id, const json_t *node, gint64 
         return wire_fail(error, WIRE_ERROR_STATE, "it is the turn of %s", current_name(run));
     json_object_update_new(current, json_deep_copy(node));
     json_object_set_new(current, "since", json_integer(now));
-    /* If this node is done, the next one's time begins. */
+    /* If this node is done, the next node's timer starts. */
     current = rolling_current(run);
     if (current)
         json_object_set_new(current, "since", json_integer(now));

@@ -14,7 +14,7 @@ enum { LOOK_US = 500000 };
     "-q", "-y", "-o", "Dpkg::Use-Pty=0", "-o", "Dpkg::Options::=--force-confdef", "-o",        \
         "Dpkg::Options::=--force-confold", "-o", "Acquire::Retries=1"
 
-/* ---- how it is ---- */
+/* ---- current state ---- */
 
 static gboolean is_unfinished(const json_t *installed)
 {
@@ -55,7 +55,7 @@ void upgrade_survey_complete(json_t *survey)
                         json_boolean(is_unfinished(survey) && apt_check_unlocked(NULL)));
 }
 
-/* ---- the lists ---- */
+/* ---- package lists ---- */
 
 gboolean upgrade_refresh(const Job *job, GError **error)
 {
@@ -152,7 +152,7 @@ json_t *upgrade_plan(const UpgradeOptions *options, const Job *job, GError **err
     return plan;
 }
 
-/* ---- the work ---- */
+/* ---- installation ---- */
 
 static gboolean note_begun(const Job *job, GError **error)
 {
@@ -167,7 +167,8 @@ static gboolean repair(const Job *job, AptReport *report, GError **error)
     static const char *const mend[] = {"apt-get",      APT_OPTIONS, "--no-remove",
                                        "--fix-broken", "install",   NULL};
     const char *doing = "finishing what dpkg has begun";
-    /* What dpkg can't configure, for want of another package or of its files, apt fetches. */
+    /* If dpkg cannot configure a package because a dependency or its files are missing, apt
+     * fetches them. */
     (void)apt_run(&(AptCall){configure, doing}, job, report, NULL);
     return apt_run(&(AptCall){mend, doing}, job, report, error) ||
            wire_fail_prefix(error, "dpkg can't finish its work: ");
@@ -187,7 +188,8 @@ static gboolean check_room(guint64 needed, GError **error)
 static gboolean install(const json_t *plan, const char *node, const Job *job, AptReport *report,
                         GError **error)
 {
-    /* So that lists which change meanwhile can't bring a removal that nobody has seen. */
+    /* Prevents a removal that was not in the plan, should the package lists change
+     * meanwhile. */
     const char *guard = packages_has_removals(plan) ? NULL : "--no-remove";
     const char *const fetch[] = {"apt-get",      APT_OPTIONS, "--download-only",
                                  "dist-upgrade", guard,       NULL};
@@ -200,7 +202,7 @@ static gboolean install(const json_t *plan, const char *node, const Job *job, Ap
             wire_fail_prefix(error, "the installation on %s failed: ", node));
 }
 
-/* apt's exit status is not taken for proof. */
+/* Checks that the packages were upgraded, since apt's exit status is no proof. */
 static gboolean verify(const json_t *plan, GError **error)
 {
     g_autoptr(json_t) now = upgrade_survey(FALSE, error);
@@ -275,7 +277,8 @@ gboolean upgrade_finish(const char *node, const Job *job, char **outcome, GError
     g_autoptr(json_t) installed = packages_installed(error);
     if (!installed)
         return FALSE;
-    /* A package that fails again would do so at each start of the agent: once is enough. */
+    /* Try the repair only once: a package that fails again would do so at every start of the
+     * agent. */
     if (is_unfinished(installed) && !repair(job, &report, &failure))
         *outcome = g_strdup_printf("%s. Remove the cause, which the task's log shows, and run "
                                    "'gantry node upgrade %s --repair'",

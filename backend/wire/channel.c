@@ -11,7 +11,8 @@
 
 enum { READ_SIZE = 64 * 1024 };
 
-/* What the channels of this thread took of one turn of its main loop, in µs. */
+/* Time that this thread's channels have spent reading in the current main loop iteration, in
+ * µs. */
 static _Thread_local struct {
     gint64 turn, taken;
 } reading;
@@ -23,16 +24,16 @@ struct WireChannel {
     GMainContext *context;
     GSource *reader;
     GSource *writer;   /* only while there is something to write */
-    GSource *deadline; /* only while a line is begun and not ended */
+    GSource *deadline; /* only while a partial line is pending */
     GSource *closing;
     GString *input;
     size_t scanned; /* bytes of input known to hold no newline */
-    size_t longest; /* a line may be */
+    size_t longest; /* maximum line length */
     GString *output;
-    size_t sent; /* bytes of output already taken */
+    size_t sent; /* bytes of output already written */
     GError *error;
     gboolean dead;
-    gboolean *freed; /* set while an event runs, to notice being freed in it */
+    gboolean *freed; /* set during a callback, to detect being freed by it */
 };
 
 static void drop_source(GSource **source)
@@ -59,7 +60,7 @@ static gboolean on_closing(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-/* Tells the owner from the main loop, never from inside a call of the owner's. */
+/* Notifies the owner from the main loop, never from inside one of the owner's calls. */
 static void close_later(WireChannel *channel, GError *error)
 {
     if (channel->dead) {
@@ -91,7 +92,7 @@ static void close_for_length(WireChannel *channel)
     close_later(channel, error);
 }
 
-/* Hands over every whole line. FALSE when the channel was freed meanwhile. */
+/* Delivers every complete line. Returns FALSE if a callback freed the channel. */
 static gboolean deliver_lines(WireChannel *channel)
 {
     gboolean freed = FALSE;
@@ -130,14 +131,14 @@ static void watch_partial_line(WireChannel *channel, gboolean progressed)
     if (channel->input->len > 0 && !channel->deadline)
         channel->deadline =
             attach(channel, g_timeout_source_new_seconds(WIRE_LINE_DEADLINE), on_deadline);
-    /* A burst leaves a large buffer behind; give it back when idle. */
+    /* A burst leaves a large buffer behind; shrink it when idle. */
     if (channel->input->len == 0 && channel->input->allocated_len > (gsize)4 * READ_SIZE) {
         g_string_free(channel->input, TRUE);
         channel->input = g_string_sized_new(READ_SIZE);
     }
 }
 
-/* Whether other channels have had what there is in this turn of the main loop. */
+/* Returns whether other channels have used up the read time of this main loop iteration. */
 static gboolean turn_is_over(const WireChannel *channel)
 {
     gint64 turn = g_source_get_time(channel->reader);
@@ -169,7 +170,8 @@ static gboolean read_some(int descriptor, WireChannel *channel)
     watch_partial_line(channel, channel->input->len < before + (size_t)got);
     if (channel->dead)
         return G_SOURCE_REMOVE;
-    /* To the end of the queue: another channel begins the next turn. */
+    /* Move to the end of the dispatch queue, so another channel goes first in the next
+     * iteration. */
     g_source_set_priority(channel->reader, G_PRIORITY_DEFAULT);
     return G_SOURCE_CONTINUE;
 }
@@ -185,7 +187,7 @@ static gboolean on_readable(int descriptor, GIOCondition condition, gpointer use
     return more;
 }
 
-/* Writes what the peer takes. FALSE when the channel broke. */
+/* Writes as much as the peer accepts. Returns FALSE if the channel failed. */
 static gboolean write_some(WireChannel *channel)
 {
     while (channel->sent < channel->output->len) {
@@ -316,7 +318,7 @@ size_t wire_channel_backlog(const WireChannel *channel)
 
 void wire_channel_send_last(WireChannel *channel, char *line)
 {
-    /* A line that was only half sent would swallow this one. */
+    /* After a partially sent line, this one would be read as its continuation. */
     if (line && wire_channel_backlog(channel) == 0) {
         struct iovec parts[] = {{line, strlen(line)}, {(char[]){'\n'}, 1}};
         (void)!writev(channel->descriptor, parts, G_N_ELEMENTS(parts));

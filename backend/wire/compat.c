@@ -12,7 +12,7 @@ const char *compat_release(void)
     return g_atomic_int_get(&follows_0_1) ? COMPAT_0_1 : COMPAT_NONE;
 }
 
-/* So far every difference is one of 0.1.0. */
+/* So far, every difference concerns release 0.1.0. */
 gboolean compat_keeps(CompatDifference difference)
 {
     return g_atomic_int_get(&follows_0_1);

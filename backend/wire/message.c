@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-/* jansson has no depth limit of ours to set, so depth is counted beforehand. */
+/* jansson's depth limit is not configurable, so check the depth before parsing. */
 static gboolean depth_is_sane(const char *line, size_t length)
 {
     int depth = 0;
@@ -139,7 +139,7 @@ char *wire_message_response(gint64 id, json_t *result)
     return dump_and_release(root);
 }
 
-/* The numbers that JSON-RPC reserves; everything of ours is -32000. */
+/* Maps to the error codes that JSON-RPC reserves; all other errors are -32000. */
 static int rpc_number(WireErrorCode code)
 {
     switch (code) {
@@ -217,7 +217,7 @@ json_t *wire_string(const char *text)
 
 char *wire_fold(const char *name)
 {
-    /* Folding may take a letter apart again: one more time. */
+    /* Case folding may decompose a letter again, so normalize a second time. */
     g_autofree char *whole = g_utf8_normalize(name, -1, G_NORMALIZE_ALL_COMPOSE);
     g_autofree char *folded = whole ? g_utf8_casefold(whole, -1) : NULL;
     return folded ? g_utf8_normalize(folded, -1, G_NORMALIZE_ALL_COMPOSE) : NULL;

@@ -15,7 +15,7 @@ static const WireMethod *const tables[] = {
     wire_methods_setup,
 };
 
-/* All rows in one array, made once: most callers go through them in order. */
+/* Joins all method tables into one array, once: most callers iterate over them in order. */
 static gpointer join_tables(gpointer unused)
 {
     static const WireMethod end = {.name = NULL};
@@ -51,8 +51,8 @@ static bool is_secret_somewhere(const char *name)
     return false;
 }
 
-/* A value may have a secret inside although its parameter is none: keys typed into a guest, a
- * password among mount options, a signed URL. A new reference. */
+/* Redacts secrets inside the value of a non-secret parameter: keys typed into a guest, a
+ * password among mount options, a signed URL. Returns a new reference. */
 static json_t *redact_inside(const char *name, json_t *value)
 {
     const char *text = json_string_value(value);

@@ -1,4 +1,5 @@
-/* Whether parameters fit the row of their method, and what a text means for one. */
+/* Validates parameters against their method's table row, and parses parameter values from
+ * text. */
 #include "backend/wire/method.h"
 
 #include "backend/base/error.h"
@@ -161,10 +162,10 @@ static gboolean value_fits(const WireParameter *parameter, const json_t *value)
     }
 }
 
-/* A string that may not be longer than LINE_MAX_BYTES is a line: it goes into files that have a
- * line for each thing, as a container's configuration, where one more could be a hook that root
- * runs. So it has no control characters but the tab. Nor has a word of a list, unless it is
- * `verbatim`. */
+/* A string limited to LINE_MAX_BYTES or less must be a single line: it goes into line-based
+ * files, such as a container's configuration, where an injected line could be a hook that runs
+ * as root. So it may have no control characters except tab. The same applies to list items,
+ * unless the parameter is `verbatim`. */
 static gboolean is_line(const char *text)
 {
     for (; *text; text++)
@@ -210,7 +211,8 @@ const WireParameter *wire_parameter_find(const WireMethod *method, const char *n
     return wire_parameters_find(method->parameters, name);
 }
 
-/* condition: "kind=dir|btrfs". unsaid: the answer when params say nothing of it. */
+/* Evaluates a condition such as "kind=dir|btrfs". Returns unsaid if params lack that
+ * parameter. */
 static gboolean holds(const char *condition, const json_t *params, gboolean unsaid)
 {
     const char *equals = condition ? strchr(condition, '=') : NULL;
@@ -283,7 +285,8 @@ gboolean wire_parameters_check(const char *subject, const WireParameter *paramet
     return TRUE;
 }
 
-/* The unit that Proxmox VE takes for a plain number. Nobody means less than 1 MiB of these. */
+/* Returns the unit that Proxmox VE assumes for a plain number: below 1 MiB, the number cannot
+ * be meant as bytes. */
 static double plain_unit(const WireParameter *parameter, double number)
 {
     static const char *const memory[] = {"memory", "balloon", "swap", NULL};
@@ -298,8 +301,8 @@ static char *replace(const char *text, const char *pattern, const char *replacem
     return g_regex_replace(regex, text, -1, 0, replacement, 0, NULL);
 }
 
-/* 20G, 512m, 1.5T, 1,5G, 4 GiB; a plain number is bytes, unless it is too small for that. NULL:
- * none of these, as +10G, or 1,500M, whose comma may group digits. */
+/* Parses 20G, 512m, 1.5T, 1,5G or 4 GiB; a plain number is bytes, unless it is too small for
+ * that. Returns NULL otherwise, e.g. for +10G, or for 1,500M, whose comma may group digits. */
 static json_t *bytes_from_text(const WireParameter *parameter, const char *text)
 {
     static const char units[] = "KMGTP";
@@ -330,7 +333,7 @@ static json_t *boolean_from_text(const char *text)
                                                  : NULL;
 }
 
-/* With colons; from 52-54-00-12-34-56, 5254.0012.3456 or 525400123456. */
+/* Normalizes 52-54-00-12-34-56, 5254.0012.3456 or 525400123456 to the form with colons. */
 static char *spell_mac(const char *text)
 {
     g_autofree char *digits = replace(text, "[-.:]", "");
@@ -339,7 +342,7 @@ static char *spell_mac(const char *text)
                : g_strdup(text);
 }
 
-/* In lower case, and with a prefix length in place of a netmask. */
+/* Normalizes an address to lower case, with a prefix length instead of a netmask. */
 static char *spell_address(const char *text)
 {
     const char *mask = strpbrk(text, "/ ");
@@ -352,7 +355,7 @@ static char *spell_address(const char *text)
     return g_strdup_printf("%.*s/%d", (int)(mask - text), text, 32 - __builtin_popcount(hosts));
 }
 
-/* The one spelling of a string, or of a word of a list. */
+/* Returns the canonical spelling of a string or a list item. */
 static json_t *string_from_text(const WireParameter *parameter, const char *text)
 {
     g_autofree char *bare = g_strstrip(g_strdup(text));
@@ -368,8 +371,8 @@ static json_t *string_from_text(const WireParameter *parameter, const char *text
     return json_string(spelled ? spelled : text);
 }
 
-/* A line of authorized_keys has commas of its own: between the options before the key, and in
- * the comment behind it. */
+/* Returns whether word continues an authorized_keys line, which may contain commas: between the
+ * options before the key, and in the comment after it. */
 static gboolean continues_key(const char *line, const char *word)
 {
     if (strstr(line, " AAAA"))
@@ -380,7 +383,7 @@ static gboolean continues_key(const char *line, const char *word)
 static json_t *list_from_text(const WireParameter *parameter, const char *text)
 {
     json_t *list = json_array();
-    /* Keys may also follow each other on a line, or have a line each. */
+    /* Keys may also be separated by spaces or newlines. */
     g_autofree char *keys =
         parameter->names == WIRE_NAMES_FILE
             ? replace(text,
@@ -440,7 +443,7 @@ static json_t *value_from_text(const WireParameter *parameter, const char *text)
     }
 }
 
-/* What is wrong with a text that is no size, where its form tells. */
+/* Returns a hint for an invalid size, if its form reveals the mistake. */
 static const char *size_advice(const char *text)
 {
     return *text == '+'        ? "; this is the total size, so omit the +"

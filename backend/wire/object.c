@@ -175,7 +175,7 @@ static const ObjectField alarm_fields[] = {
     {NULL, NULL, NULL, NULL},
 };
 
-/* In a list of guests there are only the node's own. */
+/* Guests of unreachable nodes; a guest list contains only the node's own guests. */
 static const ObjectField lost_guest_fields[] = {
     {"id", "string", NULL, "kind/number of a guest whose node is offline"},
     {"type", "string", NULL, "vm or ct"},

@@ -35,7 +35,7 @@ static const WireParameter *find_parameter(const char *method, const char *key)
     return row ? wire_parameter_find(row, key) : NULL;
 }
 
-/* NULL: it is not known, or secret. */
+/* Formats a parameter or a member of the result. Returns NULL if it is unknown or secret. */
 static char *format_value(const PhraseFacts *facts, const char *key)
 {
     static const WireParameter plain = {.type = WIRE_TYPE_STRING};
@@ -58,7 +58,7 @@ static char *format_subject(const PhraseFacts *facts)
     return facts->name && *facts->name ? g_strdup(facts->name) : format_value(facts, "guest");
 }
 
-/* ---- the settings that a call gives ---- */
+/* ---- the settings passed in a call ---- */
 
 /* "24 GiB of memory", "4 cores", "CPU type host", "a new password" */
 static char *format_setting(const PhraseFacts *facts, const WireParameter *row)
@@ -125,7 +125,8 @@ static const Phrase *find_phrase(const PhraseFacts *facts)
     return NULL;
 }
 
-/* Of "key|fallback". FALSE: nothing is known. */
+/* Appends the field "key|fallback". Returns FALSE if there is neither a value nor a
+ * fallback. */
 static gboolean append_field(GString *text, const char *field, const PhraseFacts *facts)
 {
     if (*field == '*') {
@@ -197,7 +198,7 @@ json_t *phrase_params_of(const json_t *object)
 char *phrase_title_of(const json_t *object)
 {
     const char *title = wire_get_string(object, "title", NULL);
-    /* A schedule's name is its own, not that of what its task is about. */
+    /* A schedule's "name" is that of the schedule, not of its task's subject. */
     const char *name =
         json_object_get(object, "object") ? wire_get_string(object, "name", NULL) : NULL;
     g_autoptr(json_t) params = phrase_params_of(object);
@@ -228,9 +229,9 @@ char *phrase_lower(const char *title)
     return text;
 }
 
-/* ---- the table's check ---- */
+/* ---- validating the table ---- */
 
-/* A title has only parameters to go by, so a key that is none is a mistake. */
+/* A title can refer only to parameters, so any other key is an error. */
 static char *find_unknown_key(const Phrase *phrase)
 {
     for (const char *at = phrase->title; (at = strchr(at, '{')); at++) {

@@ -1,14 +1,14 @@
-/* The phrases of all methods: {method, title, outcome, condition}. One that only reads has no
- * outcome. Of a method's rows the first whose condition holds is used; the last has none.
+/* The phrases of all methods: {method, title, outcome, condition}. A read-only method has no
+ * outcome. The first of a method's rows whose condition holds is used; its last row has no
+ * condition.
  *
  *     {size}         a parameter, or else a member of the result
  *     {@}            the guest or node that the call is about
- *     {disk|a disk}  the same, with words for when it is not known
- *     [ to {node}]   left out when what is in it is not known
- *     {*}            the settings that the call gives, and from when each holds
+ *     {disk|a disk}  the same, with a fallback text if it is unknown
+ *     [ to {node}]   omitted if a field in it is unknown
+ *     {*}            the settings passed in the call, and when each takes effect
  *
- * A condition is "off" (given, and not false) or "state=stopped".
- */
+ * A condition is "off" (given, and not false) or "state=stopped". */
 
 {"hello", "Log in"},
 {"session.ping", "Check the connection"},

@@ -39,7 +39,8 @@ static size_t key_length(const WireMember *member)
     return member->name[length - 1] == '_' ? length - 1 : length;
 }
 
-/* Whether the value is of that type. If not, the slot gets the type's zero. */
+/* Stores value in slot and returns whether it has that type. If not, slot gets the type's zero
+ * value. */
 static bool read_member(WireMemberType type, const json_t *value, void *slot)
 {
     switch (type) {
@@ -73,7 +74,7 @@ void wire_struct_read(const WireMember *members, const json_t *object, void *val
             G_STRUCT_MEMBER_P(value, member->offset));
 }
 
-/* NULL: it is left out. */
+/* Returns the member as JSON, or NULL to omit it. */
 static json_t *write_member(WireMemberType type, const void *slot, bool given)
 {
     switch (type) {

@@ -16,7 +16,7 @@ static const char *const state_names[GUEST_STATE_COUNT] = {
 static const char *const role_names[] = {"none", "viewer", "operator", "admin", "peer"};
 
 #define IN(state) (1u << GUEST_STATE_##state)
-/* An unknown state refuses nothing: the driver will say what is wrong. */
+/* An unknown state permits every action: the driver will report any error. */
 #define ANY      (~0u)
 #define ACTIVE   (IN(UNKNOWN) | IN(RUNNING) | IN(PAUSED) | IN(STARTING) | IN(STOPPING))
 #define INACTIVE (IN(UNKNOWN) | IN(STOPPED) | IN(SAVED) | IN(CRASHED))
@@ -26,7 +26,7 @@ static const char *const role_names[] = {"none", "viewer", "operator", "admin", 
 static const struct {
     const char *name;
     const char *participle;
-    unsigned states; /* where it makes sense */
+    unsigned states; /* the states that allow it */
     bool containers; /* exists for containers too */
 } acts[GUEST_ACT_COUNT] = {
     [GUEST_ACT_START] = {"start", "started", INACTIVE, true},

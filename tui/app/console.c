@@ -109,7 +109,7 @@ static View take_view(Console *console, guint at)
     return view;
 }
 
-/* A top view comes back with its cursor where it was: on its object. */
+/* A top-level view is kept, so that it reopens with its cursor on the same object. */
 static void leave_view(Console *console, guint at)
 {
     View view = take_view(console, at);
@@ -119,7 +119,7 @@ static void leave_view(Console *console, guint at)
         view.class->close(view.self);
 }
 
-/* One of each top view, open or left. */
+/* Finds and removes the single instance of a top-level view, whether it is open or was left. */
 static bool find_view(Console *console, const ViewClass *class, View *out)
 {
     for (guint i = 0; i < console->view_count; i++)
@@ -214,8 +214,8 @@ static bool are_figures(ObjectKind kind, guint64 fields)
     return kind != OBJECT_TASK;
 }
 
-/* Figures wait for the frame of the next second, so that watching costs one frame a second
- * however many nodes send them. */
+/* Changes of metrics wait for the next one-second frame, so that monitoring costs one frame per
+ * second however many nodes send them. */
 static void on_model(ModelChange change, ModelObject *object, guint64 fields, gpointer user)
 {
     Console *console = user;
@@ -225,7 +225,7 @@ static void on_model(ModelChange change, ModelObject *object, guint64 fields, gp
         results_task_changed(console, (const ModelTask *)object);
 }
 
-/* What a person waits for is shown at once: the first rows of a node. */
+/* Draws a node's first rows at once, because the user is waiting for them. */
 static void on_cluster_changed(Cluster *cluster, guint node, gpointer user)
 {
     Console *console = user;
@@ -264,7 +264,7 @@ void console_go_to_cluster(Console *console, guint index)
     console_open(console, &view_dashboard, NULL);
 }
 
-/* Whoever went away without leaving must not leave the machine to others. */
+/* An unattended console exits, so that nobody else can use it to access the machine. */
 static bool is_idle_for_long(const Console *console)
 {
     gint64 limit = (gint64)console->options->idle * 60 * G_USEC_PER_SEC;
@@ -285,9 +285,9 @@ static gboolean on_second(gpointer user)
     return G_SOURCE_CONTINUE;
 }
 
-/* A key that terminfo does not list, as Ctrl-Right under TERM=screen, comes as Alt-[ and
- * "1;5C". That tail is neither keys nor text. A pane gets it all: its program may know the key.
- */
+/* A key that terminfo does not list, such as Ctrl-Right under TERM=screen, arrives as Alt-[
+ * followed by "1;5C". Discard that tail, which is neither keys nor text. A pane gets the whole
+ * sequence, since its program may know the key. */
 static Key read_key(Console *console)
 {
     bool pane = console_view(console)->class->whole && console->overlays->len == 0;
@@ -308,7 +308,7 @@ static void on_input(gpointer user)
     Console *console = user;
     Key key;
     console->last_key = g_get_monotonic_time();
-    /* All that is there, then one frame. */
+    /* Handle all pending keys, then draw one frame. */
     for (int i = 0; i < 256 && (key = read_key(console)) != KEY_NOTHING; i++)
         console_key(console, key);
     console_ask_next(console);
@@ -320,7 +320,7 @@ static void on_resized(gpointer user)
     console_draw(user);
 }
 
-/* The terminal took all there was: a key may be waiting for its frame. */
+/* The terminal has accepted all output; the frame for a key press may still be due. */
 static void on_ready(gpointer user)
 {
     console_draw_soon(user);
@@ -359,7 +359,7 @@ static bool open_screen(Console *console, GError **error)
     return console->screen != NULL;
 }
 
-/* On the screen it would only smear what is drawn. */
+/* Queues GLib warnings, which would garble the screen if printed now. */
 static void on_warning(const char *domain, GLogLevelFlags level, const char *text,
                        gpointer user)
 {

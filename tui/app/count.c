@@ -1,6 +1,6 @@
-/* "5j" goes down five rows, though 5 alone opens a view. The view is opened at once, so that
- * nobody waits for it; when a motion follows before a person can have seen it, the views are as
- * they were and the motion is done that often. */
+/* Count prefixes: "5j" moves down five rows, although 5 alone opens a view. The view opens
+ * without delay; if a motion key follows before the user can have seen it, the previous views
+ * are restored and the motion is repeated that many times. */
 #include "tui/app/console_private.h"
 
 #include <string.h>
@@ -30,7 +30,8 @@ bool console_count_motion(Console *console, Key key)
     if (!number || !action || action->command == DO_VIEW)
         return false;
     count->number = 0;
-    /* A letter: who goes on with the arrows has seen the view, or knows it. */
+    /* Only letter keys count: a user who continues with an arrow key has seen the view, or
+     * knows it. */
     bool moves = key < KEY_FIRST && (action->command == DO_UP || action->command == DO_DOWN);
     if (!moves || g_get_monotonic_time() > count->until)
         return false;

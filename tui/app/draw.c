@@ -33,7 +33,7 @@ void console_draw(Console *console)
     } else {
         health_draw(console);
         frame_draw(console);
-        /* What lies under a dialog takes no keys, and looks so. */
+        /* Dim the view under a dialog, to show that it takes no keys. */
         if (console->overlays->len)
             draw_restyle(console->screen, (Box){1, 0, rows - 2, columns}, ROLE_DIM);
         footer_draw(console);

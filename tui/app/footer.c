@@ -1,4 +1,4 @@
-/* The last line: the keys that work now. */
+/* The bottom line, which lists the currently available keys. */
 #include "tui/app/frame.h"
 
 #include "tui/screen/text.h"
@@ -7,18 +7,17 @@
 
 enum { MESSAGE_LINES = 6 };
 
-/* Writes a piece of a line and moves on. */
+/* Draws text at *column and advances *column. */
 static void piece(Console *console, int row, int *column, Role role, const char *text)
 {
     *column += draw_text(console->screen, row, *column,
                          screen_columns(console->screen) - *column, role, text);
 }
 
-/* What the line offers after a view's own keys, while there is room; the rest is in the help.
- */
+/* Hints shown after a view's own keys, as far as they fit. The help lists the rest. */
 static const struct {
     const char *label, *action;
-    unsigned needs; /* one of these places, if any */
+    unsigned needs; /* if set, one of these contexts is required */
 } hints[] = {
     {.label = "open", .action = "open", .needs = IN_TABLE},
     {.label = "actions", .action = "menu"},
@@ -33,7 +32,7 @@ static const struct {
     {.label = "time span", .action = "span"},
 };
 
-/* FALSE when it has no room. */
+/* Draws a key and its label. Returns FALSE if they do not fit. */
 static bool key_hint(Console *console, int row, int *column, int end, const char *key,
                      const char *label)
 {
@@ -119,7 +118,7 @@ static void draw_filter(Console *console)
     piece(console, row, &column, console->filter_error ? ROLE_ERROR : ROLE_DIM, note);
 }
 
-/* Its last line is at that row. */
+/* Draws the message so that its last line is at `row`. */
 static void draw_message(Console *console, int row)
 {
     char key[32];
@@ -132,7 +131,7 @@ static void draw_message(Console *console, int row)
     for (int i = 0; i < count; i++)
         draw_text(console->screen, row - count + 1 + i, 1, columns - 2, console->message_role,
                   lines[i]);
-    /* The way to what was said before, and to the logs. */
+    /* Show the key that opens earlier messages and their logs. */
     int column = columns - (int)strlen("M messages") - 2;
     action_key_text(console->keys, action_find("view.messages"), key, sizeof key);
     if (*key && !console->overlays->len && text_columns(lines[count - 1], TRUE) + 3 < column)

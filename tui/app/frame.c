@@ -21,14 +21,15 @@ typedef struct {
     const char *names[SECTION_COUNT + 1];
 } SectionBar;
 
-/* The tabs of the view that is shown: its own, or else its section's. */
+/* The tabs of the current view: its own, or otherwise its section's. */
 typedef struct {
     ViewHeading heading;
     const SectionRow *rows[SECTION_TABS_MAX];
     const char *names[SECTION_TABS_MAX + 1];
 } Heading;
 
-/* A view without a row, such as the help, is in the section that it was opened from. */
+/* A view that is not in the section table, such as the help, belongs to the section it was
+ * opened from. */
 static Section current_section(const Console *console)
 {
     for (guint i = console->view_count; i-- > 0;) {
@@ -83,7 +84,7 @@ static Box body_box(const Console *console)
                  screen_columns(console->screen)};
 }
 
-/* The view's own panel: what the detail and the panels below leave. */
+/* Returns the view's own panel: the area not taken by the detail and the panels below. */
 static Box panel_box(const Console *console, const View *view)
 {
     Box box = body_box(console);
@@ -102,7 +103,7 @@ static Box tabs_box(Box panel)
     return (Box){panel.row + 1, panel.column + 2, 1, panel.columns - 4};
 }
 
-/* The parts of a note stand three spaces apart, as views write them. */
+/* Appends a part to a note, separated by three spaces as the views do. */
 static void add_part(GString *text, const char *part)
 {
     part += strspn(part, " ");
@@ -131,7 +132,7 @@ static void draw_panel(const View *view, const ViewHeading *heading, Screen *scr
                &(Panel){heading->title, note->str, heading->note_role, foot->str, true});
 }
 
-/* With their key: the last line often has no room for it. */
+/* Draws the tabs and a hint for the Tab key, which often does not fit in the bottom line. */
 static void draw_tabs(const ViewHeading *heading, Screen *screen, Box line)
 {
     enum { HINT = sizeof "Tab next" - 1 };
@@ -163,7 +164,7 @@ void frame_draw(Console *console)
         inside.rows--;
     }
     view->class->draw(view->self, screen, inside);
-    /* Again, for only now does the view know what did not fit. */
+    /* Fill the heading again: only after drawing does the view know what did not fit. */
     fill_heading(view, &heading);
     draw_panel(view, &heading.heading, screen, panel);
     if (panel.columns < body.columns)

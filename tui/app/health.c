@@ -1,4 +1,4 @@
-/* The first line: the cluster's name and how it is. */
+/* The top line: the cluster's name and health. */
 #include "tui/app/frame.h"
 
 #include "tui/model/units.h"
@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-/* Writes a piece of a line and moves on. */
+/* Draws text at *column and advances *column. */
 static void piece(Console *console, int row, int *column, Role role, const char *text)
 {
     *column += draw_text(console->screen, row, *column,
@@ -18,7 +18,7 @@ static const char *sign(const Console *console, Glyph glyph)
     return glyph_text(glyph, screen_glyphs(console->screen));
 }
 
-/* "● quorate 3/3", before the nodes that this console reaches. */
+/* Draws "● quorate 3/3", which precedes the count of nodes that this console reaches. */
 static void draw_quorum_part(Console *console, int *column, const ModelCounts *counts)
 {
     char text[64];
@@ -44,7 +44,7 @@ static void draw_nodes_part(Console *console, int *column, const ModelCounts *co
     piece(console, 0, column, whole ? ROLE_STATUS : ROLE_ERROR, text);
 }
 
-/* "14 guests: 12 ● 2 ○". A template is never on, so it counts as stopped. */
+/* Draws "14 guests: 12 ● 2 ○". A template never runs, so it counts as stopped. */
 static void draw_guests_part(Console *console, int *column, const ModelCounts *counts)
 {
     const GPtrArray *guests = model_objects(console_model(console), OBJECT_GUEST);
@@ -70,8 +70,8 @@ static void draw_guests_part(Console *console, int *column, const ModelCounts *c
     }
 }
 
-/* The person's own name for the cluster; else its own, rather than that of the node by which it
- * was reached. */
+/* Returns the name that the user gave the cluster. Otherwise prefers the cluster's own name to
+ * that of the node used to connect. */
 static const char *name_of(const Console *console)
 {
     const ClusterSetup *setup = &console->options->clusters[console->cluster];

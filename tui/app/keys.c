@@ -47,7 +47,7 @@ const char *console_layout(const Console *console, ObjectKind kind, const char *
 void console_keep_layout(Console *console, const Table *table)
 {
     const ViewClass *class = console_view(console)->class;
-    /* Tables inside other views have columns of their own. */
+    /* Tables embedded in other views have their own columns, which are not saved. */
     if (!class->top || class->where & IN_DASHBOARD)
         return;
     const char *kind = object_kind_name(table_kind(table));
@@ -73,7 +73,8 @@ static void end_filter(Console *console)
     g_clear_pointer(&console->filter_error, g_free);
 }
 
-/* The table follows each letter; what is not yet a filter leaves it as it is. */
+/* Applies the filter after each key. Text that does not parse yet leaves the table
+ * unchanged. */
 static void filter_key(Console *console, Key key)
 {
     Table *table = current_table(console);
@@ -145,7 +146,7 @@ static void table_command(Console *console, Table *table, ActionDo command)
     console_keep_layout(console, table);
 }
 
-/* Out, one step at a time: the range, the filter, the marks, the view. */
+/* Backs out one step at a time: the range, the filter, the marks, then the view. */
 static void go_back(Console *console)
 {
     Table *table = current_table(console);
@@ -226,7 +227,7 @@ static void open_text(Console *console, const ModelObject *object, const ViewCla
     console_open(console, class, &subject);
 }
 
-/* What is about one object: opens something of it. */
+/* Runs an action that opens a view or console for one object. */
 static void object_command(Console *console, const Action *action, const ModelObject *object)
 {
     g_autofree char *refusal =
@@ -238,7 +239,7 @@ static void object_command(Console *console, const Action *action, const ModelOb
     }
     switch (action->command) {
     case DO_OPEN:
-        /* Else it is open already. */
+        /* Without a table, the object is already open. */
         if (current_table(console))
             console_open_object(console, object);
         break;
@@ -257,7 +258,7 @@ static void object_command(Console *console, const Action *action, const ModelOb
     }
 }
 
-/* One that does not stand by itself is about what is chosen. */
+/* Opens a view. One that is not top-level gets the selected object as its subject. */
 static void open_view(Console *console, const ViewClass *class)
 {
     Subject subject = {0};
@@ -336,8 +337,8 @@ void console_do(Console *console, const Action *action, GPtrArray *targets)
         object_command(console, action, targets->pdata[0]);
 }
 
-/* Acts are about what is marked, if anything is; what opens something, about the cursor's
- * row alone. */
+/* Operations apply to the marked rows, if there are any. Actions that open something apply only
+ * to the row at the cursor. */
 static void do_here(Console *console, const Action *action)
 {
     g_autoptr(GPtrArray) targets = console_targets(console);
@@ -350,7 +351,7 @@ static void do_here(Console *console, const Action *action)
     console_do(console, action, targets);
 }
 
-/* The wheel and the double click stand for keys, so they work wherever those do. */
+/* The wheel and a double click are mapped to keys, so they work wherever those keys do. */
 static void press(Console *console, Key key, const char *action)
 {
     const View *view = console_view(console);
@@ -379,7 +380,7 @@ static void mouse_key(Console *console)
         press(console, K_ENTER, "open");
 }
 
-/* What is pasted is text: it reaches fields and panes, never the table of keys. */
+/* Pasted input is text: it goes to fields and panes, and never triggers key bindings. */
 static bool paste_key(Console *console, const View *view, Key key)
 {
     if (key == K_PASTE_BEGIN || key == K_PASTE_END) {
@@ -399,7 +400,8 @@ static bool paste_key(Console *console, const View *view, Key key)
     return !view->class->whole;
 }
 
-/* A dialog that is not drawn can be left, but not answered. */
+/* A dialog that is not drawn because the screen is too small can be cancelled, but not
+ * answered. */
 static bool is_blind(const Console *console, Key key)
 {
     return console->screen && screen_is_too_small(console->screen) && key != K_ESC &&

@@ -7,7 +7,7 @@
 enum { ALL = -1 };
 
 typedef struct {
-    json_t *items; /* each gets "marked" */
+    json_t *items; /* a member "marked" is added to each */
     MarksAnswer answer;
     gpointer user;
 } Marks;

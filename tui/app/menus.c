@@ -1,4 +1,4 @@
-/* Choices: the sort and the columns of a table. */
+/* The menus for a table's sort order and columns. */
 #include "tui/app/console_private.h"
 #include "tui/app/shared_settings.h"
 
@@ -20,7 +20,7 @@ static GPtrArray *sort_items(const char *typed, gpointer user)
     bool descending;
     int sort = table_sort(table, &descending);
     const ModelField *fields = model_fields(table_kind(table));
-    /* The columns in sight first. */
+    /* List the visible columns first. */
     for (int pass = 0; pass < 2; pass++)
         for (int i = 0; fields[i].name; i++)
             if (table_has_column(table, i) == (pass == 0))
@@ -40,7 +40,7 @@ static bool sort_picked(PickerWhat what, const PickerItem *item, gpointer user)
     bool descending;
     int sort = table_sort(table, &descending);
     const ModelField *field = &model_fields(table_kind(table))[item->id];
-    /* The same again turns it; figures begin with the greatest. */
+    /* Choosing the same column again reverses the order; numbers start in descending order. */
     table_set_sort(table, item->id,
                    item->id == sort ? !descending : model_field_is_number(field));
     console_keep_layout(console, table);

@@ -1,5 +1,5 @@
-/* The palette: every view, act and object, by the beginnings of its words. Acts come as they
- * are ("start", on what is chosen) and with an object ("start web1"). */
+/* The command palette: finds any view, action or object by word prefixes. Actions are offered
+ * alone ("start", for the selection) and with an object ("start web1"). */
 #include "tui/app/console_private.h"
 
 #include "tui/app/page/sections.h"
@@ -9,20 +9,20 @@
 
 enum { SHOWN = 60, ID_OWN = 1 << 16, ID_OBJECT = 1 << 20, ID_TAB = 1 << 21 };
 
-/* In this order they are offered: who presses Enter too soon shall do no harm. */
+/* Matches are listed in this order, so that pressing Enter too early does no harm. */
 typedef enum { HIT_EXACT, HIT_PLACE, HIT_OBJECT, HIT_ACT, HIT_DANGER, HIT_RELATED } HitGroup;
 
 typedef struct {
     HitGroup group;
     Match match;
     int id; /* of an action, of a command (from ID_OWN on), ID_OBJECT, or of a tab */
-    ModelObject *object; /* what it is about, or NULL */
+    ModelObject *object; /* the target, or NULL */
     bool by_synonym;
 } Hit;
 
 typedef struct {
     Console *console;
-    GArray *targets;  /* Subject: what acts without an object are about; settled as it opens */
+    GArray *targets;  /* Subject: default targets of actions, fixed on opening */
     GArray *subjects; /* of the items shown, by index in data */
 } Palette;
 
@@ -65,10 +65,10 @@ static void offer_objects(GArray *hits, const Model *model, const char *typed,
     }
 }
 
-/* What only moves about in a table has its keys, and no words. */
+/* Actions that only move within a table have keys, and are not offered by name. */
 static bool is_offered(const Action *action, unsigned where, const char *typed)
 {
-    bool of_page = !(action->where & ~(unsigned)ON_STORAGE); /* list_page_do() leads there */
+    bool of_page = !(action->where & ~(unsigned)ON_STORAGE); /* list_page_do() opens the page */
     bool here = action->where & where || ((action->command == DO_RUN || of_page) && *typed);
     return here && !action->retired && action->command != DO_PALETTE &&
            action->command != DO_BACK && (action->command < DO_UP || action->command > DO_LAST);
@@ -100,7 +100,7 @@ static void offer_actions(GArray *hits, Console *console, const char *typed)
     }
 }
 
-/* Tabs that no action opens, by their name. */
+/* Offers, by name, the tabs that no action opens. */
 static void offer_tabs(GArray *hits, const char *typed)
 {
     for (const SectionRow *row = section_rows(); row->view; row++) {
@@ -128,7 +128,7 @@ static void offer_own(GArray *hits, Console *console, const char *typed)
     }
 }
 
-/* "start web1": an act's first letters, then an object. */
+/* Matches input such as "start web1": a prefix of an action, then an object. */
 static void offer_acts_on(GArray *hits, const Model *model, const char *typed)
 {
     const char *space = strchr(typed, ' ');
@@ -191,8 +191,8 @@ static void add_item(const Palette *palette, GPtrArray *items, const Hit *hit)
     g_array_append_val(palette->subjects, subject);
 }
 
-/* Where an action on the selected object has the typed word in its name, that is what is meant,
- * rather than what is only related to the word. */
+/* If an action on the selected object has the typed word in its name, ranks the matches by
+ * synonym last. */
 static void put_related_last(GArray *hits, unsigned where)
 {
     unsigned kinds = where & ((1u << OBJECT_KIND_COUNT) - 1);

@@ -1,7 +1,6 @@
-/* The person's own config.yaml, opened in their editor from the console's settings, and in
- * force as soon as the editor has ended. A file with a mistake changes nothing in the running
- * console; the next `gantry` would refuse to start with it, so the console says where the
- * mistake is. */
+/* Opens the user's config.yaml in their editor from the console's settings, and applies it when
+ * the editor exits. An invalid file changes nothing in the running console, but the next
+ * `gantry` would refuse to start with it, so the console reports where the error is. */
 #include "backend/base/error.h"
 #include "tui/app/setup.h"
 #include "tui/app/shared_settings.h"
@@ -28,7 +27,7 @@ static bool create(const char *path, GError **error)
     return wire_fail(error, WIRE_ERROR_FAILED, "%s: %s", directory, g_strerror(errno));
 }
 
-/* The editor gets the file itself and no copy, for many people keep a link to it here. */
+/* Edits the file in place, not a copy, because for many users it is a link. */
 static bool edit(Console *console, const char *path, GError **error)
 {
     if (!g_file_test(path, G_FILE_TEST_EXISTS) && !create(path, error))
@@ -39,7 +38,8 @@ static bool edit(Console *console, const char *path, GError **error)
     return edited;
 }
 
-/* What was said on the command line stays; so do the clusters, which are connected. */
+/* Applies the new settings. Command-line options are kept, and so are the clusters, which are
+ * already connected. */
 static void take(Console *console, ConsoleSetup *setup)
 {
     const ConsoleOptions *said = console_setup_options(setup);

@@ -1,9 +1,10 @@
-/* Questions of SSH: an unknown host key, a password, whatever a server asks.
+/* SSH prompts: an unknown host key, a password, or any other server prompt.
  *
- * They come when nobody expects them, so they must not take a key that was meant for
- * something else. While the person types into a filter, a dialog or a guest, a question only
- * says in the status line that it waits. It comes up when that is over, one at a time, and
- * takes no key until a moment after it was drawn (widget/form.h). */
+ *  They arrive unexpectedly, so they must not capture a key meant for something else. While the
+ *  user types into a filter, a dialog or a guest, a pending prompt is only announced in the
+ *  status line. Prompts then open one at a time, and ignore keys for a moment after they are
+ *  drawn (widget/form.h).
+ */
 #include "tui/app/console_private.h"
 
 typedef struct {
@@ -12,7 +13,8 @@ typedef struct {
     guint node;
 } Question;
 
-/* Of a node, whose connection may become another while it is asked: by another way to it. */
+/* Prompts are keyed by node, since its connection may be replaced by one on another route while
+ * a prompt is open. */
 static gpointer key_of(const Console *console, const Cluster *cluster, guint node)
 {
     guint index = 0;
@@ -65,7 +67,7 @@ static void ask(Console *console, Cluster *cluster, guint node, const Prompt *pr
         console->waking = g_timeout_add(CONSOLE_FRAME + FORM_PAUSE, on_awake, console);
 }
 
-/* The first that nobody was asked yet; NULL: none. */
+/* Returns the first prompt that has not been shown yet, or NULL. */
 static const Prompt *find_waiting(const Console *console, Cluster **cluster, guint *node)
 {
     for (guint i = 0; i < console->clusters->len; i++) {

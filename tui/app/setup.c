@@ -10,7 +10,7 @@ struct ConsoleSetup {
     ConsoleConfig *config;
     ConsoleCluster *named;
     GArray *clusters;   /* ClusterSetup */
-    GPtrArray *members; /* GArray of ClusterMember, one a cluster */
+    GPtrArray *members; /* GArray of ClusterMember, one per cluster */
     GPtrArray *texts;
     GArray *bindings;
     Skin *skin;
@@ -23,7 +23,7 @@ static const char *keep_text(ConsoleSetup *setup, char *text)
     return text;
 }
 
-/* A cluster of these targets. */
+/* Adds a cluster that consists of these targets. */
 static void add_cluster(ConsoleSetup *setup, const char *name, const char *const *targets,
                         const ConsoleWords *via)
 {
@@ -85,7 +85,7 @@ static void apply_look(ConsoleSetup *setup)
     options->mouse = config->mouse;
     options->colours = colours[config->colours];
     options->charts = look_charts(config);
-    /* Without a word of it the skin is the one chosen last inside. */
+    /* If the file sets no skin, the one last chosen in the console is used. */
     if (!look_has_skin(config))
         return;
     setup->skin = look_skin(config->skin, config->styles, NULL);

@@ -38,7 +38,8 @@ static bool apply_keys(Console *console, const ConsoleConfig *config, GError **e
     return true;
 }
 
-/* Under the skin that the person's file says, or that was chosen inside. */
+/* Applies the cluster's skin, unless the user's file sets one or the user chose one in the
+ * console. */
 static void apply_skin(Console *console, const ConsoleConfig *config)
 {
     const ConsoleConfig *own = console->options->own;
@@ -71,7 +72,7 @@ const char *shared_columns(const Console *console, ObjectKind kind)
                                            : console->shared_columns[kind];
 }
 
-/* Tables that are open get them too, but for those that the person arranged. */
+/* Applies the columns to open tables too, except those that the user has customized. */
 static void apply_columns(Console *console, const ConsoleConfig *config)
 {
     for (int kind = 0; kind < OBJECT_KIND_COUNT; kind++)

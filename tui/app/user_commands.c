@@ -1,6 +1,6 @@
-/* Commands of the person's own (commands: of config.yaml): run on this machine, one
- * object after the other, without a shell and without a terminal; what they print
- * is a page to read. Leaving the page ends what still runs. */
+/* User-defined commands (commands: in config.yaml). They run on this machine, for one object at
+ * a time, without a shell or a terminal. Their output is shown in a pager; leaving it
+ * terminates any command that is still running. */
 #include "tui/app/console_private.h"
 
 #include "backend/base/each.h"
@@ -16,7 +16,7 @@
 
 enum { LISTED = 8, PIECE = 16384, PIECES = 64 };
 
-/* What was decided on; its argvs are made at once, for objects may go. */
+/* A requested command. Its argvs are built at once, since the objects may disappear. */
 typedef struct {
     Console *console;
     char *name;
@@ -26,9 +26,9 @@ typedef struct {
 typedef struct {
     Order *order;
     Pager *pager;
-    guint next; /* of the order's argvs */
-    GPid pid;   /* 0: none runs */
-    int output; /* of it, or -1 */
+    guint next; /* index into the order's argvs */
+    GPid pid;   /* 0 if no command is running */
+    int output; /* the command's output pipe, or -1 */
     guint reading, waiting;
 } OwnView;
 
@@ -42,7 +42,7 @@ static void order_free(gpointer data)
 
 static void run_next(OwnView *view);
 
-/* FALSE at the end of what there is for good. */
+/* Reads one chunk of output. Returns FALSE at end of file or on an error. */
 static bool read_some(const OwnView *view)
 {
     char piece[PIECE];
@@ -90,7 +90,7 @@ static void on_ended(GPid pid, gint status, gpointer user)
 {
     OwnView *view = user;
     g_autofree char *text = NULL;
-    /* What is in the pipe by now is its own; a child of its may hold it open. */
+    /* Read only what is in the pipe now: a child of the command may keep it open. */
     drain(view);
     close_output(view);
     view->pid = 0;
@@ -105,7 +105,7 @@ static void on_ended(GPid pid, gint status, gpointer user)
     console_changed(view->order->console);
 }
 
-/* In the child: a group of its own, so that all of it can be ended. */
+/* Runs in the child. Creates a process group, so that its descendants can be terminated too. */
 static void set_up_child(gpointer user)
 {
     (void)setpgid(0, 0);

@@ -10,7 +10,7 @@ enum { WATCH_DEADLINE = 30000 };
 struct Ask {
     RpcReply reply;
     gpointer user;
-    GError *error; /* for an ask that could not be sent */
+    GError *error; /* for a request that could not be sent */
 };
 
 static void on_reply(const json_t *result, const GError *error, gpointer user)
@@ -89,12 +89,12 @@ static void on_settings(const json_t *result, const GError *error, gpointer user
     Cluster *cluster = user;
     cluster->settings_ask = NULL;
     if (error)
-        cluster->settings = -1; /* the next that tells of it is asked */
+        cluster->settings = -1; /* retry with the next node that reports it */
     else
         cluster->events.settings(cluster, wire_get_string(result, "text", NULL), cluster->user);
 }
 
-/* All nodes tell of the same: the first is asked. */
+/* All nodes report the same revision, so fetch the settings from the first that reports it. */
 static void take_settings(Member *member, const json_t *revision)
 {
     Cluster *cluster = member->cluster;
@@ -107,7 +107,8 @@ static void take_settings(Member *member, const json_t *revision)
                                         WATCH_DEADLINE, on_settings, cluster);
 }
 
-/* The nodes of the cluster are for the connections, not for the screen; and so are settings. */
+/* Handles the fields that are not for display: the peer list, used for connections, and the
+ * settings. */
 static void take_own(Member *member, const json_t *params)
 {
     size_t index;
@@ -185,7 +186,7 @@ static void on_connection(Connection *connection, gpointer user)
         break;
     case CONNECTION_CONNECTING:
     case CONNECTION_ASKING:
-        /* While it tries again, a lost node stays lost and keeps its reason. */
+        /* While reconnecting, a lost node stays lost and keeps its reason. */
         if (!trouble &&
             model_node(cluster->model, member->index)->connection != MODEL_CONNECTION_DOWN)
             model_node_connection(cluster->model, member->index, MODEL_CONNECTION_CONNECTING,
@@ -276,7 +277,7 @@ void cluster_free(Cluster *cluster)
         return;
     g_clear_handle_id(&cluster->review, g_source_remove);
     ask_drop(&cluster->settings_ask);
-    /* Those that go through another come after it: close them first. */
+    /* A tunnelled connection comes after its jump host, so close in reverse order. */
     for (guint i = cluster->members->len; i-- > 0;)
         if (cluster_member(cluster, i))
             cluster_member_free(cluster_member(cluster, i));

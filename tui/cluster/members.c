@@ -5,20 +5,20 @@
 #include <string.h>
 
 enum {
-    KNOCK_DEADLINE = 3000, /* ms, for a node that the others lost */
+    KNOCK_DEADLINE = 3000, /* ms, for pinging a node that the others have lost */
     RECALL_DEADLINE = 15000,
-    ROUND_PAUSE = 10, /* s between two rounds of all ways */
+    ROUND_PAUSE = 10, /* s between two rounds over all routes */
     ROUND_JITTER = 5
 };
 
-/* ---- who is who ---- */
+/* ---- identifying nodes ---- */
 
 static gboolean is_up(const Member *member)
 {
     return member->connection && connection_state(member->connection) == CONNECTION_CONNECTED;
 }
 
-/* The node's own name, as far as it is known: said by itself, or by another. */
+/* Returns the node's name as reported by itself or by a peer, if known. */
 static const char *name_of(const Member *member)
 {
     const RpcPeer *peer = member->connection ? connection_peer(member->connection) : NULL;
@@ -37,8 +37,8 @@ static gboolean has_address(const json_t *peer, const char *host)
     return FALSE;
 }
 
-/* A given target that has never answered may be that node under another name; it is until
- * it says otherwise when it was given by the node's name or address. */
+/* A configured target that has never replied may be this peer under another name. If it was
+ * given by the peer's name or address, assume that it is until it reports otherwise. */
 static gboolean is_member(const Member *member, const json_t *peer)
 {
     const char *name = wire_get_string(peer, "name", "");
@@ -71,9 +71,9 @@ static const json_t *peer_named(const Member *member, const char *name)
     return NULL;
 }
 
-/* ---- reaching ---- */
+/* ---- connecting ---- */
 
-/* The session to go through: one to a given node that told of the member. */
+/* Returns the session to tunnel through: one to a configured node that reported the member. */
 static Connection *session_to(const Member *member)
 {
     const Cluster *cluster = member->cluster;
@@ -86,7 +86,7 @@ static Connection *session_to(const Member *member)
     return NULL;
 }
 
-/* FALSE when no way is left. */
+/* Starts connecting over the next usable route. Returns FALSE if none is left. */
 static gboolean try_way(Member *member)
 {
     for (; member->way < member->ways->len; member->way++) {
@@ -121,7 +121,8 @@ static gboolean on_pause(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-/* Another way helps where nobody answered, or somebody else did; not against a refusal. */
+/* Another route can help if nothing replied or the wrong node did, but not if access was
+ * refused. */
 static gboolean other_way_helps(const Member *member)
 {
     WireErrorCode code = wire_error_code(connection_error(member->connection));
@@ -139,7 +140,7 @@ gboolean members_missed(Member *member)
         if (try_way(member))
             return TRUE;
     }
-    /* One that was reached is tried again soon. */
+    /* A node that was connected before is retried soon. */
     member->reached = false;
     guint pause = member->way < member->ways->len
                       ? 1
@@ -149,7 +150,7 @@ gboolean members_missed(Member *member)
     return FALSE;
 }
 
-/* ---- members come and go ---- */
+/* ---- adding and removing members ---- */
 
 static void add_member(Cluster *cluster, const Member *teller, const json_t *peer)
 {
@@ -181,8 +182,9 @@ static void remove_member(Member *member)
     cluster->events.changed(cluster, index, cluster->user);
 }
 
-/* The same node twice: a given target stays rather than one that was told of, and the first
- * of the given ones. Two machines of the same name that are in no cluster are two. */
+/* Returns whether the member duplicates another. A configured target wins over a discovered
+ * one, and an earlier configured target over a later one. Two standalone machines with the same
+ * name are distinct. */
 static gboolean is_double(const Member *member)
 {
     const Cluster *cluster = member->cluster;
@@ -198,7 +200,7 @@ static gboolean is_double(const Member *member)
     return FALSE;
 }
 
-/* Told of by somebody who is up, or nobody who could tell is. */
+/* Returns whether a connected node lists the member, or no other node is connected. */
 static gboolean is_told(const Member *member)
 {
     const Cluster *cluster = member->cluster;
@@ -237,10 +239,10 @@ static void review_members(Cluster *cluster)
     }
 }
 
-/* ---- lost and back ---- */
+/* ---- nodes that are lost or return ---- */
 
-/* Who says that it does not see the node; NULL when somebody sees it, or nobody knows. since:
- * the earliest that they have lost it; 0: they don't say. */
+/* Returns the names of the nodes that report this node as lost; NULL if any node sees it, or
+ * none knows. since: the earliest reported time of the loss, or 0. */
 static char *losers_of(const Member *member, gint64 *since)
 {
     const Cluster *cluster = member->cluster;
@@ -279,7 +281,7 @@ static void tell_lost(Member *member, const char *losers, gint64 since)
     g_autofree char *trouble =
         g_strdup_printf("dropped out of the cluster: not seen by %s", losers);
     model_node_lost(member->cluster->model, member->index, trouble, since);
-    /* Cut off from the others it may be, and still answer. */
+    /* A node that is cut off from the others may still respond to this console. */
     ask_drop(&member->knock);
     if (is_up(member))
         member->knock = cluster_ask(member->cluster, member->index, "session.ping", NULL,
@@ -288,7 +290,7 @@ static void tell_lost(Member *member, const char *losers, gint64 since)
 
 static void tell_back(Member *member)
 {
-    /* One that waits for the person's answer is left to it. */
+    /* Do not interrupt a connection that is waiting for the user's answer to a prompt. */
     if (is_up(member) ||
         (member->connection && connection_state(member->connection) == CONNECTION_ASKING))
         return;
@@ -314,7 +316,7 @@ static void review_losses(const Cluster *cluster)
     }
 }
 
-/* ---- guests of one that is not reached ---- */
+/* ---- guests of an unreachable node ---- */
 
 static void on_recalled(const json_t *result, const GError *error, gpointer user)
 {
@@ -344,14 +346,14 @@ void members_recall(Member *member)
     }
 }
 
-/* Not from inside an event of a connection that may be closed by it. */
+/* Runs from the main loop, since it may close the connection whose event triggered it. */
 static gboolean on_review(gpointer user)
 {
     Cluster *cluster = user;
     cluster->review = 0;
     review_members(cluster);
     review_losses(cluster);
-    /* Whoever waited for the review can go on. */
+    /* Notify listeners that are waiting for the review. */
     cluster->events.changed(cluster, 0, cluster->user);
     return G_SOURCE_REMOVE;
 }
@@ -362,7 +364,7 @@ static void review_soon(Cluster *cluster)
         cluster->review = g_timeout_add(0, on_review, cluster);
 }
 
-/* All of them usually say the same: it is kept once. */
+/* All nodes usually report the same peer list, so share one copy. */
 static json_t *share(const Cluster *cluster, const json_t *peers)
 {
     for (guint i = 0; i < cluster->members->len; i++) {

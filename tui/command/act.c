@@ -85,8 +85,9 @@ gboolean act_agrees(const Act *act, const char *question)
     return answer && g_ascii_tolower(*answer) == 'y';
 }
 
-/* A shell gives each typed command a process group of its own. The commands of a script stay in
- * the script's, and it must not stop at a question that earlier releases did not ask. */
+/* An interactive shell gives each command its own process group, while a script's commands stay
+ * in the script's group. A script must not block on a prompt that earlier releases did not
+ * have. */
 gboolean act_should_ask(const Act *act)
 {
     return !confirm_arguments(act->params).yes && getpgrp() == getpid() &&

@@ -16,9 +16,9 @@ typedef struct {
     char *const *cursor;
     CommandOptions *options;
     Arguments *out;
-    GPtrArray *required; /* the parameters that are given in order */
-    GPtrArray *words;    /* those that are no options, borrowed */
-    gboolean plain;      /* no options any more */
+    GPtrArray *required; /* the positional parameters, in order */
+    GPtrArray *words;    /* the non-option arguments, borrowed */
+    gboolean plain;      /* all further arguments are positional */
 } Parser;
 
 gboolean arguments_is_positional(const WireParameter *parameter)
@@ -60,7 +60,7 @@ static gboolean put(Parser *parser, const WireParameter *parameter, const char *
     return TRUE;
 }
 
-/* The value of an option: after its =, or the next word. */
+/* Returns an option's value: the text after its =, or the next argument. */
 static const char *take_value(Parser *parser, const char *equals, const char *option,
                               GError **error)
 {
@@ -83,7 +83,7 @@ static const WireParameter *find_option(const Parser *parser, const char *name, 
     return NULL;
 }
 
-/* What jobs and Proxmox VE call the options of backups. */
+/* Finds a backup option by the name that backup jobs or Proxmox VE use for it. */
 static const WireParameter *find_synonym(const Parser *parser, const char *name)
 {
     static const char *const synonyms[][2] = {
@@ -97,7 +97,8 @@ static const WireParameter *find_synonym(const Parser *parser, const char *name)
                : NULL;
 }
 
-/* prefix and suffix: of the option as it was typed, "--" or "=4G". */
+/* Fails for an unknown option. prefix and suffix surround its name as typed, e.g. "--" or
+ * "=4G". */
 static gboolean refuse_option(const Parser *parser, const char *prefix, const char *name,
                               const char *suffix, GError **error)
 {
@@ -119,7 +120,8 @@ static gboolean refuse_option(const Parser *parser, const char *prefix, const ch
                      command, prefix, name, *prefix ? "--" : "", nearest, suffix);
 }
 
-/* -H, -o and -F: 1 taken, 0 not one of them, -1 wrong. */
+/* Parses -H, -o and -F. Returns 1 if the option was consumed, 0 if it is none of them, -1 on
+ * error. */
 static int take_global(Parser *parser, const char *word, const char *equals, size_t length,
                        GError **error)
 {
@@ -151,7 +153,8 @@ static int take_global(Parser *parser, const char *word, const char *equals, siz
     return 0;
 }
 
-/* --start 1, as Proxmox VE has it: only where the word can be nothing else. */
+/* Accepts Proxmox VE's form "--start 1", but only if the value cannot be a positional
+ * argument. */
 static gboolean has_switch_value(const Parser *parser, const WireParameter *parameter)
 {
     guint count = parser->required->len;
@@ -161,7 +164,8 @@ static gboolean has_switch_value(const Parser *parser, const WireParameter *para
     return value && parser->words->len >= count && (!last || last->type != WIRE_TYPE_STRINGS);
 }
 
-/* --node NAME, which most commands have, where the node is the command's argument. */
+/* Accepts --node NAME, which most commands have, also where the node is a positional
+ * argument. */
 static gboolean take_node(Parser *parser, const char *word, const char *equals, GError **error)
 {
     const char *value = take_value(parser, equals, word, error);
@@ -211,7 +215,7 @@ static gboolean is_assignment(const char *word)
     return word[strspn(word, G_CSET_a_2_z G_CSET_DIGITS "_-+")] == '=' && *word != '=';
 }
 
-/* notes=TEXT, tags+=A, tags-=B: an option by another name. */
+/* Parses notes=TEXT, tags+=A and tags-=B, an alternative syntax for options. */
 static gboolean take_assignment(Parser *parser, const char *word, GError **error)
 {
     const char *equals = strchr(word, '=');
@@ -224,7 +228,7 @@ static gboolean take_assignment(Parser *parser, const char *word, GError **error
                      : refuse_option(parser, "", stem, word + strlen(stem), error);
 }
 
-/* The parameter that the next word is for, or NULL. */
+/* Returns the parameter that the next positional argument is for, or NULL. */
 static const WireParameter *next_required(const Parser *parser)
 {
     guint count = parser->required->len;
@@ -237,7 +241,7 @@ static const WireParameter *next_required(const Parser *parser)
 static gboolean take_word(Parser *parser, const char *word, GError **error)
 {
     const WireParameter *next = next_required(parser);
-    /* --tag and --pool stand in for the guest. */
+    /* --tag and --pool replace the guest argument. */
     GroupArguments groups =
         group_arguments(parser->command->several ? parser->out->params : NULL);
     if ((!next || groups.given.tag || groups.given.pool) && is_assignment(word))
@@ -270,7 +274,7 @@ static gboolean refuse_words(const Parser *parser, const WireParameter *missing,
                      spare, name, *usage ? " " : "", usage, by_option ? " [--node NODE]" : "");
 }
 
-/* Takes the guests off the front of the words, but for one that stands for them all. */
+/* Moves the leading guests from words to guests, leaving one in words as a placeholder. */
 static void place_guests(Parser *parser)
 {
     GPtrArray *guests = parser->out->guests, *words = parser->words;
@@ -305,7 +309,7 @@ static gboolean place_words(Parser *parser, GError **error)
             return FALSE;
         if (p->type != WIRE_TYPE_STRINGS)
             continue;
-        /* Names that are picked from a list may have commas between them, as in an option. */
+        /* Names chosen from a list may be separated by commas, as in an option. */
         if (p->offers) {
             while (at < words->len)
                 if (!put(parser, p, words->pdata[at++], error))

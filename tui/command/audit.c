@@ -1,11 +1,12 @@
-/* gantry audit ls: the audit logs of all nodes as one. */
+/* gantry audit ls: the merged audit logs of all nodes. */
 #include "tui/model/audit.h"
 #include "backend/wire/params/audit.h"
 #include "tui/command/act.h"
 
 enum { ENTRIES_DEFAULT = 200 };
 
-/* The entries of each node that answers, by the node's name. NULL when none does. */
+/* Returns the entries of each node that replies, keyed by node name, or NULL if none
+ * replies. */
 static json_t *ask_nodes(const Act *act, GError **error)
 {
     g_autoptr(json_t) logs = json_object();

@@ -15,13 +15,12 @@
 
 struct Client {
     GPtrArray *nodes; /* of ClientNode */
-    GPtrArray
-        *aside; /* those that client_focus() has left out: a session may go through them */
-    guint sources[3];     /* of the signals */
-    gboolean interrupted; /* by SIGINT: may be taken back */
-    gboolean ended;       /* by the others */
-    gboolean whole;       /* the others of the cluster were added */
-    GHashTable *logins;   /* a target's name: ClientLogin */
+    GPtrArray *aside; /* nodes that client_focus() excluded; may still serve as jump hosts */
+    guint sources[3]; /* signal sources */
+    gboolean interrupted; /* by SIGINT; can be cleared */
+    gboolean ended;       /* by SIGTERM or SIGHUP */
+    gboolean whole;       /* the cluster's other nodes were added */
+    GHashTable *logins;   /* target name -> ClientLogin */
     ClientNotified notified;
     gpointer user;
 };
@@ -67,7 +66,7 @@ ClientLogin *client_login(Client *client, const char *target)
     return g_hash_table_lookup(client->logins, target);
 }
 
-/* Where the login keeps the answer to that prompt; NULL when it keeps none. */
+/* Returns where the login caches the answer to that prompt, or NULL if it is not cached. */
 static char **secret_for(ClientLogin *login, const Prompt *prompt)
 {
     if (prompt->kind == PROMPT_PASSPHRASE)
@@ -241,7 +240,7 @@ Client *client_new(const CommandOptions *options, GError **error)
     return g_steal_pointer(&client);
 }
 
-/* The one that was added last. */
+/* Waits for the most recently added node to connect. */
 static ClientNode *wait_for_last(Client *client, const char *name, GError **error)
 {
     ClientNode *node = client_node(client, client->nodes->len - 1);
@@ -273,7 +272,7 @@ ClientNode *client_add_again(Client *client, const Connection *connection, const
     return wait_for_last(client, target->name, error);
 }
 
-/* ---- the others of the cluster ---- */
+/* ---- the cluster's other nodes ---- */
 
 typedef struct {
     char *name;
@@ -300,7 +299,7 @@ static gboolean is_known(const Client *client, const char *name)
     return FALSE;
 }
 
-/* Those that one connected node tells of and that are new; with a name, only that one. */
+/* Adds the new peers that a connected node reports. If `only` is set, adds just that peer. */
 static void find_peers(Client *client, const ClientNode *teller, const char *only,
                        GPtrArray *peers)
 {
@@ -321,8 +320,7 @@ static void find_peers(Client *client, const ClientNode *teller, const char *onl
         wanted->name = g_strdup(name);
         wanted->ways = ways_new(peer, connection_target(teller->connection));
         if (connection_target(teller->connection)->path) {
-            /* Nodes need not be able to log in to each other, but their agents are connected.
-             */
+            /* Nodes may have no SSH access to each other, but their agents are connected. */
             Way relay = {target_copy(connection_target(teller->connection)), FALSE};
             g_free(relay.target->name);
             g_free(relay.target->relay);
@@ -337,7 +335,7 @@ static void find_peers(Client *client, const ClientNode *teller, const char *onl
     }
 }
 
-/* Begins to connect by the next way; FALSE when none is left. */
+/* Starts connecting over the next route. Returns FALSE if none is left. */
 static gboolean next_way(Client *client, Peer *peer, const char *ssh_config)
 {
     if (peer->way >= peer->ways->len)
@@ -349,7 +347,7 @@ static gboolean next_way(Client *client, Peer *peer, const char *ssh_config)
     return TRUE;
 }
 
-/* TRUE when no other way is to be tried; keeps the first complaint. */
+/* Returns TRUE if no further route should be tried. Keeps the first error. */
 static gboolean is_done(const Peer *peer)
 {
     GError *failure = NULL;
@@ -388,7 +386,7 @@ static gboolean add_peers(Client *client, const char *only, const CommandOptions
         if (!client_node(client, i)->error)
             find_peers(client, client_node(client, i), only, peers);
     client->whole = TRUE;
-    /* All at once, by one way after the other. */
+    /* Connect to all peers in parallel, trying each peer's routes in order. */
     while (peers->len) {
         for (guint i = peers->len; i-- > 0;)
             if (!next_way(client, peers->pdata[i], options->ssh_config))

@@ -72,8 +72,8 @@ static int help(char *const *words)
                                                    : print_and_free(help_noun(words[0]));
 }
 
-/* A secret whose label begins with "New" is typed twice: a typing error in a key file's
- * passphrase would show only when that file is all that is left. */
+/* A secret whose label begins with "New" must be typed twice. A typo in a key file's passphrase
+ * would otherwise be noticed only when that file is the last copy. */
 static gboolean confirm_if_new(const WireParameter *row, const char *text, GError **error)
 {
     if (!row->label || !g_str_has_prefix(row->label, "New "))
@@ -106,7 +106,7 @@ static gboolean ask_for_secrets(const WireParameter *rows, json_t *params, GErro
     return TRUE;
 }
 
-/* Only a person is asked: a script gets what it says and no more. */
+/* Prompts only in interactive use: a script gets exactly what it specifies. */
 static gboolean offer_own_keys(const WireParameter *rows, const CommandOptions *options,
                                json_t *params, GError **error)
 {
@@ -137,7 +137,7 @@ static gboolean parse(const Command *command, char *const *words, CommandOptions
              ask_for_secrets(command->parameters, arguments->params, error)));
 }
 
-/* Goes to the node that the command names. */
+/* Selects the node that the command names. */
 static gboolean choose_node(const Act *act, GError **error)
 {
     const char *node = act->command->at_node ? node_arguments(act->params).node : NULL;
@@ -147,7 +147,7 @@ static gboolean choose_node(const Act *act, GError **error)
         return FALSE;
     if (g_str_equal(node, "all") && act->command->run == act_node_upgrade)
         return spelling_suggest(error, "--all");
-    /* The status that node drain has always had. */
+    /* Keep the exit status that node drain has always returned. */
     if (act->command->run == act_node_drain)
         (*error)->code = WIRE_ERROR_UNREACHABLE;
     return FALSE;

@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Each word once: many guests have the same tag. */
+/* Prints each word only once, since many guests share a tag. */
 static void offer(const char *prefix, const char *word)
 {
     if (!word || !g_str_has_prefix(word, prefix))
@@ -26,12 +26,11 @@ static void offer(const char *prefix, const char *word)
 
 /* ---- from the agent ---- */
 
-/* Who lists the objects that a parameter names. */
+/* The method that lists the objects a parameter can name. */
 typedef struct {
     const char *method;
-    const char
-        *member; /* of the answer; NULL: the parameter's name, and the list has strings */
-    const char *keys[2]; /* of each object: the words that name it */
+    const char *member;  /* of the reply; NULL: use the parameter's name, which holds strings */
+    const char *keys[2]; /* the members that name an object */
     const char *type;    /* only objects of this type; may be NULL */
     gboolean of_guest;   /* the method takes the guest that the command names */
 } Source;
@@ -57,14 +56,14 @@ typedef struct {
     const Command *command;
     const char *prefix;
     const char *first; /* the command's first argument, or NULL */
-    const char *lead;  /* what stands before each word that is offered: "tag:" */
+    const char *lead;  /* prefix for each completion, e.g. "tag:" */
     const char *member;
     const Source *source;
     Connection *connection;
     gboolean done;
 } Ask;
 
-/* Leaves out a word that a shell would take apart. */
+/* Omits a word that contains shell metacharacters. */
 static void offer_value(const Ask *ask, const json_t *value)
 {
     g_autofree char *clean = text_clean(json_is_string(value) ? json_string_value(value) : "");
@@ -101,7 +100,7 @@ static void on_changed(Connection *connection, gpointer user)
         rpc_call(connection_rpc(connection), ask->source->method,
                  guest_show_params_json(&params), COMPLETE_DEADLINE, on_list, ask);
     else if (connection_state(connection) != CONNECTION_CONNECTING)
-        ask->done = TRUE; /* not reached, or it would ask something */
+        ask->done = TRUE; /* unreachable, or it would prompt */
 }
 
 static gboolean on_late(gpointer user)
@@ -185,7 +184,7 @@ static void offer_values(Ask ask, const WireParameter *p)
     offer_objects(ask, names, p->name);
 }
 
-/* The parameter whose value follows that word, or NULL. */
+/* Returns the parameter if the word is an option that takes a value, or NULL. */
 static const WireParameter *find_option(const Command *command, const char *word)
 {
     g_autofree char *name =
@@ -204,7 +203,7 @@ static void complete_command(const CommandOptions *options, GPtrArray *words)
         return;
     for (guint i = command->verb ? 2 : 1; i + 1 < words->len; i++) {
         const char *word = words->pdata[i];
-        /* bash makes three words of --option=value, and two of --option= */
+        /* bash splits --option=value into three words, and --option= into two. */
         if (g_str_equal(word, "="))
             continue;
         if (!option && *word != '-' && count++ == 0)

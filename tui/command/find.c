@@ -1,8 +1,9 @@
-/* Finding the node that a command is about. */
+/* Finds the node that a command must be sent to. */
 #include "backend/wire/params/guest.h"
 #include "tui/command/act.h"
 
-/* The parameter that names an object, and the method that looks it up. */
+/* Returns the parameter that names an object, and sets *look_up to the method that looks it
+ * up. */
 static const WireParameter *object_parameter(const Act *act, const char **look_up)
 {
     const WireMethod *method = act->method;
@@ -19,8 +20,8 @@ static const WireParameter *object_parameter(const Act *act, const char **look_u
     return NULL;
 }
 
-/* One of several nodes has it: ask them all, so that a name that two of them
- * have is not taken for either. */
+/* Finds the node that has the object. Queries all nodes, so that a name that exists on two of
+ * them is reported as ambiguous. */
 static Connection *search(const Act *act, const WireParameter *parameter, const char *look_up,
                           GError **error)
 {
@@ -43,7 +44,7 @@ static Connection *search(const Act *act, const WireParameter *parameter, const 
                 connection_name(node->connection), json_string_value(name));
         if (result)
             found = node->connection;
-        /* A node that could not say weighs more than one that has it not. */
+        /* Prefer any other error to "not found". */
         if (failure && (!worst || (wire_error_code(worst) == WIRE_ERROR_NOT_FOUND &&
                                    wire_error_code(failure) != WIRE_ERROR_NOT_FOUND))) {
             g_clear_error(&worst);
@@ -55,7 +56,8 @@ static Connection *search(const Act *act, const WireParameter *parameter, const 
     return found;
 }
 
-/* Then it is to be said why, and nobody else can speak for its guests. */
+/* Returns whether connecting to the node failed. That error must then be reported, and no other
+ * node may answer for its guests. */
 static gboolean was_tried(const Act *act, const char *name)
 {
     for (guint i = 0; i < client_count(act->client); i++) {
@@ -66,8 +68,8 @@ static gboolean was_tried(const Act *act, const char *name)
     return FALSE;
 }
 
-/* The guest's node is not there: then the first node that is speaks for it, from what the
- * cluster knows. */
+/* If the guest's node is offline, returns the first reachable node, which answers from the
+ * cluster's records. */
 static Connection *find_speaker(const Act *act, const char *guest)
 {
     for (guint i = 0; i < client_count(act->client); i++) {
@@ -82,8 +84,8 @@ static Connection *find_speaker(const Act *act, const char *guest)
     return NULL;
 }
 
-/* In a cluster whoever is asked for may be on another node than the one that was named: it
- * is asked first, and the others are reached only when it has it not. */
+/* In a cluster the object may be on a node other than the named one. Queries the named node
+ * first, and connects to the others only if it does not have the object. */
 static Connection *search_cluster(const Act *act, const WireParameter *parameter,
                                   const char *look_up, GError **error)
 {

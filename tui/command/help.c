@@ -55,7 +55,7 @@ char *help_options(void)
         "allowed, 4 not reachable,\n5 not found.\n");
 }
 
-/* The term, and its explanation from that column on. */
+/* Appends a term, and its explanation starting at `column`. */
 static void append_item(GString *text, const char *term, int column, const char *explanation)
 {
     g_auto(GStrv) lines = text_wrap(explanation, WIDTH - column);
@@ -71,8 +71,8 @@ static void append_item(GString *text, const char *term, int column, const char 
 
 /* ---- a noun ---- */
 
-/* Headings for the verbs of guests, which are many. A verb is under the first whose
- * pattern it matches. */
+/* Headings that group the many guest verbs. A verb goes under the first heading whose pattern
+ * it matches. */
 static const char *const verb_groups[][2] = {
     {"Power", "^(start|shutdown|stop|reboot|reset|pause|resume|save|discard|autostart|nmi)$"},
     {"Consoles", "^(console|shell|exec|view|display|screenshot|sendkey)$"},
@@ -160,7 +160,8 @@ static char *upper_name(const char *name)
     return g_strdelimit(g_ascii_strup(name, -1), "_", '-');
 }
 
-/* By the parameter's name, where neither its type nor what it names tells. */
+/* Value placeholders by parameter name, for when neither the type nor the kind of object
+ * determines one. */
 static const char *const value_names[][2] = {
     {"SECONDS", "timeout|^(delay|step|grace|ha_lease|since)$"},
     {"DAYS", "days"},
@@ -257,7 +258,7 @@ char *help_parameter(const Command *command, const WireParameter *p)
     else if (p->when && g_str_has_prefix(p->when, "type=") && !command->type)
         g_string_append(text,
                         g_str_equal(p->when, "type=vm") ? "; VMs only" : "; containers only");
-    /* What a change leaves out stays as it is. */
+    /* A set command leaves omitted options unchanged, so it has no defaults. */
     gboolean fills = !p->required && !(command->verb && g_str_has_suffix(command->verb, "set"));
     if (stated)
         g_string_append(text, stated);
@@ -291,7 +292,7 @@ static void append_parameter(GString *text, const Command *command, const WirePa
     append_item(text, term->str, OPTION_COLUMN, explanation);
 }
 
-/* The heading of each parameter: the page of its form, where it has one. */
+/* Returns each parameter's heading: its form page, if it has one. */
 static GPtrArray *find_headings(const Command *command)
 {
     GPtrArray *headings = g_ptr_array_new_with_free_func(g_free);

@@ -107,7 +107,7 @@ static char *format_parameters(const json_t *row)
     return g_string_free(text, FALSE);
 }
 
-/* Some cells are made of more than their own value. */
+/* Formats a cell; some columns also use other members of the row. */
 static char *row_cell(const CommandColumn *column, const json_t *row, const json_t *value)
 {
     const char *content = json_string_value(value);
@@ -165,7 +165,8 @@ static Grid grid_fill(const CommandColumn *columns, const json_t *rows)
     return grid;
 }
 
-/* The widest cell of a column that is narrower than the column, and how many are not. */
+/* Returns the column's next smaller cell width, and sets *longer to the number of cells that
+ * exceed it. */
 static int next_width(const Grid *grid, size_t column, size_t *longer)
 {
     int width = 0;
@@ -180,7 +181,8 @@ static int next_width(const Grid *grid, size_t column, size_t *longer)
     return width;
 }
 
-/* Takes a few long cells out of line, those first that save most. */
+/* Narrows the table by letting a few long cells overflow their column, starting with those that
+ * save the most width. */
 static void grid_narrow(Grid *grid, int room)
 {
     int total = -2;
@@ -206,7 +208,7 @@ static void grid_narrow(Grid *grid, int room)
     }
 }
 
-/* Columns of the terminal; G_MAXINT for a pipe or a file. */
+/* Returns the terminal's width, or G_MAXINT for a pipe or a file. */
 static int room_for_output(void)
 {
     struct winsize size = {0};
@@ -234,9 +236,9 @@ char *output_table(const CommandColumn *columns, const json_t *rows)
 
 /* ---- objects ---- */
 
-/* The units of what stands in details, which the wire does not describe field by field. */
+/* The units of the members of details, which the protocol does not describe field by field. */
 static const struct {
-    const char *keys; /* each between blanks */
+    const char *keys; /* separated and enclosed by spaces */
     int as;
 } detail_units[] = {
     {" actual allocation available balloon bytes capacity disk disk_caches maximum memory "
@@ -249,8 +251,8 @@ static const struct {
     {" age cpu_seconds grace uptime ", AS_SECONDS},
 };
 
-/* How the field of an object is written, from the one description of the wire. *suffix follows
- * a number that has no heading to tell its unit. */
+/* Returns the format of an object's field, from the protocol's field descriptions. *suffix is
+ * the unit to print after a number that has no column heading. */
 static CommandColumn column_of(ObjectKind kind, const char *key, const char **suffix)
 {
     static const struct {
@@ -266,7 +268,7 @@ static CommandColumn column_of(ObjectKind kind, const char *key, const char **su
     for (size_t i = 0; i < G_N_ELEMENTS(detail_units); i++)
         if (strstr(detail_units[i].keys, word))
             column.as = detail_units[i].as;
-    /* People know an MTU as 1500. */
+    /* An MTU is shown as a plain number, such as 1500. */
     for (const ObjectField *f = object_kind_fields(kind); f && f->name; f++)
         for (size_t i = 0; g_str_equal(f->name, key) && i < G_N_ELEMENTS(units); i++)
             if (g_strcmp0(f->unit, units[i].unit) == 0 && !g_str_equal(key, "mtu")) {
@@ -281,8 +283,8 @@ static gboolean is_table(const json_t *value)
     return json_is_array(value) && json_is_object(json_array_get(value, 0));
 }
 
-/* All keys that any of the objects has, in the order in which they come: an empty drive has
- * fewer than a disk. */
+/* Returns the union of the objects' keys, in order of appearance: an empty drive has fewer keys
+ * than a disk. */
 static json_t *all_keys(const json_t *rows)
 {
     json_t *keys = json_object();
@@ -315,8 +317,8 @@ static void append_table(GString *text, ObjectKind kind, const char *title, cons
     g_string_append_printf(text, "\n%s\n%s", title, table);
 }
 
-/* An object's fields in three passes, so that tables stand at the end: how wide
- * the names are, the values, the tables. Objects inside are named by a path. */
+/* Prints an object in three passes, so that tables come last: the width of the names, the
+ * values, the tables. Fields of nested objects are named by their path. */
 typedef struct {
     enum { PASS_WIDTH, PASS_VALUES, PASS_TABLES } pass;
     GString *text;
@@ -362,7 +364,7 @@ static void walk(Walk *self, const char *prefix,
     }
 }
 
-/* A history has an array for each series; people read a row for each time. */
+/* Converts a history from one array per series to one row per time, which is easier to read. */
 static json_t *tabulate_history(const json_t *history)
 {
     json_t *rows = json_array(), *values;
@@ -406,7 +408,7 @@ static int append_yaml(void *user, unsigned char *bytes, size_t size)
     return 1;
 }
 
-/* What plain YAML would read as something else than a string is quoted. */
+/* Quotes strings that YAML would otherwise read as another type. */
 static gboolean needs_quotes(const char *text)
 {
     static const char *const words[] = {"true", "false", "yes", "no", "on",
@@ -486,7 +488,8 @@ char *output_yaml(const json_t *value)
 
 gboolean output_print(const char *text)
 {
-    /* A terminal obeys what it prints; a file or a program gets what there is. */
+    /* Sanitize output for a terminal, which interprets escape sequences. Files and pipes get it
+     * unchanged. */
     g_autofree char *clean = isatty(STDOUT_FILENO) ? text_clean(text) : NULL;
     gboolean good = fputs(clean ? clean : text, stdout) >= 0 && fflush(stdout) == 0;
     if (good || errno == EPIPE)

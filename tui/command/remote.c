@@ -16,14 +16,14 @@ struct Remote {
     char *name; /* as typed */
     Tunnel *tunnel;
     gboolean ready;
-    GError *failure; /* the session is over */
-    /* the command */
+    GError *failure; /* set when the session has ended */
+    /* the running command */
     guint channel;
     gboolean ended;
     int status;
     char *reason;
     GString *output;
-    gboolean closed; /* the output has come to its end, or is too much */
+    gboolean closed; /* the output has ended or exceeds the limit */
 };
 
 static void on_asked(gpointer user)
@@ -115,7 +115,7 @@ static gboolean on_output(int fd, GIOCondition condition, gpointer user)
     return self->closed ? G_SOURCE_REMOVE : G_SOURCE_CONTINUE;
 }
 
-/* Fits in the socket's buffer: certificates are small. */
+/* The input fits in the socket's buffer, since certificates are small. */
 static gboolean write_input(const Remote *self, int fd, const char *input, GError **error)
 {
     if (input && !io_write_text(fd, input))

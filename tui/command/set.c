@@ -1,7 +1,8 @@
-/* The verbs set and rm, where no one method does it.
+/* The verbs set and rm, where no single method implements them.
  *
- * guest set: a guest's words (guest.set) and its fields (guest.configure) by one command. The
- * difference of the fields comes first, and somebody at a terminal is asked. */
+ *  guest set changes both a guest's metadata (guest.set) and its fields (guest.configure). It
+ *  first shows the changes to the fields and, on a terminal, asks for confirmation.
+ */
 #include "backend/wire/params/guest.h"
 #include "backend/wire/params/storage.h"
 #include "backend/wire/params/volume.h"
@@ -22,7 +23,7 @@ static void show_difference(const WireMethod *method, const json_t *before,
     }
 }
 
-/* Somebody else may change the guest while the question stands: the digest tells. */
+/* The digest detects a concurrent change to the guest while the prompt is open. */
 static gboolean configure(const Act *act, Connection *connection, const WireMethod *method,
                           json_t *params, GError **error)
 {
@@ -58,7 +59,7 @@ gboolean act_guest_set(const Act *act, GError **error)
     return done && (configures || act_finish(act, connection, done, error));
 }
 
-/* Calls the method with the present settings that it takes, and the given ones over them. */
+/* Calls the method with the current settings that it accepts, overridden by the given ones. */
 static gboolean add_again(const Act *act, const json_t *present, GError **error)
 {
     g_autoptr(json_t) params = act_params(act, act->method);
@@ -92,7 +93,7 @@ gboolean act_storage_set(const Act *act, GError **error)
     return present && add_again(act, present, error);
 }
 
-/* An image goes by STORAGE:FILE, without the directory that its volume's name has. */
+/* An image is named STORAGE:FILE, without the directory that its volume's name contains. */
 gboolean act_image_remove(const Act *act, GError **error)
 {
     Connection *connection = act_confirm(act, error) ? act_find_connection(act, error) : NULL;

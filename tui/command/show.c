@@ -1,4 +1,4 @@
-/* Commands that read. */
+/* Read-only commands. */
 #include "backend/base/text.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/params/volume.h"
@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Another one of its cluster has answered already. */
+/* Returns whether another node of the same cluster has already replied. */
 static gboolean is_answered_for(const Act *act, guint index)
 {
     const json_t *peers = connection_peer(client_node(act->client, index)->connection)->peers;
@@ -25,9 +25,8 @@ static gboolean is_answered_for(const Act *act, guint index)
     return FALSE;
 }
 
-/* Adds the rows of one more node. One that was there already, but for its node, gets that
- * node's name, too: several nodes see a storage that they share. seen: text of a row -> the
- * row. */
+/* Adds one node's rows. A row that differs from an earlier one only in its node is merged into
+ * it, since several nodes see a shared storage. seen maps a row's text to the row. */
 static void join_rows(const Act *act, json_t *all, const json_t *result, const char *node,
                       GHashTable *seen)
 {
@@ -67,7 +66,8 @@ static void error_free(gpointer error)
     g_error_free(error);
 }
 
-/* Asks every node; tells of those that fail and goes on. A storage need not be on all. */
+/* Queries every node, reporting failures and continuing. A storage need not exist on all
+ * nodes. */
 static json_t *ask_all(const Act *act)
 {
     gboolean same = act->command->run == act_list_once, answered = FALSE;
@@ -105,18 +105,18 @@ static json_t *ask_all(const Act *act)
     return all;
 }
 
-/* A table needs only the values of its columns: a fifth of the work for many rows. */
+/* Requests only the table's columns, which takes a fifth of the work for many rows. */
 static void ask_for_columns(const Act *act)
 {
     GuestListParams params = guest_list_params(act->params);
     if (!wire_parameter_find(act->method, "rows") || !act_is_table(act) ||
         !client_speaks(act->client,
-                       WIRE_PROTOCOL_MINOR)) /* an older one refuses a later column */
+                       WIRE_PROTOCOL_MINOR)) /* an older agent refuses a newer column */
         return;
     g_autoptr(json_t) keys = json_array();
     for (const CommandColumn *column = act->command->columns; column->key; column++)
         json_array_append_new(keys, json_string(column->key));
-    /* The fields that a person names are not in the order of the columns. */
+    /* Fields named by the user are not in the order of the columns. */
     params.rows = !params.given.fields;
     params.given.rows = true;
     params.fields = WIRE_OR(params, fields, wire_strings(keys));
@@ -143,7 +143,7 @@ gboolean act_list_once(const Act *act, GError **error)
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          "--fields and --rows cannot be combined with a tag or a pool");
     if (!filters)
-        ask_for_columns(act); /* only now is it known what all nodes speak */
+        ask_for_columns(act); /* all nodes' protocol versions are known only now */
     g_autoptr(json_t) rows = ask_all(act);
     for (size_t i = json_array_size(rows); filters && i-- > 0;)
         if (!guests_is_wanted(act, json_array_get(rows, i)))
@@ -232,7 +232,7 @@ gboolean act_image_stored(const Act *act, GError **error)
     g_autoptr(json_t) media = act_call_method(act, NULL, error), rows = json_array();
     const char *name;
     JSON_MEMBERS (use, names, media) {
-        /* Those without a storage are the ones that can be downloaded. */
+        /* Names without a storage are downloadable images. */
         for (gsize i = 0; (name = wire_strings_at(wire_strings(names), i)); i++)
             if (strchr(name, ':'))
                 json_array_append_new(rows,
@@ -241,7 +241,7 @@ gboolean act_image_stored(const Act *act, GError **error)
     return media && act_print(act, rows);
 }
 
-/* A text or lines: raw for people, the result itself in the other formats. */
+/* Prints a text or a list of lines as is; in JSON or YAML format, prints the whole result. */
 gboolean act_text(const Act *act, GError **error)
 {
     g_autoptr(json_t) result = act_call_method(act, NULL, error);
@@ -295,7 +295,7 @@ static json_t *read_parameters(const char *text, GError **error)
 
 gboolean act_api(const Act *act, GError **error)
 {
-    /* Any name goes: the agent may know methods that this program does not. */
+    /* Accept any name: the agent may have methods that this program does not know. */
     ApiArguments given = api_arguments(act->params);
     g_autoptr(json_t) params = read_parameters(given.params, error);
     Connection *connection = params ? act_find_connection(act, error) : NULL;

@@ -8,12 +8,13 @@ enum { WORD_MAX = 64, VERBS_LISTED = 8 };
 
 const char *const spelling_common_verbs[] = {"ls", "show", "add", "set", "rm", NULL};
 
-/* In the order of the common verbs. They also hold at the end of a verb: nic-rm. */
+/* In the order of the common verbs. They also apply to the last part of a verb, as in
+ * nic-rm. */
 static const char *const synonyms[] = {"ls|list", "show|info|status|get|describe|inspect",
                                        "add|create", "set|change|modify",
                                        "rm|remove|delete|del|destroy"};
 
-/* A noun and a verb (of synonyms the first), and the command that they stand for. */
+/* Maps a noun and a verb (the first of its synonyms) to the command that they stand for. */
 static const struct {
     const char *noun, *verb, *its_noun, *its_verb;
 } aliases[] = {
@@ -53,7 +54,7 @@ static const struct {
     {"role", "add", "role", "set"},
 };
 
-/* Nouns of other programs. They are only suggested, since each may be the name of a node. */
+/* Nouns used by other programs. They are only suggested, since each could be a node's name. */
 static const char *const foreign_nouns[][2] = {
     {"user", "role"},      {"users", "role"},   {"container", "ct"}, {"containers", "ct"},
     {"lxc", "ct"},         {"pct", "ct"},       {"qm", "vm"},        {"host", "node"},
@@ -126,7 +127,8 @@ const Command *spelling_understand(char *const *words)
     return command;
 }
 
-/* Letters that are missing, too many, wrong or swapped with the next one. */
+/* Returns the edit distance: insertions, deletions, substitutions and swaps of adjacent
+ * letters. */
 static size_t distance(const char *a, const char *b)
 {
     size_t rows = strlen(a), columns = strlen(b), cost[WORD_MAX][WORD_MAX];
@@ -151,7 +153,7 @@ const char *spelling_nearest(const char *word, const GPtrArray *candidates)
     size_t length = strlen(word), least = G_MAXSIZE;
     PTR_EACH (const char, candidate, candidates) {
         size_t slips = distance(word, candidate);
-        /* A part of a word counts as less than two slips: mem, resize. */
+        /* A prefix or suffix, such as mem or resize, costs less than two typos. */
         size_t cost =
             length >= 3 && slips > 1 &&
                     (g_str_has_prefix(candidate, word) || g_str_has_suffix(candidate, word))
@@ -208,7 +210,7 @@ static const Command *guess_verb(const char *noun, const char *word)
     return spelling_find(noun, spelling_nearest(word, verbs));
 }
 
-/* "node1 guest ls" */
+/* Detects a node name without -H: "node1 guest ls". */
 static gboolean lacks_host_option(char *const *words)
 {
     return words[1] && words[2] && !spelling_is_noun(words[0]) &&
@@ -225,7 +227,8 @@ gboolean spelling_is_attempt(char *const *words)
            (noun && words[1] && command_find(noun, words[1]));
 }
 
-/* Of words that begin with no noun: "iso ls", "snapshot ls", "list storage", "start web". */
+/* Guesses the command for arguments that do not begin with a noun: "iso ls", "snapshot ls",
+ * "list storage", "start web". */
 static const Command *guess_command(const char *word, const char *next)
 {
     const char *noun = guess_noun(word);

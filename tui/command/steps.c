@@ -9,7 +9,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 
-/* Making certificates takes long on a busy machine. */
+/* Generating certificates is slow on a busy machine. */
 enum { STEP_DEADLINE = 300000 /* ms */, USUAL = 80, WIDEST = 100 /* columns */ };
 
 json_t *steps_ask(const Act *act, Connection *connection, const char *method, json_t *params,
@@ -59,7 +59,7 @@ G_GNUC_PRINTF(2, 0) static void say(const Act *act, const char *format, va_list 
     int columns = ioctl(fileno(out), TIOCGWINSZ, &size) == 0 ? size.ws_col : 0;
     int width = columns ? MIN(columns, WIDEST) : USUAL;
     g_auto(GStrv) lines =
-        text_wrap(text, ask_is_dialog() ? G_MAXINT16 : width); /* it wraps itself */
+        text_wrap(text, ask_is_dialog() ? G_MAXINT16 : width); /* a dialog wraps the text */
     for (char **line = lines; *line; line++)
         (void)fprintf(out, "%s%s", *line, line[1] ? "\n" : "");
     (void)fflush(out);
@@ -97,7 +97,7 @@ gboolean steps_confirm(const Act *act, const char *done, GError **error)
                      answer ? "" : ": use --yes to skip the confirmation");
 }
 
-/* By its name, or, where that leads nowhere any more, at the address. */
+/* Connects to the node by name or, if that is unreachable, at the address. */
 static ClientNode *reach(const Act *act, const char *name, const char *address, GError **error)
 {
     g_autoptr(GError) failure = NULL;
@@ -158,8 +158,8 @@ GPtrArray *steps_others(const Act *act, const json_t *status, const char *why, G
     return g_steal_pointer(&others);
 }
 
-/* The agent sorts its problems by severity; one about this very node says more than one about
- * the nodes that it does not see. */
+/* Returns the first error about the node itself, which is more informative than one about nodes
+ * that it cannot see. The agent sorts problems by severity. */
 static const char *own_problem(const json_t *status)
 {
     JSON_EACH (problem, json_object_get(status, "problems"))

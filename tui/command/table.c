@@ -22,7 +22,7 @@
 /* Shows a plan and asks, then makes several calls. */
 #define PLANNED .confirms = true, .attended = true
 
-/* Of what has no method to show it: its row of the noun's ls. */
+/* For objects without a show method: shows the object's row from the noun's ls. */
 #define SHOWS(what) .without = "*", OWN(NAMED), .help = "shows " what
 #define POWER_CUT   "data that is not yet written to disk is lost"
 
@@ -357,7 +357,8 @@ static void add_parameters(GArray *all, const WireParameter *rows, const char *w
             g_array_append_val(all, *rows);
 }
 
-/* Not where the cluster has one answer, or a guest or a task has its node. */
+/* --node does not apply if the answer is cluster-wide, or if a guest or a task determines the
+ * node. */
 static gboolean can_choose_node(const WireMethod *method, const WireParameter *parameters)
 {
     for (const WireParameter *p = parameters; p->name; p++)
@@ -382,7 +383,8 @@ static void add_command(GArray *table, Command command)
         add_parameters(all, groups, NULL);
     command.at_node |= !command.unconnected && can_choose_node(method, (gpointer)all->data);
     add_parameters(all, command.at_node ? node : NULL, NULL);
-    /* One that needs a name typed, or shows what would go, asks in its own way. */
+    /* A command that needs a typed name, or shows what it would delete, has its own
+     * confirmation. */
     if (method && !command.loses && !command.confirms &&
         !wire_parameter_find(method, "confirm"))
         command.loses = method->loses;
@@ -393,7 +395,7 @@ static void add_command(GArray *table, Command command)
     g_array_append_val(table, command);
 }
 
-/* A method whose row says that it is a command needs no row here. */
+/* A method marked as a command in the method table needs no entry here. */
 static void add_plain_commands(GArray *table, const char *noun)
 {
     for (const WireMethod *method = wire_methods(); method->name; method++) {
@@ -405,7 +407,7 @@ static void add_plain_commands(GArray *table, const char *noun)
     }
 }
 
-/* The commands of guests once more, for one type. never: the verbs that it lacks. */
+/* Duplicates the guest commands for one guest type. never: the verbs that the type lacks. */
 static void add_typed_commands(GArray *table, const char *type, const char *never)
 {
     g_autoptr(json_t) facts = json_pack("{s:s,s:s}", "type", type, "running", type);

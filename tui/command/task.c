@@ -1,4 +1,4 @@
-/* Commands that change, tasks and their logs, and the stream of events. */
+/* Commands that make changes, tasks and their logs, and the event stream. */
 #include "backend/wire/params/task.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/params/watch.h"
@@ -23,7 +23,7 @@ enum {
 
 /* ---- progress ---- */
 
-/* One line on standard error, redrawn, cut to the terminal's width. */
+/* Redraws the progress line on standard error, truncated to the terminal's width. */
 static void draw_progress(const json_t *task)
 {
     struct winsize size = {.ws_col = 80};
@@ -75,7 +75,7 @@ static gboolean on_timer(gpointer user)
     return G_SOURCE_CONTINUE;
 }
 
-/* A line for each text of an array. */
+/* Prints a line for each string of an array. */
 static void remark_each(const json_t *texts, const char *before, const char *after)
 {
     JSON_EACH (text, texts)
@@ -102,7 +102,7 @@ json_t *act_wait_task(const Act *act, Connection *connection, const char *task, 
     if (progress->drawn && !ask_is_dialog())
         fprintf(stderr, "\r\033[K");
     print_warnings(json_object_get(ended, "result"));
-    /* A look under way still points here: it is answered before the connection goes. */
+    /* A pending poll still refers to `progress`, so wait for its reply before freeing it. */
     while (progress->asking && connection_rpc(connection) && ended)
         if (!client_iterate(act->client, NULL))
             break;
@@ -111,8 +111,8 @@ json_t *act_wait_task(const Act *act, Connection *connection, const char *task, 
     return ended;
 }
 
-/* Ctrl-C while a task is waited for: it goes on in any case, so the person says what is meant.
- * TRUE: wait on. */
+/* Handles Ctrl-C while waiting for a task. The task keeps running regardless, so ask what the
+ * user wants. Returns TRUE to keep waiting. */
 static gboolean ask_interrupted(const Act *act, Connection *connection, const char *task)
 {
     if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO) || !client_resume(act->client))
@@ -127,7 +127,7 @@ static gboolean ask_interrupted(const Act *act, Connection *connection, const ch
         act_call(act, connection, "task.cancel", act_task_params(task), &failure);
     if (!done)
         (void)act_complain(failure);
-    return TRUE; /* for what was begun to be finished or undone */
+    return TRUE; /* wait until the task has finished or undone its work */
 }
 
 void act_tell_kept(const json_t *result)
@@ -135,7 +135,7 @@ void act_tell_kept(const json_t *result)
     JSON_EACH (entry, json_object_get(result, "kept"))
         act_remark("stays: %s (%s)", wire_get_string(entry, "path", "?"),
                    wire_get_string(entry, "why", "it is needed"));
-    if (!isatty(STDERR_FILENO)) /* on a terminal the outcome says it */
+    if (!isatty(STDERR_FILENO)) /* on a terminal, the outcome includes this */
         remark_each(json_object_get(result, "pending"), "",
                     " takes effect at the guest's next start");
     remark_each(json_object_get(result, "remarks"), "", "");
@@ -176,8 +176,8 @@ gboolean act_follow_task(const Act *act, Connection *connection, const char *tas
 
 /* ---- changes ---- */
 
-/* Before a guest's name is asked for: every path that goes with it. An error when it would be
- * refused anyway. */
+/* Lists every path that is deleted with the guest, before its name is asked for. Fails if the
+ * deletion would be refused anyway. */
 static gboolean tell_removal(const Act *act, GError **error)
 {
     Connection *connection = act_find_connection(act, error);
@@ -198,7 +198,7 @@ static gboolean tell_removal(const Act *act, GError **error)
     return plan != NULL;
 }
 
-/* A name, typed once more: asked for where there is a terminal. */
+/* Asks the user to retype the name as confirmation, if there is a terminal. */
 gboolean act_confirm(const Act *act, GError **error)
 {
     json_t *params = act->params;
@@ -219,7 +219,8 @@ gboolean act_confirm(const Act *act, GError **error)
                            p->help);
 }
 
-/* To a person; a script has the exit status. ended: the task's object, or NULL. */
+/* Prints the outcome on a terminal only; a script has the exit status. ended: the finished
+ * task, or NULL. */
 static void tell_outcome(const Act *act, const json_t *answer, const json_t *ended)
 {
     g_autofree char *own =
@@ -248,7 +249,8 @@ gboolean act_finish(const Act *act, Connection *connection, const json_t *answer
                               : NULL;
     if (created || waits)
         return good && (!created || act_line(act, "%s", created));
-    /* A task that goes on, or the one thing that was asked for, as a token. */
+    /* Print the id of a task that is still running, or the result's only value, such as a
+     * token. */
     void *only =
         json_object_size(answer) == 1 ? json_object_iter((json_t *)(gintptr)answer) : NULL;
     const char *text = task ? task : json_string_value(json_object_iter_value(only));
@@ -302,7 +304,7 @@ gboolean act_log(const Act *act, GError **error)
 static void print_event(const Act *act, const json_t *event)
 {
     if (!act_is_table(act)) {
-        /* One object a line: a stream that a program can read as it comes. */
+        /* One object per line, so that a program can read the events as they arrive. */
         char *line = json_dumps(event, WIRE_DUMP);
         g_autofree char *text = g_strconcat(line ? line : "{}", "\n", NULL);
         free(line);
@@ -319,7 +321,7 @@ static void print_event(const Act *act, const json_t *event)
 
 typedef struct {
     const Act *act;
-    GHashTable *ready; /* connections whose snapshot, the keeper, is over */
+    GHashTable *ready; /* connections whose initial snapshot is complete */
 } Watching;
 
 static void on_notified(Connection *connection, const char *method, const json_t *params,
@@ -352,7 +354,7 @@ gboolean act_events(const Act *act, GError **error)
         else
             *act->status = act_complain(failure);
     }
-    /* Until a signal, or until no node is left to hear from. */
+    /* Run until a signal arrives or no node is connected. */
     while (watching > 0 && client_iterate(act->client, NULL)) {
         watching = 0;
         for (guint i = 0; i < client_count(act->client); i++)

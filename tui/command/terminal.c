@@ -53,7 +53,7 @@ static gboolean on_input(int descriptor, GIOCondition condition, gpointer user)
     size_t length = leave ? (size_t)(leave - bytes) : (size_t)got;
     if (!io_write_all(joined->stream, bytes, length)) {
         joined->input = 0;
-        return G_SOURCE_REMOVE; /* the end is to be read from the stream */
+        return G_SOURCE_REMOVE; /* reading the stream will detect its end */
     }
     if (leave)
         joined->left = TRUE;
@@ -69,7 +69,7 @@ static gboolean on_output(int descriptor, GIOCondition condition, gpointer user)
         return G_SOURCE_CONTINUE;
     if (got > 0 && io_write_all(STDOUT_FILENO, bytes, (size_t)got))
         return G_SOURCE_CONTINUE;
-    /* As in `... | head`. */
+    /* The reader may close the pipe, as in `... | head`. */
     joined->left = got > 0 && errno == EPIPE;
     joined->broken = got > 0 && !joined->left;
     joined->ended = TRUE;
@@ -95,8 +95,9 @@ static void set_raw(Joined *joined)
 
 static void put_back(Joined *joined)
 {
-    /* The first page, no mouse, no marks around what is pasted, plain cursor keys, the cursor
-     * shown, and DECSTR for the rest; then plain colours and letters. */
+    /* Restore the main screen, turn off mouse reporting and bracketed paste, select normal
+     * cursor keys, show the cursor, and send DECSTR for the rest; then reset the colours and
+     * character set. */
     static const char modes[] = "\033[?1047l\033[?1000l\033[?1002l\033[?1003l\033[?1004l"
                                 "\033[?1006l\033[?2004l\033[?1l\033>\033[?25h\033[!p"
                                 "\033[0m\033(B";

@@ -1,4 +1,4 @@
-/* image put: a file of this machine becomes an image in a storage. */
+/* image put: uploads a local file as an image to a storage. */
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/wire/message.h"
@@ -27,7 +27,7 @@ static gboolean fail(GError **error, const char *path, const char *why)
 static void show_progress(const char *doing, gint64 done, gint64 size)
 {
     int percent = (int)(100.0 * (double)done / (double)size);
-    bool in_dialog = ask_is_dialog(); /* which reads whole lines */
+    bool in_dialog = ask_is_dialog(); /* a dialog reads whole lines */
     if (in_dialog || isatty(STDERR_FILENO))
         (void)fprintf(stderr, "\r%s %3d%%%s", doing, percent,
                       in_dialog || done == size ? "\n" : "");
@@ -50,14 +50,16 @@ static char *read_sum(int file, const char *path, gint64 size, GError **error)
     return g_strdup(g_checksum_get_string(sum));
 }
 
-/* What the node has already, from its first line; -1: it ended before that. */
+/* Reads from the stream's first line how many bytes the node already has. Returns -1 if the
+ * stream ends before that. */
 static gint64 read_offset(int stream)
 {
     g_autofree char *line = io_read_line(stream, LINE_MAX_LENGTH);
     return line ? g_ascii_strtoll(line, NULL, 10) : -1;
 }
 
-/* Until all is sent or the node takes no more: why, stream.wait tells. */
+/* Sends until the end of the file or until the node stops reading; stream.wait reports the
+ * reason. */
 static void send_file(int file, int stream, gint64 at, gint64 size)
 {
     g_autofree char *piece = g_malloc(PIECE);
@@ -70,7 +72,7 @@ static void send_file(int file, int stream, gint64 at, gint64 size)
     }
 }
 
-/* The node has chosen the volume's directory. */
+/* Looks up the volume's name, since the node chose its directory. */
 static gboolean print_volume(const Act *act, Connection *connection,
                              const ImagePutParams *image)
 {

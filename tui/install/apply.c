@@ -1,5 +1,5 @@
-/* The steps of a plan. Packages and accounts are the script's work; all else is done by the
- * agents, with the same methods and commands that a person would use. */
+/* Executes the steps of a plan. The script installs packages and creates accounts; the agents
+ * do the rest, through the same methods and commands that a user would use. */
 #include "backend/wire/params/cluster.h"
 #include "backend/wire/params/network.h"
 #include "backend/wire/params/role.h"
@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-enum { PATIENCE = 300 /* s, for what comes by itself */, ASK_AGAIN = 300 /* ms */ };
+enum { PATIENCE = 300 /* s: total time for retries */, ASK_AGAIN = 300 /* ms */ };
 
 typedef gboolean Step(const Install *install, Machine *machine, GError **error);
 
@@ -24,7 +24,7 @@ static void warn(Machine *machine, const char *text)
     act_remark("%s: Warning: %s", machine->plan->host, text);
 }
 
-/* Tries until it works, or fails for a reason that time does not mend. */
+/* Retries the step until it succeeds, fails with a permanent error, or PATIENCE runs out. */
 static gboolean patiently(Step *attempt, const Install *install, Machine *machine,
                           GError **error)
 {
@@ -79,7 +79,7 @@ static gboolean is_quorate(const Install *install, Machine *machine, GError **er
     return TRUE;
 }
 
-/* For another command's code: it asks nothing, and its plan and result are not shown. */
+/* Builds an Act for running another command without confirmation, plan or result output. */
 static Act inner_act(const Install *install, const Command *command, json_t *params,
                      Connection *connection)
 {
@@ -133,7 +133,7 @@ static gboolean finish_packages(const Install *install, Machine *machine, GError
                          : "; if apt has started, it keeps running");
 }
 
-/* The next node's turn comes when this one is back in its cluster. */
+/* Upgrades one node, and waits until it is back in its cluster before the next one starts. */
 static gboolean upgrade(const Install *install, Machine *machine, GError **error)
 {
     start_packages(machine);
@@ -156,7 +156,7 @@ static gboolean make_account(const Install *install, Machine *machine, GError **
     return TRUE;
 }
 
-/* ---- what the agents do ---- */
+/* ---- steps run by the agents ---- */
 
 static gboolean make_bridge(const Install *install, Machine *machine, GError **error)
 {
@@ -172,7 +172,7 @@ static gboolean make_bridge(const Install *install, Machine *machine, GError **e
         network_bridge_params_json(&(NetworkBridgeParams){.network = asked.network});
     const Act act =
         inner_act(install, command_find("network", "bridge"), params, machine->agent);
-    machine->agent = NULL; /* that session may not outlive the change */
+    machine->agent = NULL; /* the connection may not survive the change */
     return act.command->run(&act, error);
 }
 
@@ -212,7 +212,7 @@ static gboolean has_storage(const Install *install, Machine *machine, GError **e
                              machine->plan->host, reason);
 }
 
-/* An agent that was away when the plan was made may well have storages. */
+/* Checks for storages again: an agent that was down during planning may have some. */
 static gboolean store_storage(const Install *install, Machine *machine, GError **error)
 {
     StorageAddParams params = {
@@ -246,11 +246,11 @@ static gboolean set_role(const Install *install, Machine *machine, GError **erro
     return patiently(store_role, install, machine, error);
 }
 
-/* ---- all of them ---- */
+/* ---- running the plan ---- */
 
 static const struct {
     Step *run;
-    void (*start)(Machine *machine); /* of a step that all machines do side by side */
+    void (*start)(Machine *machine); /* set if all machines run the step in parallel */
     const char *doing;
 } steps[STEP_COUNT] = {
     [STEP_UPGRADE] = {upgrade, NULL, "upgrading"},
@@ -268,7 +268,7 @@ static void announce(const Install *install, const Machine *machine, PlanStep st
     steps_say(install->act, "%s: %s\n", machine->plan->host, steps[step].doing);
 }
 
-/* Of machines that work side by side, each one's failure is told. */
+/* Runs one step on all machines. For a parallel step, reports every machine's failure. */
 static void apply_step(const Install *install, PlanStep step, GString *failures)
 {
     for (guint i = 0; steps[step].start && i < install->machines->len; i++) {

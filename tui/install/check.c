@@ -1,9 +1,10 @@
-/* Looking at all machines side by side: the login, their facts, and what apt would do. */
+/* Checks all machines in parallel: logs in, collects facts, and finds out what apt would do. */
 #include "tui/install/private.h"
 
 #include <string.h>
 
-/* Its clock was read between the question and this answer, and cut to whole seconds. */
+/* Computes the clock offset. The machine read its clock between the request and this answer,
+ * and truncated it to whole seconds. */
 static void compare_clock(Machine *machine)
 {
     double theirs = (double)facts_number(machine->plan->facts, "time");

@@ -18,7 +18,7 @@ void packages_free(Packages *packages)
     g_free(packages);
 }
 
-/* What the program prints; NULL when it fails. */
+/* Runs a program and returns its output, or NULL if it fails. */
 static char *run(const char *const *argv, GError **error)
 {
     g_autofree char *output = NULL, *complaint = NULL;
@@ -41,7 +41,7 @@ static gboolean is_later(const char *version, const char *other)
     return output != NULL;
 }
 
-/* The highest version in the names of the agent's packages there, or NULL. */
+/* Returns the highest version among the agent's package file names in directory, or NULL. */
 static char *highest_version(const char *directory, const char *architecture)
 {
     g_autoptr(GDir) files = g_dir_open(directory, 0, NULL);
@@ -79,7 +79,7 @@ static gboolean add_file(Packages *packages, int which, const char *path, GStrin
     if (g_mapped_file_get_length(file) > PACKAGES_SIZE_MAX)
         return wire_fail(error, WIRE_ERROR_LIMIT, "%s is larger than %d MiB", path,
                          PACKAGES_SIZE_MAX >> 20);
-    /* Listing it reads all of it, so a download that was cut short shows here. */
+    /* Listing the contents reads the whole file, which detects a truncated download. */
     g_autofree char *listing =
         run((const char *const[]){"dpkg-deb", "--contents", path, NULL}, &failure);
     g_autofree char *control =
@@ -125,7 +125,7 @@ Packages *packages_find(const char *directory, const char *codename, const char 
 {
     g_autofree char *own = g_build_filename(g_get_user_data_dir(), "gantry", "packages", NULL);
     const char *const places[] = {directory ? directory : ".", directory ? NULL : own, NULL};
-    /* The machine has said it, so it must not lead to another directory. */
+    /* The codename comes from the remote machine: prevent path traversal. */
     gboolean plain = g_regex_match_simple("^[a-z]+$", codename, 0, 0);
     for (const char *const *place = places; *place; place++) {
         g_autofree char *of_release = g_build_filename(*place, plain ? codename : NULL, NULL);

@@ -7,10 +7,10 @@
 #include <string.h>
 
 enum {
-    MEMORY_LEAST = 700, /* MiB, as a machine of 768 counts them */
+    MEMORY_LEAST = 700, /* MiB, as reported by a machine with 768 */
     MEMORY_SMALL = 1800,
     SPACE_OWN = 256,   /* MiB for Gantry's packages, with some to spare */
-    SPACE_EACH = 8,    /* and for each other one: a generous average */
+    SPACE_EACH = 8,    /* MiB per other package: a generous average */
     CLOCK_WARNING = 2, /* seconds */
     CLOCK_OBSTACLE = 300,
 };
@@ -200,7 +200,7 @@ static void check_apt(PlanMachine *machine)
         plan_obstacle(machine,
                       "apt would remove %s for Gantry: if that is intended, remove them first",
                       removed);
-    if (HAS(machine, "mirror")) /* what apt does not find may well be there */
+    if (HAS(machine, "mirror")) /* a failing source may have what apt does not find */
         return;
     if (HAS(machine, "unresolvable"))
         plan_obstacle(machine,
@@ -219,7 +219,7 @@ static void check_apt(PlanMachine *machine)
                       "sources: name the directory of the .deb files with --packages");
 }
 
-/* An upgrade that downloads nothing can do without. */
+/* A failing package source is only a warning if nothing needs to be downloaded. */
 static void check_mirror(PlanMachine *machine)
 {
     gboolean needed =
@@ -243,7 +243,7 @@ static void plan_packages(PlanMachine *machine)
     if (HAS(machine, "keeps"))
         plan_warn(machine, "it keeps Gantry %s, which is newer than the packages",
                   GET(machine, "keeps"));
-    /* Or an upgrade that has broken one node would go on with the next. */
+    /* Otherwise an upgrade that broke one node would continue with the next. */
     if (HAS(machine, "current") && HAS(machine, "silent"))
         plan_obstacle(
             machine,
@@ -269,7 +269,7 @@ static void plan_packages(PlanMachine *machine)
     if (others > 0)
         g_string_append_printf(text, ", with %d other package%s", (int)others,
                                others == 1 ? "" : "s");
-    /* A member's agent restarts, so members take their turns. */
+    /* A member's agent restarts, so members are upgraded one at a time. */
     machine->steps[HAS(machine, "installed") || HAS(machine, "cluster") ? STEP_UPGRADE
                                                                         : STEP_PACKAGES] =
         g_string_free(text, FALSE);
@@ -316,7 +316,7 @@ static void plan_bridge(const Plan *plan, PlanMachine *machine)
             nic);
 }
 
-/* After plan_cluster(): a node that joins has the cluster's roles in place of its own. */
+/* Call after plan_cluster(): a joining node's roles are replaced by the cluster's. */
 static void plan_admin(PlanMachine *machine)
 {
     const char *admin = GET(machine, "admin");
@@ -331,7 +331,7 @@ static void plan_admin(PlanMachine *machine)
         machine->steps[STEP_ROLE] = g_strdup_printf("give %s the role admin", admin);
 }
 
-/* ---- machines that are alike ---- */
+/* ---- duplicate and cloned machines ---- */
 
 static gboolean share(const PlanMachine *one, const PlanMachine *other, const char *key)
 {
@@ -369,8 +369,8 @@ static void check_distinct(PlanMachine *machine, const PlanMachine *other)
 
 /* ---- the cluster ---- */
 
-/* Its addresses that others can reach, those of its main NIC first, in the form of link.list.
- */
+/* Returns the machine's reachable addresses in the format of link.list, the main NIC's
+ * first. */
 static json_t *links_of(const PlanMachine *machine)
 {
     json_t *addresses = json_array();
@@ -386,7 +386,7 @@ static json_t *links_of(const PlanMachine *machine)
     return json_pack("{s:[{s:o}]}", "links", "addresses", addresses);
 }
 
-/* The machine's address in the network of that address of the first; or NULL. */
+/* Returns the machine's address in the same subnet as first's address, or NULL. */
 static char *address_beside(const PlanMachine *machine, const PlanMachine *first,
                             const char *address)
 {
@@ -395,7 +395,8 @@ static char *address_beside(const PlanMachine *machine, const PlanMachine *first
     return g_strcmp0(found, address) != 0 ? g_steal_pointer(&found) : NULL;
 }
 
-/* The first machine's first address in whose network most others are; NULL when it has none. */
+/* Returns the first machine's address whose subnet has the most other machines (the earliest on
+ * a tie), or NULL if it has no address. */
 static char *choose_link(const Plan *plan)
 {
     const PlanMachine *first = plan->machines->pdata[0];
@@ -494,8 +495,8 @@ static void plan_join(const Plan *plan, PlanMachine *machine)
     }
     if (HAS(machine, "cluster") && listed)
         return;
-    /* One that is listed and not seen is this machine, installed anew or cut off in its join.
-     */
+    /* A member that is listed but not seen is this machine, reinstalled or interrupted while
+     * joining. */
     if (lists(first, "seen", GET(machine, "name")) && !share(machine, first, "name"))
         plan_obstacle(machine,
                       "the cluster %s has another node called %s: give this one another name "

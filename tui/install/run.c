@@ -1,4 +1,4 @@
-/* gantry install: bare machines become nodes, and nodes get a later version. */
+/* gantry install: turns bare machines into nodes, and upgrades existing nodes. */
 #include "tui/command/steps.h"
 #include "tui/install/private.h"
 #include "tui/screen/text.h"
@@ -26,7 +26,7 @@ void install_set_progress(Machine *machine, char *text)
     machine->progress = text;
 }
 
-/* The busy machines side by side, in one line of the terminal; NULL when none is busy. */
+/* Returns one terminal line with the progress of all busy machines, or NULL if none is busy. */
 static char *progress_line(const Install *install)
 {
     g_autoptr(GString) line = NULL;
@@ -120,7 +120,7 @@ static gboolean add_machines(const Install *install, GError **error)
     return TRUE;
 }
 
-/* What goes on in another line stays indented. */
+/* Prints the plan, with wrapped lines indented. */
 static void show_plan(const Install *install)
 {
     g_autofree char *text = plan_text(install->plan);

@@ -12,15 +12,15 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* The exit statuses of FIND_WAY, beside 0 for root. */
+/* The exit statuses of FIND_WAY; 0 means the user is root. */
 enum { WAY_SUDO = 10, WAY_PASSWORD, WAY_NONE, SUDO_TRIES = 3, CHUNK = 65536 };
 
 #define FIND_WAY                                                                               \
     "sh -c '[ $(id -u) = 0 ] && exit 0; command -v sudo || exit 12; "                          \
     "sudo -k -n true && exit 10; exit 11'"
-/* With nothing after it on standard input, which sudo would take for further attempts. */
+/* Nothing may follow the password on standard input: sudo would read it as further attempts. */
 #define TRY_PASSWORD "env LC_ALL=C " CONNECTION_SUDO_PASSWORD "true"
-/* dd reads no byte more than the script has. */
+/* dd reads exactly the script's bytes, and leaves the rest of the input. */
 #define RUN_SCRIPT                                                                             \
     "sh -c 'read -r size && eval \"$(dd bs=1 count=$size 2>/dev/null)\"' sh "                  \
     "\"$SSH_CONNECTION\""
@@ -32,11 +32,12 @@ struct Shell {
     Tunnel *tunnel;
     ClientLogin *login;
     char *given_password;
-    int tries; /* of sudo's password, that the person has typed */
+    int tries; /* sudo passwords that the user has typed */
     gboolean busy;
     GError *error;
 
-    /* The command that runs. It is over when it has a status and its output has been read. */
+    /* The running command. It has ended once it has an exit status and its output has been
+     * read. */
     Ended *ended;
     int descriptor;
     guint reading, writing;
@@ -45,7 +46,7 @@ struct Shell {
     ShellLine heard;
     gpointer user;
     int status;
-    char *complaint; /* NULL until it has a status */
+    char *complaint; /* NULL until the command has exited */
 };
 
 static void wipe(char *secret)
@@ -115,7 +116,7 @@ static gboolean on_readable(int descriptor, GIOCondition condition, gpointer use
     return G_SOURCE_REMOVE;
 }
 
-/* Takes the input over. */
+/* Takes ownership of input. */
 static void run(Shell *shell, const char *command, GString *input, Ended *ended)
 {
     g_clear_pointer(&shell->complaint, g_free);
@@ -147,7 +148,7 @@ static void try_password(Shell *shell, const char *password)
     run(shell, TRY_PASSWORD, input, on_password_tried);
 }
 
-/* FALSE when nobody answers. */
+/* Prompts for the sudo password and tries it. Returns FALSE if none is given. */
 static gboolean ask_password(Shell *shell)
 {
     g_autofree char *title = g_strdup_printf("%s: password for sudo", shell->name);
@@ -166,7 +167,7 @@ static void on_password_tried(Shell *shell)
 {
     if (shell->status == 0)
         return;
-    /* sudo has one exit status for all that it refuses. */
+    /* sudo uses the same exit status for every kind of refusal. */
     if (!strstr(shell->complaint, "incorrect password") &&
         !strstr(shell->complaint, "try again"))
         wire_error_set(&shell->error, WIRE_ERROR_NOT_ALLOWED,
@@ -295,7 +296,7 @@ void shell_start(Shell *shell, const char *function, GString *input, ShellLine h
 {
     static const char script[] = MACHINE_SCRIPT;
     const char *password = shell->login->sudo_password;
-    if (shell->error) { /* lost meanwhile */
+    if (shell->error) { /* the session has failed meanwhile */
         g_string_free(input, TRUE);
         return;
     }

@@ -22,20 +22,20 @@ struct Consoles {
     char *cluster;
     ConsoleTabContext context;
     GPtrArray *tabs; /* of ConsoleTab, owned */
-    guint current;   /* index of the one that is shown */
+    guint current;   /* index of the visible tab */
     ConsolesMode mode;
     ConsoleScroll scroll;
     gboolean fullscreen;
-    gboolean repaint; /* the pane holds something else than its terminal */
+    gboolean repaint; /* the whole pane must be redrawn */
     char *notice;     /* shown until the next key */
     TerminalView *view;
     guint rows, columns; /* the pane's size at the last drawing */
-    GSource *frame;      /* what changed will be told to the host */
+    GSource *frame;      /* timer that reports changes to the host */
 };
 
 enum { CTRL_BRACKET = 0x1d, CTRL_C = 3, AROUND_ROWS = 5, AROUND_COLUMNS = 2 };
 
-/* NULL when there is none. */
+/* Returns the visible tab, or NULL. */
 static ConsoleTab *consoles_current(const Consoles *consoles)
 {
     return consoles->current < consoles->tabs->len ? consoles->tabs->pdata[consoles->current]
@@ -89,7 +89,7 @@ Consoles *consoles_new(const ConsolesOpener *opener, gpointer opener_user,
         (ConsoleTabContext){*opener, opener_user, on_changed, on_bell, consoles};
     consoles->tabs = g_ptr_array_new_with_free_func((GDestroyNotify)console_tab_free);
     consoles->view = terminal_view_new();
-    /* As it will be drawn: what a program says at once is for this size. */
+    /* Start with the size the pane will have, so that a program's first output fits it. */
     consoles->rows = (guint)MAX(screen_rows(host->screen) - AROUND_ROWS, 1);
     consoles->columns = (guint)MAX(screen_columns(host->screen) - AROUND_COLUMNS, 1);
     return consoles;
@@ -133,7 +133,7 @@ static void set_mode(Consoles *consoles, ConsolesMode mode)
     on_changed(consoles);
 }
 
-/* "has ended"; "" while it runs. */
+/* Returns the state as text, such as "has ended"; "" while the program runs. */
 static const char *consoles_state_name(const ConsoleTab *tab)
 {
     switch (tab->state) {
@@ -241,7 +241,7 @@ static void set_notice(Consoles *consoles, char *notice)
     on_changed(consoles);
 }
 
-/* The selection, or what the screen shows. */
+/* Copies the selection, or else the visible screen, to the clipboard. */
 static void copy(Consoles *consoles, ConsoleTab *tab)
 {
     const ConsoleScroll *scroll = &consoles->scroll;
@@ -280,7 +280,7 @@ static void step_tab(Consoles *consoles, guint step)
     consoles_show(consoles, (consoles->current + step) % consoles->tabs->len);
 }
 
-/* What goes back to the program when it is done. */
+/* Runs a menu command that returns to the program afterwards. */
 static void menu_act(Consoles *consoles, ConsoleTab *tab, Key key)
 {
     set_mode(consoles, CONSOLES_PROGRAM);
@@ -294,7 +294,7 @@ static void menu_act(Consoles *consoles, ConsoleTab *tab, Key key)
         terminal_key(tab->terminal, (TerminalKey){CTRL_BRACKET, 0});
 }
 
-/* A key of the menu; one that is not in it changes nothing. */
+/* Handles a key in the menu; ignores unknown keys. */
 static void menu_key(Consoles *consoles, ConsoleTab *tab, Key key)
 {
     guint digit = (guint)(key - '1');
@@ -332,7 +332,7 @@ static void scroll_key(Consoles *consoles, ConsoleTab *tab, Key key)
     }
 }
 
-/* What it said has been read: back to where it was asked for. */
+/* Handles a key after a command has ended. Most keys return to the view that started it. */
 static void command_read(Consoles *consoles, ConsoleTab *tab, Key key)
 {
     if (key == K_PAGE_UP) {
@@ -346,7 +346,7 @@ static void command_read(Consoles *consoles, ConsoleTab *tab, Key key)
     }
 }
 
-/* Keys while there is no program to take them. */
+/* Handles keys while no program is running in the tab. */
 static void idle_key(Consoles *consoles, ConsoleTab *tab, Key key)
 {
     if (console_tab_is_read(tab)) {
@@ -442,7 +442,7 @@ static void draw_title(const Consoles *consoles, Box box)
     else
         (void)g_snprintf(place, sizeof place, " %s %s %s %s %s", consoles->cluster, into,
                          tab->target.node, into, what);
-    /* Where one is matters more than all the keys. */
+    /* The location has priority over the full list of keys. */
     int room = box.columns - text_columns(place, screen_utf8(screen)) - 3;
     const char *right = room < (int)strlen(keys) ? fewer : keys;
     int left = box.columns - (int)strlen(right) - 3;
@@ -451,7 +451,7 @@ static void draw_title(const Consoles *consoles, Box box)
                ALIGN_RIGHT, right);
 }
 
-/* " 1 ct/201 shell " in the frame's upper line, the shown one always among them. */
+/* Draws tabs such as " 1 ct/201 shell " in the top border, always including the visible one. */
 static void draw_tabs(const Consoles *consoles, Box frame)
 {
     Screen *screen = consoles->host.screen;
@@ -600,7 +600,7 @@ static void draw_pane(Consoles *consoles, ConsoleTab *tab, Box pane)
     draw_overlay(consoles, tab, pane);
 }
 
-/* Where the terminal goes, with everything around it drawn. */
+/* Draws the title, frame and last line, and returns the box for the terminal. */
 static Box draw_surroundings(const Consoles *consoles, Box box)
 {
     const ConsoleTab *tab = consoles_current(consoles);
@@ -608,7 +608,8 @@ static Box draw_surroundings(const Consoles *consoles, Box box)
                      (tab && console_tab_is_read(tab));
     Box last = {box.row + box.rows - 1, box.column, 1, box.columns};
     if (consoles->fullscreen) {
-        /* The last line is borrowed from the program only to answer a person. */
+        /* In full screen, the last line is taken from the program only for feedback to the
+         * user. */
         return talks ? (Box){box.row, box.column, box.rows - 1, box.columns} : box;
     }
     draw_title(consoles, box);

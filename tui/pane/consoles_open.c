@@ -16,19 +16,19 @@ struct ConsolesConnector {
     gpointer user;
 };
 
-/* Kept until it is closed, by the tab, and its call is answered or forgotten. */
+/* Lives until the tab closes it and its pending call is answered or cancelled. */
 struct ConsoleStream {
     ConsolesConnector *opener;
     char *node;
     char *id;         /* of the agent's stream, once there is one */
-    RpcClient *asked; /* where `call` waits for its answer; else NULL */
+    RpcClient *asked; /* the client on which `call` is pending; else NULL */
     gint64 call;
     ConnectionShell *shell;
-    int pty;       /* of a command, for its size; else -1 */
+    int pty;       /* of a command, for resizing; else -1 */
     GPid pid;      /* of a command that was not reaped yet, or 0 */
-    guint reaping; /* the source that waits for it */
+    guint reaping; /* the child watch for pid */
     int status;
-    GSource *later; /* the answer about a shell, not from inside open() */
+    GSource *later; /* defers the opened callback until after open() */
     GError *error;
     ConsoleOpened opened;
     ConsoleEnded ended;
@@ -104,7 +104,8 @@ static void on_left(GPid pid, int status, gpointer user)
 {
 }
 
-/* The file may have been replaced since: what runs is what is meant. */
+/* Returns the path of this executable, or /proc/self/exe if the file was replaced since the
+ * start. */
 static char *own_path(void)
 {
     static const char self[] = "/proc/self/exe";
@@ -143,7 +144,7 @@ static gboolean on_later(gpointer user)
     int descriptor = -1;
     int pty = stream->shell ? connection_shell_descriptor(stream->shell) : stream->pty;
     if (pty >= 0) {
-        /* The tab closes its descriptor, the stream its own. */
+        /* Duplicated, because the tab and the stream each close their own descriptor. */
         descriptor = fcntl(pty, F_DUPFD_CLOEXEC, 3);
         if (descriptor < 0)
             wire_error_set(&stream->error, WIRE_ERROR_FAILED, "the terminal: %s",
@@ -194,7 +195,7 @@ static ConsoleStream *open_stream(const ConsoleTarget *target, guint rows, guint
     return stream;
 }
 
-/* Nobody waits for this answer: the size is sent again when it changes again. */
+/* The result is ignored: the size is sent again at the next change. */
 static void on_resized(const json_t *result, const GError *error, gpointer user)
 {
 }

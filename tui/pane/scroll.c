@@ -41,7 +41,7 @@ void console_scroll_settle(ConsoleScroll *scroll, const Terminal *terminal)
     scroll->top = CLAMP(scroll->top, first, screen);
 }
 
-/* Moves by whole pages take the view along. */
+/* Moves both the cursor and the view by one page. */
 static void move_page(ConsoleScroll *scroll, const Terminal *terminal, int direction)
 {
     gint64 step = MAX((gint64)terminal_rows(terminal) - 1, 1) * direction;
@@ -88,7 +88,7 @@ static void toggle_selection(ConsoleScroll *scroll)
     scroll->anchor = scroll->at;
 }
 
-/* Moves; FALSE when the key is none of a move. */
+/* Moves the cursor. Returns FALSE if the key is not a movement key. */
 static gboolean move_key(ConsoleScroll *scroll, const Terminal *terminal, guint32 code)
 {
     switch (code) {

@@ -71,7 +71,7 @@ static gboolean on_readable(int descriptor, GIOCondition condition, gpointer use
     if (got < 0 && (errno == EAGAIN || errno == EINTR))
         return G_SOURCE_CONTINUE;
     if (got <= 0) {
-        /* A pty whose program ended says EIO. */
+        /* A pty returns EIO once its program has ended. */
         g_autofree char *reason =
             got < 0 && errno != EIO && errno != ECONNRESET ? g_strdup(g_strerror(errno)) : NULL;
         stop_bytes(tab);
@@ -93,12 +93,12 @@ static gboolean on_readable(int descriptor, GIOCondition condition, gpointer use
     return G_SOURCE_CONTINUE;
 }
 
-/* Writes what the program takes. TRUE when something is left. */
+/* Writes as much of the queue as the program accepts. Returns TRUE if data remains. */
 static gboolean flush_queue(ConsoleTab *tab)
 {
     ssize_t sent = write(tab->descriptor, tab->queue->str, tab->queue->len);
     if (sent < 0 && errno != EAGAIN && errno != EINTR)
-        g_string_truncate(tab->queue, 0); /* the reader will say what happened */
+        g_string_truncate(tab->queue, 0); /* the reader reports the error */
     else if (sent > 0)
         g_string_erase(tab->queue, 0, sent);
     return tab->queue->len > 0;
@@ -138,7 +138,7 @@ static void on_opened(int descriptor, const GError *error, gpointer user)
     tab->heard = FALSE;
     tab->reader = watch(tab, G_IO_IN, G_PRIORITY_DEFAULT_IDLE, on_readable);
     set_state(tab, TAB_OPEN, NULL);
-    /* The pane may have got another size meanwhile. */
+    /* The pane may have been resized meanwhile. */
     tab->context->opener.resize(tab->stream, terminal_rows(tab->terminal),
                                 terminal_columns(tab->terminal), tab->context->opener_user);
 }

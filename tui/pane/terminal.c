@@ -15,26 +15,26 @@ struct Terminal {
     GString *filtered;
     TerminalLines *history;
     gint64 pushed; /* number of the screen's first line */
-    gint64 floor;  /* no line before that one comes back to the screen */
+    gint64 floor;  /* earlier lines are not restored to the screen */
     guint rows, columns;
-    guint8 *damage; /* one a row */
+    guint8 *damage; /* one flag per row */
     gboolean damaged;
     VTermPos cursor;
     gboolean cursor_hidden, alternate, bell;
     TerminalOutput output;
     gpointer user;
-    gboolean feeding; /* what the emulator says now is an answer */
+    gboolean feeding; /* emulator output is now a reply to the program */
     gint64 answers_since;
-    size_t answers;    /* bytes since then */
-    TerminalCell *row; /* room for one line being pushed or popped */
-    /* The whole of lines that came back from the history to a screen that is narrower than they
-     * are: by number, TerminalCell and how many. */
+    size_t answers;    /* reply bytes since answers_since */
+    TerminalCell *row; /* buffer for one line being pushed or popped */
+    /* Full copies of the lines that were restored from the history to a screen too narrow for
+     * them: line number -> WideLine. */
     GHashTable *wide;
 };
 
 typedef struct {
     guint length; /* cells up to the last that is not blank */
-    guint shown;  /* as many of them are on the screen */
+    guint shown;  /* how many of them are on the screen */
     TerminalCell cells[];
 } WideLine;
 
@@ -45,7 +45,7 @@ static guint line_length(const TerminalCell *cells, guint count)
     return count;
 }
 
-/* Whether the screen still shows the beginning of it, and nothing else. */
+/* Checks whether the screen still shows the start of the line, and nothing else. */
 static gboolean is_beginning(const WideLine *line, const TerminalCell *cells, guint count)
 {
     guint length = line_length(cells, count);
@@ -77,15 +77,15 @@ static guint16 convert_attributes(const VTermScreenCellAttrs *attrs)
     return (guint16)attributes;
 }
 
-/* What the emulator holds is checked again: the screen relies on chars[0] being
- * one printable character of the stated width and the others combining. */
+/* Converts and validates an emulator cell: the screen relies on chars[0] being one printable
+ * character of the stated width, and on the others being combining characters. */
 static void convert_cell(const VTermScreenCell *from, TerminalCell *cell)
 {
     *cell = (TerminalCell){.width = from->width == 2 ? 2 : 1,
                            .style = {convert_colour(&from->fg), convert_colour(&from->bg),
                                      convert_attributes(&from->attrs)}};
     gunichar first = from->chars[0];
-    if (first == 0 || first == G_MAXUINT32) /* the latter: half of a wide one, left alone */
+    if (first == 0 || first == G_MAXUINT32) /* the latter: orphaned half of a wide cell */
         first = ' ';
     else if (!g_unichar_validate(first) || !g_unichar_isprint(first) ||
              terminal_is_combining(first))
@@ -97,9 +97,9 @@ static void convert_cell(const VTermScreenCell *from, TerminalCell *cell)
             cell->chars[kept++] = from->chars[i];
 }
 
-/* A line of the emulator, one cell at a time by get. The second half of a wide
- * cell is marked with chars[0] (uint32_t)-1 or is blank, by version; and a wide
- * cell may stand in the last column alone. */
+/* Converts a line of the emulator, cell by cell. Depending on the libvterm version, the second
+ * half of a wide cell has chars[0] (uint32_t)-1 or is blank. A wide cell may also stand alone
+ * in the last column. */
 static void convert_line(const VTermScreenCell *from, guint count, TerminalCell *cells,
                          guint columns)
 {
@@ -135,7 +135,7 @@ static int on_move_cursor(VTermPos position, VTermPos old, int visible, void *us
 {
     Terminal *terminal = user;
     terminal->cursor = position;
-    terminal->damaged = TRUE; /* the cursor alone is a reason to draw */
+    terminal->damaged = TRUE; /* a cursor move alone needs a redraw */
     return 1;
 }
 
@@ -184,7 +184,7 @@ static void restore_colour(guint32 colour, gboolean foreground, VTermColor *out)
     }
 }
 
-/* The screen grew: the newest line of the history comes back. */
+/* Restores the newest line of the history when the screen grows. */
 static int on_pop_line(int columns, VTermScreenCell *cells, void *user)
 {
     Terminal *terminal = user;
@@ -304,8 +304,8 @@ void terminal_feed(Terminal *terminal, const char *bytes, size_t length, gint64 
     terminal->feeding = FALSE;
 }
 
-/* The emulator cuts lines where the screen becomes narrower. The history does not: so all but
- * the last line go there for a moment, and come back when the screen has its height again. */
+/* The emulator truncates lines when the screen gets narrower, but the history does not. So all
+ * lines but the last are pushed to the history, and return when the height is restored. */
 static void set_size(Terminal *terminal, guint rows, guint columns, guint rows_before,
                      guint columns_before)
 {
@@ -313,7 +313,7 @@ static void set_size(Terminal *terminal, guint rows, guint columns, guint rows_b
     int column = terminal->cursor.col + 1;
     gboolean by_history = columns != columns_before && !terminal->alternate;
     if (by_history) {
-        /* No more than what it would be without this. */
+        /* Restore no more history lines than a plain resize would. */
         terminal->floor = terminal->pushed - (rows > rows_before ? rows - rows_before : 0);
         vterm_set_size(terminal->vterm, 1, (int)columns_before);
         vterm_set_size(terminal->vterm, 1, (int)columns);
@@ -337,8 +337,8 @@ void terminal_resize(Terminal *terminal, guint rows, guint columns)
     guint rows_before = terminal->rows, columns_before = terminal->columns;
     terminal->rows = rows;
     terminal->columns = columns;
-    /* As xterm does, without a scrolling region; libvterm 0.1.4 would keep one that
-     * lies outside, and leave the cursor there, until a sequence brings it back. */
+    /* Reset the scrolling region, as xterm does. libvterm 0.1.4 would keep a region outside the
+     * screen, and leave the cursor there until a sequence moves it back. */
     char text[64];
     int length = g_snprintf(text, sizeof text, "\033[r\033[%d;%dH", terminal->cursor.row + 1,
                             terminal->cursor.col + 1);
@@ -374,7 +374,8 @@ void terminal_key(Terminal *terminal, TerminalKey key)
     } else if (key.code == '\t' && key.modifiers & TERMINAL_SHIFT) {
         vterm_keyboard_key(terminal->vterm, VTERM_KEY_TAB, VTERM_MOD_SHIFT);
     } else if (key.code < 0x20 || key.code == 0x7f) {
-        /* As they are: the emulator would write some in forms few guests know. */
+        /* Send control characters raw: the emulator encodes some in forms that few guests
+         * know. */
         char bytes[2] = {0x1b, (char)key.code};
         gboolean alt = (key.modifiers & TERMINAL_ALT) != 0;
         terminal->output(alt ? bytes : bytes + 1, alt ? 2 : 1, terminal->user);
@@ -397,7 +398,7 @@ void terminal_paste(Terminal *terminal, const char *text, size_t length)
     for (const char *at = valid; *at; at = g_utf8_next_char(at)) {
         gunichar c = g_utf8_get_char(at);
         if (c == '\n' || c == '\r') {
-            /* A terminal sends Enter; CR LF is one. */
+            /* A terminal sends CR for a line break; CR LF counts as one. */
             if (c == '\r' || at == valid || at[-1] != '\r')
                 g_string_append_c(clean, '\r');
         } else if (c == '\t' || !g_unichar_iscntrl(c)) {

@@ -6,7 +6,7 @@ enum { ESC = 0x1b, CAN = 0x18, SUB = 0x1a, BEL = 0x07, DEL = 0x7f, REPLACEMENT =
 
 gboolean terminal_is_combining(gunichar character)
 {
-    /* GLib counts the soft hyphen in; terminals give it a column. */
+    /* GLib treats the soft hyphen as zero-width, but terminals give it a column. */
     return character >= 0x300 && g_unichar_iszerowidth(character);
 }
 
@@ -81,14 +81,14 @@ static void text_byte(TerminalFilter *filter, guchar byte, GString *out)
     }
 }
 
-/* Sequences that the emulator gets wrong, or that concern no guest. */
+/* Detects sequences that the emulator mishandles, or that no guest needs. */
 static gboolean is_unwanted(const TerminalFilter *filter, char final)
 {
     char second = filter->pending_length > 1 ? filter->pending[1] : 0;
     if (second == '#' && final >= '3' && final <= '6')
         return TRUE; /* lines of double size */
     if (second == ' ')
-        return TRUE; /* answers with 8-bit controls */
+        return TRUE; /* selects 8-bit controls in replies */
     if (second >= '!' && second <= '/' && strchr("P[]", final))
         return TRUE; /* libvterm 0.1.4 begins a string or a sequence here */
     /* Left and right margins. */
@@ -98,8 +98,8 @@ static gboolean is_unwanted(const TerminalFilter *filter, char final)
 
 static void finish(TerminalFilter *filter, char final, GString *out)
 {
-    /* A request that has no answer, and no effect but to bring a cursor that was
-     * saved in a larger screen back into this one. */
+    /* A request without a reply. Its only effect is to move a cursor that was saved on a larger
+     * screen back inside this one. */
     static const char settle[] = "\033[0n";
     filter->state = FILTER_TEXT;
     filter->pending[filter->pending_length] = '\0';
@@ -134,8 +134,8 @@ static void escape_byte(TerminalFilter *filter, guchar byte, GString *out)
     }
 }
 
-/* A digit more, unless the number would be over the limit: then its digits so
- * far become the limit's. */
+/* Appends a digit. If the number would exceed the limit, sets its digits to the limit
+ * instead. */
 static void number_digit(TerminalFilter *filter, guchar byte)
 {
     if (filter->number > FILTER_NUMBER_MAX / 10) {
@@ -145,7 +145,7 @@ static void number_digit(TerminalFilter *filter, guchar byte)
         return;
     }
     filter->number = filter->number * 10 + (byte - '0');
-    /* Leading zeros don't count, so that a flood of them is one. */
+    /* Drop leading zeros, so that any number of them collapses to one. */
     if (filter->number < 10 && filter->pending[filter->pending_length - 1] == '0')
         filter->pending_length--;
     filter->pending[filter->pending_length++] = (char)byte;

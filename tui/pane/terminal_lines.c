@@ -5,7 +5,7 @@
 #include <string.h>
 
 typedef struct {
-    guint16 cells; /* a wide one counts once */
+    guint16 cells; /* a wide cell counts once */
     guint8 width;
     TerminalStyle style;
 } Run;
@@ -20,7 +20,7 @@ struct TerminalLines {
     Line **ring;
     guint limit, first, count;
     size_t bytes;
-    GArray *runs; /* room for one line being made */
+    GArray *runs; /* scratch buffer for encoding one line */
     GString *text;
 };
 
@@ -124,8 +124,8 @@ void terminal_lines_push(TerminalLines *lines, const TerminalCell *cells, guint 
         drop_oldest(lines);
 }
 
-/* One cell's characters from the text, which is valid and starts with a
- * character that does not combine. */
+/* Decodes one cell's characters. The text must be valid UTF-8 and start with a non-combining
+ * character. */
 static const char *decode_cell(const char *text, const char *end, TerminalCell *cell)
 {
     for (guint i = 0; text < end; i++) {

@@ -1,9 +1,9 @@
-/* Searching and copying: both read a terminal only by its lines. */
+/* Search and copy. Both access a terminal only line by line. */
 #include "tui/pane/terminal.h"
 
 #include <string.h>
 
-/* A line's cells as text, and for each byte of it the column it stands in. */
+/* A line's cells as text, with the column of each byte. */
 typedef struct {
     GString *text;
     GArray *columns; /* of guint16 */
@@ -24,7 +24,7 @@ static void line_text_clear(LineText *line)
     g_free(line->cells);
 }
 
-/* Columns from..to, without the blanks at the end. */
+/* Reads columns from..to as text, without trailing blanks. */
 static void line_text_read(LineText *line, const Terminal *terminal, gint64 number, guint from,
                            guint to, gboolean fold)
 {
@@ -43,8 +43,8 @@ static void line_text_read(LineText *line, const Terminal *terminal, gint64 numb
         g_string_truncate(line->text, line->text->len - 1);
 }
 
-/* The match in this line that is next to column (-1: from the line's start;
- * going up, columns: from its end). Returns its column or -1. */
+/* Returns the column of the nearest match after column (before it, if up), or -1. To search the
+ * whole line, pass -1, or the line's width if up. */
 static int find_in_line(const LineText *line, const char *needle, gboolean up, int column)
 {
     int found = -1;

@@ -11,8 +11,8 @@ struct TerminalView {
     WINDOW *window;
     Box box;
     TerminalFrame frame;  /* as drawn last */
-    int colours;          /* that the screen has */
-    const Screen *screen; /* while it draws */
+    int colours;          /* how many the screen supports */
+    const Screen *screen; /* valid only during a draw */
 };
 
 /* The nearest of the six steps of a 256-colour cube: 0, 95, 135 ... 255. */
@@ -46,7 +46,7 @@ static void rgb_of_256(int index, int *red, int *green, int *blue)
     }
 }
 
-/* One of the eight, with the bright half when there are sixteen. */
+/* Maps RGB to the eight basic colours, or their bright variants if the screen has sixteen. */
 static int rgb_to_16(int red, int green, int blue, int colours)
 {
     int top = MAX(red, MAX(green, blue));
@@ -57,7 +57,7 @@ static int rgb_to_16(int red, int green, int blue, int colours)
     return colours >= 16 && top > 208 ? index + 8 : index;
 }
 
-/* A colour as ncurses has it, -1 the default. */
+/* Returns the ncurses colour number; -1 is the default colour. */
 static int reduce_colour(guint32 colour, int colours)
 {
     if (colour == TERMINAL_COLOUR_DEFAULT)
@@ -111,14 +111,14 @@ static wchar_t ascii_twin(gunichar c)
     return c == 0xa0 ? L' ' : L'?';
 }
 
-/* The cell as wide characters that take exactly its width on the screen. */
+/* Converts the cell to wide characters that take exactly its width on the screen. */
 static void cell_text(const TerminalCell *cell, const Screen *screen, wchar_t *text)
 {
     wchar_t first = (wchar_t)cell->chars[0];
     gboolean ascii = !screen_utf8(screen);
     wchar_t twin = screen_shows(screen, cell->chars[0]) ? L'?' : ascii_twin(cell->chars[0]);
     text[1] = 0;
-    /* What has no twin the terminal replaces better, if it takes UTF-8. */
+    /* Without an ASCII equivalent, a UTF-8 terminal picks a better replacement itself. */
     if (first >= 0x7f && (ascii || twin != L'?'))
         text[0] = twin;
     else if (first < ' ' || wcwidth(first) != cell->width)
@@ -155,7 +155,7 @@ static void draw_cell(const TerminalView *view, const TerminalCell *cell, int wi
     cchar_t glyph;
     if (setcchar(&glyph, text, attributes, (short)MIN(pair, SHRT_MAX), &pair) == OK)
         (void)wadd_wch(view->window, &glyph);
-    /* A wide cell of which something narrow is shown. */
+    /* Pad a wide cell that is shown as a narrow character. */
     if (width == 2 && wcwidth(text[0]) != 2 &&
         setcchar(&glyph, L" ", attributes, (short)MIN(pair, SHRT_MAX), &pair) == OK)
         (void)wadd_wch(view->window, &glyph);
@@ -195,7 +195,7 @@ void terminal_view_free(TerminalView *view)
     g_free(view);
 }
 
-/* Brings the window to where it shall be. TRUE when it is a new one. */
+/* Recreates the window if the box has changed. Returns TRUE if it did. */
 static gboolean place(TerminalView *view, Box box)
 {
     const Box *now = &view->box;

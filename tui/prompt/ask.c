@@ -21,11 +21,11 @@ static void say(int terminal, const char *text)
     (void)!write(terminal, clean, strlen(clean));
 }
 
-/* Puts a question and reads one line; NULL at end of file or Ctrl-C. Keys that would
- * send a signal are off and end the line, so that the terminal is always put back here; after
- * Ctrl-Z and fg the question comes again. Setting it up
- * throws away what was typed blind, as ssh does; it comes before the question, so that
- * an answer to what is seen is never thrown away. */
+/* Prints a prompt and reads one line. Returns NULL at end of file or on Ctrl-C. Signal keys are
+ * disabled and end the line instead, so that the terminal is always restored here; after Ctrl-Z
+ * and fg the prompt is repeated. Setting the terminal mode discards type-ahead, as ssh does.
+ * That happens before the prompt is printed, so an answer to a visible prompt is never
+ * discarded. */
 static char *ask(int terminal, const char *question, gboolean echo)
 {
     struct termios before, now;
@@ -74,14 +74,15 @@ gboolean ask_is_dialog(void)
     return g_getenv(ASK_DIALOG_VARIABLE) != NULL;
 }
 
-/* Steals the question. A new array, or NULL for no. */
+/* Sends the question to the console, and takes ownership of it. Returns a new array of answers,
+ * or NULL for no. */
 static json_t *ask_console(json_t *question)
 {
     g_autofree char *text = json_dumps(question, JSON_COMPACT);
     g_autofree char *line = NULL;
     size_t room = 0;
     json_decref(question);
-    /* What was said before may have left a line open. */
+    /* Earlier output may have left a line unterminated. */
     (void)printf("\n%c%s\n", ASK_DIALOG_MARK, text);
     (void)fflush(stdout);
     if (getline(&line, &room, stdin) <= 0)

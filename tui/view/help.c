@@ -1,5 +1,5 @@
-/* What the keys do where one comes from, from the table of actions: on one screen, with the
- * filter's language and every action a tab away. */
+/* Help: the keys of the previous view on one screen, generated from the action table. Further
+ * tabs show the filter syntax and all actions. */
 #include "tui/app/console_private.h"
 
 #include "tui/app/page/sections.h"
@@ -17,7 +17,7 @@ enum {
     COLUMNS_EXPLAINED = 76,
 };
 
-/* Without a key it is a heading. */
+/* A line without a key is a heading. */
 typedef struct {
     char key[16], label[40];
     const char *help; /* may be NULL */
@@ -25,7 +25,7 @@ typedef struct {
 
 typedef struct {
     GArray *lines; /* KeyLine */
-    guint hidden;  /* of them, when they were last drawn */
+    guint hidden;  /* lines that did not fit at the last draw */
     Pager *pagers[TABS];
     guint tab;
 } HelpView;
@@ -82,7 +82,7 @@ static void add_part(Console *console, GArray *lines, Part part)
     }
 }
 
-/* A heading that got no lines goes again. */
+/* Adds a heading, and drops the previous one if it has no lines. */
 static void add_heading(GArray *lines, const char *title)
 {
     if (lines->len && !*g_array_index(lines, KeyLine, lines->len - 1).key)
@@ -121,10 +121,10 @@ static void draw_line(Screen *screen, Box place, const KeyLine *line)
                   line->help);
 }
 
-/* The lines flow through as few columns as hold them, which leaves the most room to explain. */
+/* Uses as few columns as hold the lines, which leaves the most width for the help texts. */
 static void draw_keys(HelpView *view, Screen *screen, Box box)
 {
-    enum { BLANKS = 4, WIDER = 6 /* the first column, which has the long names */ };
+    enum { BLANKS = 4, WIDER = 6 /* extra for the first column, which has long names */ };
     int wanted = (int)view->lines->len + BLANKS, most = MAX(box.columns / COLUMNS_BRIEF, 1);
     int across = CLAMP((wanted + box.rows - 1) / MAX(box.rows, 1), 1, most);
     across = MAX(across, box.columns / COLUMNS_EXPLAINED);

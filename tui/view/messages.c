@@ -1,5 +1,5 @@
-/* What was said at the bottom of the screen, the newest first. Enter opens the log of the task
- * that a message is about. */
+/* The history of status line messages, newest first. Enter opens the log of a message's
+ * task. */
 #include "tui/app/action/results.h"
 
 #include "tui/app/page/list.h"

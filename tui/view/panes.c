@@ -1,5 +1,5 @@
-/* The programs of guests and nodes as a view: joins view/consoles to the
- * console. Each cluster has its own; they live on while other views are shown. */
+/* The view for consoles and shells of guests and nodes: connects pane/consoles to the console.
+ * Each cluster has its own sessions, which keep running while other views are shown. */
 #include "tui/app/console_private.h"
 
 #include "backend/base/each.h"
@@ -19,7 +19,7 @@ struct Panes {
     Cluster *cluster;
     ConsolesConnector *opener;
     Consoles *consoles;
-    GString *paste; /* what came so far, while one is coming */
+    GString *paste; /* the text received so far, during a paste */
 };
 
 static Connection *find_connection(const char *name, gpointer user)
@@ -152,7 +152,7 @@ static gpointer panes_open(Console *console, const Subject *subject)
     return panes_of(console);
 }
 
-/* The programs run on; console_run ends them. */
+/* The sessions keep running; console_run ends them. */
 static void panes_close(gpointer data)
 {
 }
@@ -198,7 +198,7 @@ const ViewClass view_pane = {.name = "pane",
                              .key = panes_key,
                              .full = panes_full};
 
-/* ---- the list of what is open: keys go to no program until Enter ---- */
+/* ---- the list of open sessions: no session receives keys until Enter ---- */
 
 typedef struct {
     Console *console;

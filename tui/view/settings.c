@@ -1,11 +1,11 @@
-/* How this console looks and what it was told. Enter changes it: keys and commands in the
- * person's editor, the rest at once. */
+/* This console's appearance and configuration. Enter changes a setting: keys and commands in
+ * the user's editor, the others directly. */
 #include "tui/app/console_private.h"
 
 #include "backend/wire/message.h"
 #include "tui/app/page/list_page.h"
 
-/* What Enter does: an action of the table; or the columns of a view. */
+/* Enter runs an action from the action table, or edits the columns of a view. */
 typedef struct {
     const char *label, *action, *view;
     ObjectKind kind; /* with a view */
@@ -53,7 +53,7 @@ static void shape(const ListPage *page, const json_t *answer, json_t *rows)
     }
 }
 
-/* A command of the person's own is changed where the keys are: the last setting. */
+/* User-defined commands are edited together with the keys, through the last setting. */
 static void change(ListPage *page, const json_t *row)
 {
     Console *console = list_page_console(page);

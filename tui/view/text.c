@@ -10,7 +10,7 @@ typedef struct {
     const char *method;
     const char *title; /* before the object's name */
     void (*show)(Pager *pager, const json_t *answer, const GlyphSet *glyphs);
-    gint64 again; /* seconds; 0: it is asked once */
+    gint64 again; /* refresh interval in seconds; 0: fetched once */
 } TextKind;
 
 typedef struct {
@@ -42,7 +42,7 @@ static void text_tick(gpointer data)
     gint64 now = g_get_monotonic_time(), again = view->kind->again * G_USEC_PER_SEC;
     if (view->ask || (view->asked && (!again || now - view->asked < again)))
         return;
-    /* A definition is known to the other nodes of the cluster, too. */
+    /* The other nodes of the cluster also have a guest's definition. */
     guint node = view->subject.kind == OBJECT_GUEST
                      ? model_node_spokesman(model, view->subject.node)
                      : view->subject.node;

@@ -10,7 +10,7 @@
 
 enum { UP_WITHIN = 15, AGENTS_WITHIN = 15, STEP_WITHIN = 40, UNDONE_WITHIN = 40 /* seconds */ };
 
-/* An agent, by its node. */
+/* The agent of one member node. */
 typedef struct {
     MembershipPeer peer;
     guint id;
@@ -24,8 +24,8 @@ typedef struct {
     ClusterWait wait;
     const ClusterChange *change;
     char *id;
-    GPtrArray *voters; /* of Voter: one a member */
-    gboolean gathered; /* the voters are known: from now on one that goes is a failure */
+    GPtrArray *voters; /* of Voter: one per member */
+    gboolean gathered; /* the voters are known; losing one now is a failure */
     char *trouble;     /* who refused or went away, and why; or NULL */
     gboolean reloaded;
     GError *reload_error;
@@ -49,7 +49,7 @@ static Voter *voter_of(const Lead *lead, guint id)
 
 static void trouble(Lead *lead, const char *format, ...) G_GNUC_PRINTF(2, 3);
 
-/* The first trouble is the one to be told. */
+/* Records a failure; only the first one is reported. */
 static void trouble(Lead *lead, const char *format, ...)
 {
     va_list values;
@@ -60,9 +60,9 @@ static void trouble(Lead *lead, const char *format, ...)
     va_end(values);
 }
 
-/* ---- what is heard ---- */
+/* ---- incoming messages ---- */
 
-/* Agents may be heard of before corosync says who their nodes are. */
+/* An agent's message may arrive before corosync reports its node's name. */
 static const char *name_of(const Lead *lead, Voter *voter)
 {
     const MembershipNode *node =
@@ -126,7 +126,7 @@ static void on_members(guint group, const MembershipPeer *peers, guint count, gp
     }
 }
 
-/* ---- what is waited for ---- */
+/* ---- wait conditions ---- */
 
 static gboolean is_quorate(gpointer user)
 {
@@ -166,7 +166,7 @@ static gboolean all_of_undone(const Lead *lead, gboolean kept)
     return TRUE;
 }
 
-/* Trouble is no reason to stop waiting for these. */
+/* These waits continue even after a failure. */
 static gboolean all_kept(gpointer user)
 {
     return all_of_undone(user, TRUE);
@@ -183,7 +183,7 @@ static gboolean is_reloaded(gpointer user)
     return lead->reloaded || lead->trouble;
 }
 
-/* All members have read that version, and nobody was lost. */
+/* Returns TRUE if all members have loaded this version and none was lost. */
 static gboolean is_in_force(const Lead *lead, guint64 version)
 {
     const MembershipView *view = membership_view(lead->wait.membership);
@@ -229,7 +229,7 @@ static gboolean send(const Lead *lead, ChangeMessage message, GError **error)
     return good;
 }
 
-/* Waits, and fails with the trouble that there was. */
+/* Waits for a condition. Fails if a failure was recorded meanwhile. */
 static gboolean wait_for(Lead *lead, gboolean (*done)(gpointer), guint seconds,
                          const char *what, GError **error)
 {
@@ -339,7 +339,7 @@ static void undo(Lead *lead, const char *reason)
         committed |= ((const Voter *)lead->voters->pdata[i])->committed;
     job_log(job, "rolling back the change: %s", reason);
     job_progress(job, 80, "rolling back on all members");
-    lead->wait.deaf = TRUE; /* a wish to stop is fulfilled by this */
+    lead->wait.deaf = TRUE; /* the rollback already honors a cancellation */
     if (!send(lead, (ChangeMessage){.kind = CHANGE_UNDO, .reason = (char *)(gintptr)reason},
               NULL) ||
         !cluster_wait(&lead->wait, all_undone, UNDONE_WITHIN, "", NULL))
@@ -360,7 +360,7 @@ static gboolean lead_on(Lead *lead, GError **error)
         undo(lead, failure->message);
         return wire_pass_prefix(error, &failure, "rolled back: ");
     }
-    /* From here on it stays: what fails now is nobody's reason to go back. */
+    /* Point of no return: later failures do not roll the change back. */
     lead->wait.deaf = TRUE;
     if (!dry_run)
         job_progress(lead->wait.job, 90, "finalizing the change");

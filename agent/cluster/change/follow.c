@@ -13,7 +13,7 @@ typedef struct {
     MembershipPeer peer;
     guint64 version;
     char *hash;
-} Fellow; /* another agent, or this one */
+} Fellow; /* an agent in the group, possibly this one */
 
 struct ClusterFollow {
     Agent *agent;
@@ -21,7 +21,7 @@ struct ClusterFollow {
     void (*changed)(gpointer user);
     gpointer user;
     GArray *peers;      /* of MembershipPeer: all in the group */
-    GPtrArray *fellows; /* of Fellow: those that have said `here` */
+    GPtrArray *fellows; /* of Fellow: agents that have sent `here` */
     char *text;         /* this node's file; NULL: none */
     guint64 version;
     /* the change under way; change is NULL when there is none */
@@ -30,13 +30,13 @@ struct ClusterFollow {
     guint64 target; /* its version */
     guint without;
     gboolean restores, committed;
-    guint gone;      /* corosync shall read the file once this node is gone; 0: none */
-    guint undone;    /* agents that have said so, while reloading */
-    gboolean reload; /* after an undo: once all have said undone */
+    guint gone;      /* reload corosync.conf once this node has left; 0: none */
+    guint undone;    /* agents that have confirmed the undo */
+    gboolean reload; /* reload once all have confirmed the undo */
     ClusterSteps *steps;
 };
 
-/* ---- saying ---- */
+/* ---- sending ---- */
 
 static void say(const ClusterFollow *self, ChangeMessage message)
 {
@@ -48,7 +48,7 @@ static void say(const ClusterFollow *self, ChangeMessage message)
     }
     char *line = change_message_write(&message);
     if (!membership_send(self->membership, CLUSTER_GROUP_CONFIG, line, strlen(line), &error) &&
-        wire_error_code(error) != WIRE_ERROR_UNAVAILABLE) /* in a cluster, that is an alarm */
+        wire_error_code(error) != WIRE_ERROR_UNAVAILABLE) /* has its own alarm */
         g_info("corosync.conf: %s", error->message);
     free(line);
 }
@@ -195,7 +195,8 @@ static void take_undo(ClusterFollow *self, const char *reason)
     g_clear_pointer(&self->change, g_free);
 }
 
-/* The lowest agent speaks for all once the files of all are back. */
+/* Once all agents have restored their files, the one with the lowest node id reloads corosync
+ * for all. */
 static void check_undone(ClusterFollow *self)
 {
     if (!self->reload || self->undone < self->fellows->len)
@@ -205,7 +206,7 @@ static void check_undone(ClusterFollow *self)
         membership_reload(self->membership, on_reloaded, NULL);
 }
 
-/* ---- those who are behind ---- */
+/* ---- updating outdated nodes ---- */
 
 static void fellow_free(gpointer data)
 {
@@ -227,7 +228,8 @@ static Fellow *find_fellow(const ClusterFollow *self, const MembershipPeer *peer
     return NULL;
 }
 
-/* Of those with the highest version, the one with the lowest number helps. */
+/* Returns TRUE if this node sends the update: it has the lowest node id among those with the
+ * highest version. */
 static gboolean is_helper(const ClusterFollow *self)
 {
     const MembershipView *view = membership_view(self->membership);
@@ -255,7 +257,8 @@ static void take_here(ClusterFollow *self, const MembershipPeer *from,
     if (!self->change && !self->gone && message->version && message->version < self->version &&
         is_helper(self))
         say(self, (ChangeMessage){.kind = CHANGE_LATEST, .text = self->text});
-    /* Somebody raised the version by hand there: who has it must hear who has not. */
+    /* The sender's version was raised by hand: announce ours, so that it sends the newer
+     * file. */
     if (!self->change && !self->gone && self->version && message->version > self->version)
         say_here(self);
 }
@@ -269,7 +272,7 @@ static void take_latest(ClusterFollow *self, const ChangeMessage *message)
     add_step(self, STEP_ADOPT, message->text, NULL);
 }
 
-/* ---- from outside ---- */
+/* ---- entry points ---- */
 
 void cluster_follow_message(ClusterFollow *self, const MembershipPeer *from, const void *data,
                             size_t size)
@@ -388,7 +391,8 @@ ClusterFollow *cluster_follow_new(Agent *agent, Membership *membership,
     self->peers = g_array_new(FALSE, FALSE, sizeof(MembershipPeer));
     self->fellows = g_ptr_array_new_with_free_func(fellow_free);
     self->steps = cluster_steps_new(agent->workers, on_step, self);
-    /* What an earlier run left: if that change was taken back, the others know. */
+    /* Clean up after an earlier run. If its change was rolled back, the other nodes have the
+     * newer file. */
     add_step(self, STEP_RESUME, NULL, NULL);
     return self;
 }

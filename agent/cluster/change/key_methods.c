@@ -1,6 +1,6 @@
-/* cluster.key_accept and cluster.rekey: a new key for the cluster. Like a quorum device's
- * certificates it comes to each node by the session of the person who changes it: who has
- * copied the old key could read along what the nodes tell each other. */
+/* cluster.key_accept and cluster.rekey: replace the cluster's key. Like a quorum device's
+ * certificates, the key reaches each node through the administrator's own session, because
+ * anyone with a copy of the old key could read the traffic between nodes. */
 #include "agent/cluster/request.h"
 #include "agent/core/worker.h"
 #include "agent/rpc/handlers.h"
@@ -17,7 +17,7 @@ static void key_free(gpointer data)
     g_bytes_unref(data);
 }
 
-/* The name of the key, once it is on the disk. */
+/* Writes the key to disk and returns its name. */
 static gpointer run_key(gpointer data, GError **error)
 {
     gsize size;
@@ -60,7 +60,7 @@ static void serve_accept(Request *request)
                                                         .user = request});
 }
 
-/* One that is off would not find the others any more. */
+/* Requires all nodes to be online: one that is down could not rejoin with the old key. */
 static gboolean sees_all(const Request *request, GError **error)
 {
     const MembershipView *view = cluster_view_of(request);

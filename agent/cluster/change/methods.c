@@ -1,5 +1,4 @@
-/* cluster.address, link_add, link_remove, rename, restart: how the cluster is connected and
- * called. */
+/* cluster.address, link_add, link_remove, rename, restart: the cluster's links and name. */
 #include "agent/cluster/addresses.h"
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/nodes.h"
@@ -12,7 +11,7 @@
 
 /* ---- links ---- */
 
-/* It is there, and not the only one. */
+/* Checks that the link exists and is not the only one. */
 static gboolean needs_spare_link(const Request *request, guint link, GError **error)
 {
     const CorosyncText *conf = cluster_conf_of(request);
@@ -29,7 +28,7 @@ static gboolean needs_spare_link(const Request *request, guint link, GError **er
     return FALSE;
 }
 
-/* All members must be connected over another one. */
+/* Checks that all members are connected over another link. */
 static gboolean others_carry(const Request *request, guint link, GError **error)
 {
     const MembershipView *view = cluster_view_of(request);
@@ -70,8 +69,9 @@ static gboolean is_connected(const MembershipNode *node, guint link)
     return FALSE;
 }
 
-/* All members must be connected over the link afterwards, or it is taken back: who is not now,
- * and gets no other address, will not be then. When this node gets one, nothing can be said. */
+/* The change is rolled back unless the link connects all members afterwards. So refuse it if a
+ * member is disconnected now and gets no new address. If this node gets a new address, the
+ * outcome cannot be predicted. */
 static gboolean connects_the_rest(const Request *request, const ClusterAddressParams *params,
                                   GError **error)
 {
@@ -95,7 +95,7 @@ static gboolean connects_the_rest(const Request *request, const ClusterAddressPa
         link, request->agent->node, missing->str);
 }
 
-/* Each for a node of its own. */
+/* Checks that each entry is NODE=ADDRESS with a node of the cluster. */
 static gboolean names_known_nodes(const Request *request, WireStrings also, GError **error)
 {
     const char *word;
@@ -111,7 +111,7 @@ static gboolean names_known_nodes(const Request *request, WireStrings also, GErr
     return TRUE;
 }
 
-/* Of a parameter that is a list of NODE=ADDRESS. Each node judges its own interfaces when the
+/* Checks the addresses in a list of NODE=ADDRESS. Each node checks its own interfaces when the
  * change is proposed to it. */
 static gboolean all_reachable(WireStrings list, const char *key, GError **error)
 {
@@ -125,8 +125,8 @@ static gboolean all_reachable(WireStrings list, const char *key, GError **error)
     return TRUE;
 }
 
-/* Before 0.2.0 an agent checks only an address that changes, and takes none back that it lacks.
- */
+/* Agents before 0.2.0 check only an address that changes, and refuse to restore one that they
+ * lack. */
 static gboolean all_can_restore_link(const Request *request, GError **error)
 {
     g_autofree char *old = cluster_nodes_older(request->agent->store, "0.2.0", NULL);

@@ -27,7 +27,7 @@ struct ClusterSteps {
     WorkerPool *workers;
     ClusterStepDone done;
     gpointer user;
-    GQueue queue; /* of Step; the head is at work */
+    GQueue queue; /* of Step; the head is running */
     gboolean working;
 };
 
@@ -86,8 +86,8 @@ static gboolean check_host_name(const GPtrArray *links, const char *node, const 
     return good;
 }
 
-/* A link that changes for any node is made anew on all, so this node must have its address on
- * it, also one that stays. */
+/* A link that changes for any node is recreated on all nodes, so this node must have its
+ * address on that link even if the address is unchanged. */
 static gboolean check_addresses(const Step *step, int directory, GError **error)
 {
     g_autoptr(CorosyncText) present = corosync_file_load(directory, COROSYNC_CONF, error);
@@ -175,7 +175,7 @@ static void start(ClusterSteps *self)
     if (!next || self->working)
         return;
     self->working = TRUE;
-    /* A copy: the thread may be left behind. */
+    /* Pass a copy: the thread may outlive the step after a timeout. */
     worker_submit(self->workers, &(WorkerJob){.key = "corosync.conf",
                                               .deadline = STEP_DEADLINE,
                                               .run = run_step,

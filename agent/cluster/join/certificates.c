@@ -11,11 +11,11 @@
 
 #define TOOL     "corosync-qdevice-net-certutil"
 #define DATABASE COROSYNC_DIRECTORY "/qdevice/net/nssdb"
-#define PASSED   "qdevice.gantry-new" /* what is handed to the tool */
+#define PASSED   "qdevice.gantry-new" /* input file for the tool */
 #define REQUEST  "qdevice-net-node.crq"
 #define BUNDLE   "qdevice-net-node.p12"
 
-enum { WITHIN = 60 /* seconds: a key may take its time */ };
+enum { WITHIN = 60 /* seconds: key generation may be slow */ };
 
 static gboolean run_tool(const char *option, const char *name, const char *value,
                          GError **error)
@@ -24,7 +24,7 @@ static gboolean run_tool(const char *option, const char *name, const char *value
     return program_run(words, WITHIN, NULL, error);
 }
 
-/* The certificates of an earlier device; the tool refuses to write over them. */
+/* Removes the certificates of an earlier device, which the tool refuses to overwrite. */
 static gboolean forget(GError **error)
 {
     g_autoptr(GDir) directory = g_dir_open(DATABASE, 0, NULL);
@@ -39,7 +39,7 @@ static gboolean forget(GError **error)
     return TRUE;
 }
 
-/* Lays the decoded text where the tool reads it, and lets it. */
+/* Decodes base64 into the input file and runs the tool on it. */
 static gboolean hand_over(const char *option, const char *base64, GError **error)
 {
     gsize size = 0;
@@ -55,7 +55,7 @@ static gboolean hand_over(const char *option, const char *base64, GError **error
     return good;
 }
 
-/* What the tool has written, which then goes. */
+/* Returns the tool's output file as base64, and deletes the file. */
 static char *take_up(const char *name, GError **error)
 {
     g_autoptr(GError) failure = NULL;

@@ -25,8 +25,8 @@ typedef struct {
     guint port;
 } Member;
 
-/* The cluster's firewall comes into force here while the connection is silent, and lets the
- * member answer only once it has seen a packet of this side. */
+/* The cluster's firewall becomes active on this node while the connection is idle, and accepts
+ * the member's reply only after it has seen an outgoing packet. */
 static void keep_talking(GSocket *socket)
 {
     g_socket_set_keepalive(socket, TRUE);
@@ -65,7 +65,7 @@ static int connect_to(const Member *member, GError **error)
                      : wire_fail_negative(error, WIRE_ERROR_LIMIT, "too many open files");
 }
 
-/* The member's answer, and in *channel the way to go on. */
+/* Sends the request and returns the member's answer. Sets *channel to the open connection. */
 static json_t *ask_member(const Member *member, InvitationRequest request,
                           InvitationChannel **channel, GError **error)
 {
@@ -154,8 +154,8 @@ static gboolean accept_files(const TaskRequest *request, const json_t *files, co
     return task_await(&watch, 0, job, error);
 }
 
-/* This node has seen itself in the cluster, so silence is no failure: the cluster's firewall
- * may have cut the connection. */
+/* Waits for the member's final reply. This node has already seen itself in the cluster, so no
+ * reply is not a failure: the cluster's firewall may have cut the connection. */
 static gboolean hear_last_word(InvitationChannel *channel, const char *node, GError **error)
 {
     g_autoptr(GError) failure = NULL;
@@ -192,7 +192,7 @@ static gboolean run(const TaskRequest *request, const Job *job, json_t **result,
                      failure->message);
 }
 
-/* cluster.accept would refuse too, but only when the code is used up. */
+/* Refuses early: cluster.accept would refuse too, but only after the code is used up. */
 static gboolean check(TaskStart *start, GError **error)
 {
     const MembershipView *view = cluster_view_of(start->request);

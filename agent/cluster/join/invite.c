@@ -1,8 +1,8 @@
 /* cluster.invite: a member's half of a join by a one-time code (backend/peer/invitation.h).
  *
- * The invitation is a task, and only that task listens: when it ends, for whatever reason, the
- * code is gone with it. It serves one caller at a time and counts its time by the monotonic
- * clock. The join itself is cluster.add, called in the name of whoever has invited. */
+ * The invitation is a task, and only that task listens, so the code becomes invalid when the
+ * task ends for any reason. It serves one caller at a time and measures expiry with the
+ * monotonic clock. The join itself is cluster.add, called on behalf of the inviting user. */
 #include "agent/cluster/request.h"
 #include "agent/rpc/handlers.h"
 #include "agent/task/ask.h"
@@ -25,8 +25,8 @@ typedef struct {
     const char *node;
     InvitationCode code;
     GArray *listeners; /* struct pollfd; empty once the code is used */
-    guint wrong;       /* codes */
-    guint noise;       /* callers that did not even show one */
+    guint wrong;       /* wrong codes so far */
+    guint noise;       /* callers that presented no code */
 } Invitation;
 
 /* ---- listening ---- */
@@ -56,7 +56,8 @@ static gboolean listen_on(Invitation *self, const PeerAddress *address, GError *
     return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "%s: %s", text, g_strerror(code));
 }
 
-/* On this node's addresses in the cluster. People are told the first, so that one must work. */
+/* Listens on this node's cluster addresses. The first is the one shown to the user, so it must
+ * succeed. */
 static gboolean start_listening(Invitation *self, GError **error)
 {
     const guint port = INVITATION_PORT(
@@ -76,7 +77,7 @@ static gboolean start_listening(Invitation *self, GError **error)
            wire_fail(error, WIRE_ERROR_STATE, "corosync.conf has no address of %s", self->node);
 }
 
-/* A connected socket, or -1 when nobody has called for a moment. */
+/* Returns a connected socket, or -1 if no connection arrives within LOOK_EVERY. */
 static int next_caller(const Invitation *self, PeerAddress *from)
 {
     struct pollfd *listeners = (gpointer)self->listeners->data;
@@ -101,7 +102,8 @@ static gboolean add_answer(const Invitation *self, json_t *answers, const char *
                                task_ask(self->request, method, json_object(), error)) == 0;
 }
 
-/* What `gantry cluster join` would ask this node before it shows its plan. */
+/* Returns the data that `gantry cluster join` requests from this node before it shows its
+ * plan. */
 static json_t *describe_cluster(const Invitation *self, GError **error)
 {
     g_autoptr(json_t) answers = json_pack("{s:s}", "node", self->node);
@@ -112,8 +114,8 @@ static json_t *describe_cluster(const Invitation *self, GError **error)
     return good ? g_steal_pointer(&answers) : NULL;
 }
 
-/* Until cluster.add has seen the joiner, or has taken it out again. A joiner that only falls
- * silent may still become a member. */
+/* Waits until cluster.add has seen the joiner or has removed it again. A joiner that merely
+ * stops responding may still become a member. */
 static gboolean await_member(const Invitation *self, InvitationChannel *channel,
                              const char *task, GError **error)
 {
@@ -136,7 +138,7 @@ static gboolean await_member(const Invitation *self, InvitationChannel *channel,
     return task_await(&watch, 0, NULL, NULL) || wire_pass(error, &failure);
 }
 
-/* The code is used up as soon as the cluster's key may have left. */
+/* The code is used up as soon as the cluster's key may have been sent. */
 static gboolean admit(Invitation *self, InvitationChannel *channel,
                       const InvitationRequest *joiner, GError **error)
 {
@@ -159,13 +161,15 @@ static gboolean admit(Invitation *self, InvitationChannel *channel,
         task_cancel(&watch);
         return FALSE;
     }
-    /* A member that comes back is in corosync.conf already, so only its own word tells. */
+    /* A returning member is already in corosync.conf, so only its own reply confirms the
+     * join. */
     g_autoptr(json_t) accepted =
         sent ? invitation_receive(channel, INVITATION_SECONDS, NULL, error) : NULL;
     return accepted != NULL;
 }
 
-/* Sets *result when the caller has joined. FALSE when the invitation has failed for good. */
+/* Sets *result when the caller has joined. Returns FALSE if the invitation has failed
+ * permanently. */
 static gboolean serve_joiner(Invitation *self, InvitationChannel *channel,
                              const json_t *message, const char *address, json_t **result,
                              GError **error)
@@ -173,7 +177,7 @@ static gboolean serve_joiner(Invitation *self, InvitationChannel *channel,
     g_autoptr(GError) failure = NULL;
     const InvitationRequest joiner = invitation_request(message);
     if (!invitation_request_check(&joiner, self->node, wire_now(), &failure)) {
-        /* It is told below. */
+        /* The failure is reported below. */
     } else if (!joiner.link0) {
         job_log(self->job, "%s at %s presented the code and requested the cluster's details",
                 joiner.node, address);
@@ -198,7 +202,8 @@ static gboolean serve_joiner(Invitation *self, InvitationChannel *channel,
 
 /* ---- any caller ---- */
 
-/* As serve_joiner(). A port scan shows no code, and so does not count as a wrong try. */
+/* Returns as serve_joiner() does. A port scan presents no code, so it is not a failed
+ * attempt. */
 static gboolean serve_caller(Invitation *self, int socket, const char *address, json_t **result,
                              GError **error)
 {
@@ -234,7 +239,7 @@ static gboolean serve_until(Invitation *self, gint64 seconds, json_t **result, G
             return wire_fail(error, WIRE_ERROR_TIMEOUT,
                              "the code has expired, and nobody has joined: make a new one with "
                              "gantry cluster invite");
-        /* That there is a percentage tells clients that it listens. */
+        /* Clients take a progress percentage as the sign that the task is listening. */
         g_autofree char *doing =
             g_strdup_printf("waiting for a machine; the code expires in %d min", (int)minutes);
         if (minutes != shown)

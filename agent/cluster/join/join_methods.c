@@ -17,9 +17,9 @@ enum { FILES_DEADLINE = 15000 /* ms */ };
 
 typedef struct {
     char *node, *links[2];
-    CorosyncText *conf; /* with the node in it */
+    CorosyncText *conf; /* including the new node */
     GBytes *key;
-    gboolean known; /* it was in it already */
+    gboolean known; /* the node was already in conf */
     Request *request;
 } Adding;
 
@@ -52,7 +52,7 @@ static gboolean read_for_joiner(Adding *adding, int directory, GError **error)
     return cluster_work_place(adding->conf, adding->node, addresses, error);
 }
 
-/* Runs on a copy of its own, which becomes the result. */
+/* Works on its own copy of data, which becomes the result. */
 static gpointer run_adding(gpointer data, GError **error)
 {
     const Adding *from = data;
@@ -102,7 +102,8 @@ static void on_added(gpointer result, const GError *error, gpointer user)
         cluster_submit_then(request, request->params, adding->node, on_add_submitted, adding);
 }
 
-/* A node with another file would not hear the new one, or the cluster it. */
+/* Requires the same corosync.conf on all members: one with a different file might not reach the
+ * new node or the cluster. */
 static gboolean needs_one_file(const Request *request, GError **error)
 {
     g_auto(GStrv) strays = cluster_part_strays(request->agent->cluster);
@@ -123,7 +124,7 @@ static gboolean is_at(const CorosyncNode *node, const char *address)
     return FALSE;
 }
 
-/* A node that is in the file already may join again, another machine of its name may not. */
+/* A node that is already in the file may rejoin; another machine with the same name may not. */
 static gboolean needs_own_name(const Request *request, const ClusterAddParams *params,
                                GError **error)
 {
@@ -154,8 +155,8 @@ static gboolean needs_own_name(const Request *request, const ClusterAddParams *p
     return FALSE;
 }
 
-/* The joiner's interfaces are judged when it accepts. This node's are in doubt only while no
- * other node has ever reached it. */
+/* The joiner's interfaces are checked in cluster.accept. This node's are checked only while it
+ * is the sole member, as no other node has reached it yet. */
 static gboolean needs_reachable_addresses(const Request *request,
                                           const ClusterAddParams *params, GError **error)
 {
@@ -244,7 +245,7 @@ static void on_accepting(gpointer result, const GError *error, gpointer user)
                    error ? g_error_copy(error) : NULL);
 }
 
-/* The same cluster once more is how a node that missed changes comes back. */
+/* Accepts the same cluster again, which is how a node that missed changes rejoins. */
 static gboolean fits_present(const Request *request, const CorosyncText *conf, GError **error)
 {
     const CorosyncText *present = cluster_conf_of(request);
@@ -271,7 +272,7 @@ static gboolean names_this_node(const Request *request, const CorosyncText *conf
             wire_error_set_field(error, WIRE_ERROR_PARAMS, "config",
                                  "%s is not an address of %s: join with --link%u ADDRESS",
                                  own->addresses[i], request->agent->node, i);
-        /* A member that comes back was reached at its addresses before. */
+        /* Skipped for a returning member, whose addresses have worked before. */
         else if (own->addresses[i] && !cluster_conf_of(request))
             good = cluster_address_check(links, own->name, own->addresses[i], "config", error);
     }

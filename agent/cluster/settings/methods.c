@@ -1,5 +1,5 @@
-/* cluster.nodes, cluster.settings* and cluster.console*: what the store holds of the cluster
- * itself and for all who use it. */
+/* cluster.nodes, cluster.settings* and cluster.console*: the node records, cluster settings and
+ * shared console settings in the store. */
 #include "agent/agent.h"
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/settings/console_settings.h"

@@ -1,9 +1,9 @@
-/* What the store says, and what it hears, by corosync's group. */
+/* Transports the store's messages over a corosync process group. */
 #include "agent/cluster/store/private.h"
 
 enum { QUEUE_MAX = 64 /* chunks handed to corosync at a time; the rest waits here */ };
 
-/* ---- saying ---- */
+/* ---- sending ---- */
 
 static gboolean on_pump(gpointer user)
 {
@@ -12,7 +12,7 @@ static gboolean on_pump(gpointer user)
     for (guint i = 0; i < QUEUE_MAX && (chunk = store_packer_take(part->packer)); i++) {
         gsize size;
         const void *data = g_bytes_get_data(chunk, &size);
-        /* What is not taken is lost; the store asks again. */
+        /* A chunk that corosync refuses is dropped; the store retries. */
         (void)membership_send(part->membership, part->group, data, size, NULL);
         g_clear_pointer(&chunk, g_bytes_unref);
     }
@@ -22,7 +22,7 @@ static gboolean on_pump(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-/* All that the store says before the main loop turns goes together. */
+/* Messages queued in one main loop iteration are sent as a batch. */
 void cluster_store_send(GBytes *message, gpointer user)
 {
     ClusterStore *part = user;
@@ -33,7 +33,7 @@ void cluster_store_send(GBytes *message, gpointer user)
         part->pump = g_idle_add_full(G_PRIORITY_HIGH, on_pump, part, NULL);
 }
 
-/* ---- hearing ---- */
+/* ---- receiving ---- */
 
 static void take_message(GBytes *message, gpointer user)
 {

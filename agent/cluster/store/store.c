@@ -1,16 +1,16 @@
-/* The part itself: what corosync.conf says of the store, put in force. */
+/* Applies corosync.conf to the store: its members, joining and leaving. */
 #include "agent/cluster/reconcile.h"
 #include "agent/cluster/recover.h"
 #include "agent/cluster/store/private.h"
 
-enum { STAY_AFTER = 10 /* seconds in which a leave that was asked for may begin */ };
+enum { STAY_AFTER = 10 /* seconds allowed for a requested leave to start */ };
 
 /* ---- members ---- */
 
 static void on_member_changed(guint64 revision, const GError *error, gpointer user)
 {
     ClusterStore *part = user;
-    if (!part->agent) { /* this part ended before the store answered it */
+    if (!part->agent) { /* freed before the store's callback ran */
         g_free(part);
         return;
     }
@@ -46,7 +46,7 @@ static gboolean is_leader(const ClusterStore *part)
     return part->grouped && status.state == STORE_WORKING && status.log.leader == part->own;
 }
 
-/* The nodes that could be members, of those that are there. */
+/* Lists the online nodes that are eligible as members. */
 static guint list_candidates(const ClusterStore *part, ClusterCandidate *candidates)
 {
     guint count = 0;
@@ -67,7 +67,7 @@ void cluster_store_reconcile(ClusterStore *part)
     ReplicaChange change;
     if (part->changing || !part->conf || !members || !is_leader(part))
         return;
-    /* Nobody gets a vote in a view that counts fewer. */
+    /* Do not grant votes in a view with a reduced electorate. */
     if (part->electorate > 0 && cluster_store_renew(part))
         return;
     g_autoptr(GPtrArray) nodes = corosync_conf_nodes(part->conf);
@@ -76,7 +76,7 @@ void cluster_store_reconcile(ClusterStore *part)
         change_member(part, &change);
 }
 
-/* ---- joining and parting ---- */
+/* ---- joining and detaching ---- */
 
 static void join(ClusterStore *part, const CorosyncNode *node, guint64 number)
 {
@@ -91,7 +91,8 @@ static void join(ClusterStore *part, const CorosyncNode *node, guint64 number)
     cluster_store_say_hello(part, STORE_HELLO_RENEW);
 }
 
-/* Nobody else was ever in the store, or this node was let out of it. */
+/* Returns TRUE if this node was removed from the store's members, or was always the only
+ * one. */
 static gboolean may_part(const ClusterStore *part)
 {
     const ReplicaMembers *members = store_members(part->agent->store);
@@ -125,7 +126,7 @@ void cluster_store_settle(ClusterStore *part)
     }
     guint64 number = corosync_conf_store(part->conf);
     CorosyncNode *node = corosync_conf_node(part->conf, part->agent->node);
-    /* The founder goes on alone until corosync is there. */
+    /* The founding node stays standalone until corosync is up. */
     gboolean early = number == store_cluster(part->agent->store) && part->peers->len == 0 &&
                      store_is_alone(part->agent->store);
     if (number && node && !early && (!part->grouped || part->own != node->id))
@@ -197,7 +198,7 @@ void cluster_store_stay(ClusterStore *part)
     cluster_store_say_hello(part, 0);
 }
 
-/* ---- making ---- */
+/* ---- lifecycle ---- */
 
 ClusterStore *cluster_store_new(Agent *agent, Membership *membership, guint group,
                                 void (*changed)(gpointer user), gpointer user)
@@ -231,6 +232,6 @@ void cluster_store_free(ClusterStore *part)
     g_ptr_array_unref(part->peers);
     corosync_text_free(part->conf);
     part->agent = NULL;
-    if (!part->changing) /* else the store's answer, which always comes, frees it */
+    if (!part->changing) /* else the pending store callback frees it */
         g_free(part);
 }

@@ -1,15 +1,15 @@
-/* Who is there, what they say of themselves, and the views that come of it. */
+/* Tracks the store's peers and their hellos, and derives membership views from them. */
 #include "agent/cluster/recover.h"
 #include "agent/cluster/store/private.h"
 
 #include <string.h>
 
 enum {
-    HELLO_AFTER = 500,  /* ms, when there is something new to say */
-    HELLO_EVERY = 4,    /* such times, when there is nothing */
-    ASTRAY_MAX = 2,     /* hellos of a node out of another view, until all begin a new one, */
-    ASTRAY_AFTER = 5,   /* seconds after the view began: who is slow comes by itself; */
-    ASTRAY_FACTOR = 12, /* at most so many times that, as it gets longer each time */
+    HELLO_AFTER = 500,  /* ms, if the revision has changed */
+    HELLO_EVERY = 4,    /* intervals between hellos otherwise */
+    ASTRAY_MAX = 2,     /* hellos from another view that trigger a new view */
+    ASTRAY_AFTER = 5,   /* seconds for slow nodes to join a view first */
+    ASTRAY_FACTOR = 12, /* maximum backoff, as a multiple of ASTRAY_AFTER */
 };
 
 void cluster_store_process_free(gpointer data)
@@ -51,9 +51,9 @@ void cluster_store_say_hello(ClusterStore *part, guint8 flags)
     (void)membership_send(part->membership, part->group, data, size, NULL);
 }
 
-/* A node that is in another view hears nothing of what the others say, and they nothing of
- * what it says: it may have missed the hello that gave theirs its number, as its own was not
- * sent while corosync kept it waiting. */
+/* Detects a node in a different view, which cannot exchange messages with the others. It may
+ * have missed the hello that numbered their view, because its own was not sent while corosync
+ * blocked it. */
 static gboolean is_any_astray(const ClusterStore *part)
 {
     gint64 seconds = (gint64)ASTRAY_AFTER * MIN(1 + part->renewals, ASTRAY_FACTOR);
@@ -65,8 +65,8 @@ static gboolean is_any_astray(const ClusterStore *part)
     return FALSE;
 }
 
-/* One is enough to say so: whoever has the lowest number of those who speak. It notices the
- * one that is astray, or, when that is it, all the others. */
+/* Only the known peer with the lowest node id requests a new view. It sees the stray node or,
+ * if it is the stray itself, sees all the others as strays. */
 static gboolean is_speaker(const ClusterStore *part)
 {
     PTR_EACH (const ClusterStoreProcess, peer, part->peers)
@@ -75,7 +75,7 @@ static gboolean is_speaker(const ClusterStore *part)
     return TRUE;
 }
 
-/* Once it is known whose the store is. */
+/* Resyncs from the cluster once the local store is known to belong to another cluster. */
 static void adopt(ClusterStore *part)
 {
     StoreStatus status;
@@ -111,10 +111,10 @@ void cluster_store_begin_hellos(ClusterStore *part)
 
 /* ---- views ---- */
 
-/* Quorum was not lost, however shortly, since the store worked with a majority of its own:
- * so nobody else can have gone on. A node that starts alone knows nothing of that. Who is
- * missing either stopped while its node stayed in the ring, where it can't have gone on; or the
- * device has given its vote to those who are here. */
+/* Returns TRUE if no other partition can have made progress: quorum was never lost, even
+ * briefly, since the store last had its own majority. A node that starts alone cannot know
+ * this. The missing agents either stopped while their nodes stayed in the ring, so they cannot
+ * have continued, or the quorum device has voted for this partition. */
 static gboolean is_survivor(const ClusterStore *part, const MembershipView *view)
 {
     if (!part->worked || part->losses != view->losses || !view->quorate)
@@ -123,8 +123,9 @@ static gboolean is_survivor(const ClusterStore *part, const MembershipView *view
            (view->qdevice_votes && membership_view_members(view) == part->peers->len);
 }
 
-/* What the store says of itself is old between the loss of a member and the next view, and so
- * may corosync's view be: a half that was without quorum must not take that for work. */
+/* Records that the store works with its own majority. The store's status is stale between the
+ * loss of a member and the next view, and corosync's view may be too; a half without quorum
+ * must not count that as working. */
 void cluster_store_note_work(ClusterStore *part)
 {
     StoreStatus status;
@@ -140,7 +141,7 @@ void cluster_store_note_work(ClusterStore *part)
     part->lost = membership_lost(part->membership, part->group);
 }
 
-/* One that has not said hello yet is taken for who it was. */
+/* A peer that has not sent a hello yet is assumed to be the same member as before. */
 gboolean cluster_store_has(const ClusterStore *part, const ReplicaMember *member)
 {
     const ClusterStoreProcess *peer = cluster_store_find(part, member->node);
@@ -157,8 +158,8 @@ guint cluster_store_count_here(const ClusterStore *part, guint *total)
     return here;
 }
 
-/* Those who are here go on as though they were all: by a person's word, or as the half that
- * has outlived the other. */
+/* Returns TRUE if the present members continue as if they were all: after an administrator's
+ * recovery, or as the surviving half. */
 static gboolean goes_on(const ClusterStore *part, const MembershipView *view, guint *here)
 {
     guint total;
@@ -167,7 +168,8 @@ static gboolean goes_on(const ClusterStore *part, const MembershipView *view, gu
            (part->recovers || (2 * *here == total && is_survivor(part, view)));
 }
 
-/* A person lowered what corosync expects below what its file says; or see goes_on(). */
+/* Returns the reduced electorate, or 0. It is reduced if an administrator lowered corosync's
+ * expected votes below the file's; or see goes_on(). */
 static guint find_electorate(const ClusterStore *part, gboolean *outlives)
 {
     const MembershipView *view = membership_view(part->membership);
@@ -196,8 +198,8 @@ static void begin_view(ClusterStore *part, guint64 number)
     store_view(part->agent->store, number, nodes, count, part->electorate, part->recovers);
 }
 
-/* Until the next one has its number, which takes a moment, nothing is heard. Only when
- * corosync is gone is there none. */
+/* Messages are ignored until the next view has its number, which takes a moment. The store is
+ * left without a view only if corosync is gone. */
 static void end_view(ClusterStore *part)
 {
     part->counted = part->renewing = part->recovers = FALSE;
@@ -220,7 +222,7 @@ void cluster_store_take_hello(ClusterStore *part, ClusterStoreProcess *peer,
     if (part->grouped && (!part->counted || hello->flags & STORE_HELLO_RENEW))
         begin_view(part, hello->nonce);
     else
-        (void)cluster_store_renew(part); /* it may be who it was no more */
+        (void)cluster_store_renew(part); /* the peer's identity may have changed */
     cluster_store_reconcile(part);
 }
 

@@ -42,7 +42,7 @@ static GuestSpec *read_spec(const GuestCreation *task, gboolean saved, GError **
     return spec;
 }
 
-/* ---- before the definition ---- */
+/* ---- before writing the definition ---- */
 
 void guest_change_renew_seed(GuestSpec *spec, const char *storage)
 {
@@ -76,7 +76,7 @@ static void follow_with_seed(const GuestChange *change, const GuestChangeVariant
         guest_change_renew_seed(change->spec, seed ? seed->storage : NULL);
 }
 
-/* Whether the spec goes on with that disk of old. */
+/* Returns TRUE if the new spec keeps this disk of the old spec. */
 static gboolean is_kept(const GuestChange *change, const GuestDiskSpec *before)
 {
     const GuestDiskSpec *disk = change->spec->disks;
@@ -95,7 +95,8 @@ static gboolean is_for_operators(const GuestChange *change, const char *field)
             g_strv_contains((const char *const[]){"volume", "size", "format", NULL}, base));
 }
 
-/* On another bus, or at another path, it is still there. */
+/* Returns TRUE if the change removes a disk. Moving one to another bus or path does not
+ * count. */
 static gboolean loses_disk(const GuestChange *change)
 {
     for (const GuestDiskSpec *before = change->old->disks; before; before = before->next) {
@@ -139,7 +140,8 @@ static gboolean check_limits(const GuestChange *change, GError **error)
                      request->object, request->name, limits.disks_refusal);
 }
 
-/* A VM's NICs move up when one before them is removed, and its rules would not follow. */
+/* Removing a VM's NIC renumbers the later ones, but the firewall rules would keep the old
+ * numbers. */
 static gboolean check_numbers(const GuestChange *change, GError **error)
 {
     const TaskRequest *request = change->task.request;
@@ -158,8 +160,8 @@ static gboolean check_numbers(const GuestChange *change, GError **error)
     return TRUE;
 }
 
-/* The rename comes last, so what would refuse it is asked first. The agent's own check passes a
- * guest whose state it is not sure of. */
+/* The rename is the last step, so check its preconditions up front. The agent's own check lets
+ * a guest pass if its state is uncertain. */
 static gboolean check_rename(const GuestChange *change, GError **error)
 {
     const GuestCreation *task = &change->task;
@@ -205,7 +207,7 @@ static gboolean write_journal(GuestChange *change, gboolean with_spec, GError **
     return job_note(change->task.job, journal, error);
 }
 
-/* The name changes last, by the driver's own action. */
+/* Writes the definition under the old name; the driver's rename action runs last. */
 static gboolean write_definition(GuestChange *change, GError **error)
 {
     const GuestCreation *task = &change->task;
@@ -217,9 +219,9 @@ static gboolean write_definition(GuestChange *change, GError **error)
     return written;
 }
 
-/* ---- after the definition: each step can be done again ---- */
+/* ---- after writing the definition: each step is idempotent ---- */
 
-/* A NIC that is plugged in passes nothing before it has the guest's firewall. */
+/* A hot-plugged NIC passes no traffic until the guest's firewall rules apply to it. */
 static gboolean plug(const GuestChange *change, const GuestSpec *from, GError **error)
 {
     const GuestCreation *task = &change->task;
@@ -233,7 +235,8 @@ static gboolean plug(const GuestChange *change, const GuestSpec *from, GError **
     return (!filtered || firewall_release(native, running, plugged ? error : NULL)) && plugged;
 }
 
-/* A field that was named goes to the running guest even where the saved one had that value. */
+/* A field that the caller named is applied to the running guest even if the saved definition
+ * already had that value. */
 static gboolean hotplug(const GuestChange *change, GError **error)
 {
     const GuestCreation *task = &change->task;
@@ -277,7 +280,8 @@ static gboolean part_with_volumes(const GuestChange *change, const GuestChangeVa
     return guest_volumes_release(task->request, seeds, task->job, error);
 }
 
-/* While the journal is there: the agent may die before it hears of the task's end. */
+/* Saves tags, notes, pool and protection while the journal still exists: the agent may die
+ * before it sees the task end. */
 static void write_marks(const GuestCreation *task)
 {
     GuestSetParams set = guest_set_params(guest_marks_changes(task->request->params));
@@ -291,7 +295,7 @@ static void write_marks(const GuestCreation *task)
                  failure->message);
 }
 
-/* Clones are going to stand on it as on the template's other disks. */
+/* Seals disks added to a template: clones will use them as a base, like its other disks. */
 static gboolean seal_new_disks(const GuestChange *change, GError **error)
 {
     const GuestDiskSpec *disk = change->spec->disks;
@@ -327,7 +331,7 @@ static gboolean rename_guest(const GuestCreation *task, const char *name, GError
     return wire_fail_prefix(error, "%s was changed, but not renamed: ", task->request->object);
 }
 
-/* What this change has added to all that waits. */
+/* Warns about the pending changes that this change added. */
 static void warn_of_pending(const GuestChange *change, const GuestSpec *running,
                             const GuestSpec *saved)
 {
@@ -422,7 +426,7 @@ static gboolean edit_seed(GuestChange *change, GError **error)
     return TRUE;
 }
 
-/* Makes change ready for finish(). *done: FALSE when the guest is as it was. */
+/* Prepares change for finish(). Sets *done to FALSE if the guest is left unchanged. */
 static gboolean resume(GuestChange *change, const ChangeJournal *journal, gboolean *done,
                        GError **error)
 {
@@ -455,12 +459,12 @@ static gboolean resume(GuestChange *change, const ChangeJournal *journal, gboole
     now->name = guest_spec_keep(now, wanted->name);
     change->spec = g_steal_pointer(&now);
     *done = TRUE;
-    /* They stay if the definition has them: it may be somebody else's that has replaced the
-     * old. */
+    /* The new volumes are kept if the definition uses them; it may not, since another writer
+     * may have replaced the old definition. */
     return guest_volumes_release(task->request, task->volumes.note, task->job, error);
 }
 
-/* The journal is the driver's: everything else is done. */
+/* Recovers the rename. The journal is the driver's, so all other steps are complete. */
 static gboolean finish_rename(const GuestCreation *task, const json_t *journal, GError **error)
 {
     g_autofree char *outcome = NULL;
@@ -497,7 +501,7 @@ gboolean guest_change_recover(const TaskRequest *request, const json_t *note, co
         return FALSE;
     } else if (done && !g_str_equal(change.spec->name, change.old->name) &&
                !rename_guest(&change.task, change.spec->name, &refusal)) {
-        *outcome = g_strdup(refusal->message); /* another attempt would meet the same */
+        *outcome = g_strdup(refusal->message); /* a retry would fail the same way */
         return job_note(job, NULL, error);
     }
     *outcome =

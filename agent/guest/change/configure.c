@@ -23,11 +23,12 @@
 
 /* ---- parameters, in the agent ---- */
 
-/* Only a hash goes to a disk; SHA-512 is what cloud-init of every release knows. Tools send
- * back the stars that they have read, and some send a hash already. A new value, or NULL.
+/* Returns the password's hash as a new value, or NULL. Only the hash is written to disk; every
+ * cloud-init release supports SHA-512. Clients may send back the asterisks that they read, or a
+ * hash; both are returned unchanged.
  *
- * uuid: the guest's, or NULL. It is the salt, so that a tool which sends the password with each
- * change does not have the guest set up anew each time. */
+ * uuid: the guest's UUID, or NULL. It determines the salt, so that a client that sends the
+ * password with every change does not make cloud-init reconfigure the guest each time. */
 static json_t *hash_password(const char *password, const char *uuid, GError **error)
 {
     if (g_str_equal(password, GUEST_PASSWORD_HIDDEN) ||
@@ -52,8 +53,8 @@ static json_t *hash_password(const char *password, const char *uuid, GError **er
     return hash;
 }
 
-/* A new guest gets the same later, but scripts of 0.1.0 read them from the task's parameters.
- * Only guest.create has a type. */
+/* Fills in the NIC defaults early. A new guest would get them later, but scripts written for
+ * 0.1.0 read them from the task's parameters. Only guest.create has a type. */
 static void fill_in_nic(json_t *params)
 {
     const GuestCreateParams given = guest_create_params(params);
@@ -129,10 +130,10 @@ static gboolean edit_whole(GuestChange *change, GError **error)
     guest_spec_free(change->spec);
     change->spec =
         guest_spec_from_json(change->old->kind, guest_change_params(params).spec, error);
-    /* An operator has read only a part of these. */
+    /* An operator has seen only some of the unknown settings, so keep the old ones. */
     if (change->spec && guest_change_limits(params).by_operator) {
         change->spec->unknown = change->old->unknown;
-        /* Written out, "no nesting" would replace the container's AppArmor profile. */
+        /* An explicit "no nesting" would replace the container's AppArmor profile. */
         change->spec->given.nesting &= change->spec->nesting || change->old->given.nesting;
     }
     return change->spec != NULL;
@@ -160,7 +161,7 @@ json_t *guest_configure_fields(const json_t *params, const char *prefix)
     return fields;
 }
 
-/* Gives a field that is taken away the value that a new guest has. */
+/* Resets an unset field to the default for a new guest. */
 static gboolean unset_field(json_t *changes, const char *name, GError **error)
 {
     const char *base = guest_field_base(name);
@@ -174,7 +175,7 @@ static gboolean unset_field(json_t *changes, const char *name, GError **error)
     return TRUE;
 }
 
-/* prefix: "net1." of the device that the parameters are about, or "". bridge may be NULL. */
+/* prefix: the prefix of the device's fields, such as "net1.", or "". bridge may be NULL. */
 static gboolean edit_flat(GuestChange *change, const char *prefix, const char *bridge,
                           GError **error)
 {
@@ -268,7 +269,7 @@ static gboolean has_drives(const GuestChange *change, GError **error)
                      request->name);
 }
 
-/* A VM's new disk is set up as its first one is. */
+/* A VM's new disk inherits the cache and discard settings of its first disk. */
 static gboolean add_disk(GuestChange *change, GError **error)
 {
     NewDisk params = new_disk(change->task.request->params);
@@ -293,7 +294,7 @@ static gboolean add_disk(GuestChange *change, GError **error)
         guest_volumes_place(change->task.volumes.catalog, NULL,
                             disk->path ? STORAGE_ROOTDIR : STORAGE_IMAGES, &place, NULL))
         disk->storage = guest_spec_keep(change->spec, place.name);
-    /* At once, so that a volume which the guest has already is refused as one in use. */
+    /* Resolve the volume now, so that one which is already attached is refused as in use. */
     return (!disk->image || has_drives(change, error)) &&
            (!disk->volume ||
             guest_provide_volume(&change->task, change->spec, disk, change->old, error));
@@ -311,7 +312,7 @@ static gboolean add_drive(GuestChange *change, GError **error)
     return has_drives(change, error);
 }
 
-/* These methods promise that the running guest has followed, so that comes first. */
+/* These methods guarantee that the running guest is changed too, so hotplug comes first. */
 static gboolean hotplug_first(GuestChange *change, const GuestSpec *wanted, GError **error)
 {
     const GuestCreation *task = &change->task;
@@ -327,7 +328,8 @@ static gboolean set_disk_backup(GuestChange *change, GError **error)
         return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "disk",
                                "%s has no disk '%s'; 'gantry guest disks' lists them",
                                change->old->name, params.disk);
-    /* Backups may include a VM's disk of the node: see backend/guest/kvm/backup/backup.c. */
+    /* Backups may include a host disk passed through to a VM: see
+     * backend/guest/kvm/backup/backup.c. */
     if (!(disk->own || (disk->passthrough && !disk->path && !disk->readonly)) || disk->seed ||
         g_strcmp0(disk->path, "/") == 0)
         return wire_fail_field(error, WIRE_ERROR_STATE, "disk", "%s of %s is in %s backup",
@@ -407,7 +409,7 @@ static gboolean change_medium(GuestChange *change, GError **error)
 
 /* ---- renaming ---- */
 
-/* The seed has the host name. */
+/* The cloud-init seed contains the host name. */
 static gboolean rename_in_seed(GuestChange *change, GError **error)
 {
     if (!guest_spec_seed(change->spec))
@@ -432,7 +434,7 @@ static gboolean run_rename(const TaskRequest *request, const Job *job, json_t **
     return TRUE;
 }
 
-/* A journal of volumes is the seed's: the guest had its new name by then. */
+/* A journal with volumes comes from the seed update, so the rename itself is complete. */
 static gboolean recover_rename(const TaskRequest *request, const json_t *journal,
                                const Job *job, char **outcome, GError **error)
 {
@@ -441,7 +443,8 @@ static gboolean recover_rename(const TaskRequest *request, const json_t *journal
                : guest_task_recover(guest_drivers, request, journal, job, outcome, error);
 }
 
-/* High availability first. A name that is taken is said where it was typed. */
+/* Checks HA first. Rejects a name that is in use here, so that the error refers to the name
+ * field. */
 static gboolean check_rename(TaskStart *start, GError **error)
 {
     const Guest *guest = guest_of_task(start);
@@ -562,7 +565,7 @@ static gboolean check_whole(TaskStart *start, GError **error)
             : NULL;
     if (!spec)
         return FALSE;
-    /* No clone depends on a template's drives, and image builders change them last. */
+    /* No clone depends on a template's CD drives, and image builders change them last. */
     gboolean any_drives = !by_operator && guest_state(guest) == GUEST_STATE_TEMPLATE;
     add_limits(start, (GuestChangeLimits){.by_operator = by_operator,
                                           .any_drives = any_drives,

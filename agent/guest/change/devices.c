@@ -55,7 +55,7 @@ gboolean guest_device_add(GuestChange *change, GError **error)
                                 .target = params.target,
                                 .readonly = params.readonly,
                                 .optional = params.optional};
-    /* Not the name of one that the running guest still has. */
+    /* Avoid the name of a device that the running guest still has. */
     for (int number = 0; !device->name; number++) {
         g_autofree char *name =
             g_strdup_printf("%s%d", guest_device_stem(device->kind), number);
@@ -66,7 +66,7 @@ gboolean guest_device_add(GuestChange *change, GError **error)
     return TRUE;
 }
 
-/* Sets one of the two. */
+/* Finds the named device or passthrough disk, and sets either *device or *disk. */
 static gboolean find(const GuestChange *change, GuestDeviceSpec **device, GuestDiskSpec **disk,
                      GError **error)
 {

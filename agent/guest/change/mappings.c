@@ -25,7 +25,7 @@ static gboolean add_document(const StoreDocument *document, gpointer all)
     return TRUE;
 }
 
-/* By their names: a new object. */
+/* Returns a new object with all mappings, keyed by name. */
 static json_t *read_all(const Store *store)
 {
     json_t *all = json_object();
@@ -74,7 +74,7 @@ static void serve_list(Request *request)
 
 /* ---- adding and removing ---- */
 
-/* on_found() has put the place into the request's parameters. */
+/* on_found() has added the device's kind, source and id to the request's parameters. */
 static StoreTransaction *build_add(const Store *store, gpointer user, GError **error)
 {
     const Request *request = user;
@@ -161,7 +161,7 @@ static void serve_remove(Request *request)
     audit_change(request, build_remove, request_on_stored);
 }
 
-/* ---- what there is to map ---- */
+/* ---- devices available for mapping ---- */
 
 static void add_offer(json_t *offers, const char *value, const char *note)
 {

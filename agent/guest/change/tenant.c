@@ -8,9 +8,10 @@
 
 #include <string.h>
 
-/* ---- what a guest is made from ---- */
+/* ---- images and templates ---- */
 
-/* volume: STORAGE:FOLDER/FILE. A CD was judged when it was found. */
+/* Returns TRUE if every tenant may use volume (STORAGE:FOLDER/FILE). An ISO was already checked
+ * during lookup. */
 static gboolean is_public(const char *volume, StorageContent content)
 {
     const char *name = strchr(volume, ':') + 1, *slash = strrchr(name, '/');
@@ -37,7 +38,7 @@ gboolean guest_tenant_check_medium(const TaskRequest *request, const json_t *cat
                            volume ? volume : "that", request->owner, pool);
 }
 
-/* ---- what a guest would gain ---- */
+/* ---- privileges that a guest would gain ---- */
 
 static gboolean may_have_nic(const GuestTenant *tenant, const GuestNicSpec *nic,
                              const GuestNicSpec *now)
@@ -62,7 +63,8 @@ static gboolean has_of_node(const GuestSpec *spec, const char *source)
     return FALSE;
 }
 
-/* Also to have lost a setting may be a privilege: a raw line can take one away. */
+/* Describes a privileged setting that differs, or returns NULL. Removing a setting counts too,
+ * because a raw line can restrict the guest. */
 static const char *find_other_setting(const GuestSpec *then, const GuestSpec *now)
 {
     if (g_strcmp0(then->lxc, now->lxc) != 0)
@@ -80,8 +82,9 @@ static const char *find_other_setting(const GuestSpec *then, const GuestSpec *no
     return NULL;
 }
 
-/* What `then` has beyond `now`, in words, to be freed; NULL: nothing. Networks are a limit of
- * pools only. A change may renumber NICs; a snapshot has them by number. */
+/* Describes a privilege that `then` has and `now` lacks, or returns NULL; the caller frees the
+ * text. Networks are restricted only for pool roles. A change may renumber NICs; a snapshot's
+ * NICs are matched by number. */
 static char *find_gain(const GuestTenant *tenant, const GuestSpec *then, const GuestSpec *now,
                        gboolean is_change)
 {

@@ -15,7 +15,7 @@ enum { ETHERNET_MTU = 1500 };
 #define ASSIGNED(X) X(STRING, address) X(STRING, address6) X(INTEGER, mtu) X(STRING, problem)
 WIRE_STRUCT(Assigned, assigned_of, ASSIGNED)
 
-/* NULL: the NIC is on none. */
+/* Returns the NIC's virtual network, or NULL if it is not on one. */
 static const json_t *network_of(const TaskRequest *request, const GuestNicSpec *nic)
 {
     return nic ? json_object_get(json_object_get(request->settings, "vnets"), nic->bridge)
@@ -39,7 +39,8 @@ static const char **gateway_in(GuestNicSpec *nic, VnetFamily family)
 
 /* ---- leaving a network ---- */
 
-/* What the NIC has of its former network, unless the same change sets it. */
+/* Clears the addresses and gateways of the NIC's former network, unless the same change sets
+ * them. */
 static void drop_addresses(GuestNicSpec *nic, GuestNicSpec *before, const Vnet *vnet)
 {
     for (VnetFamily family = 0; family < VNET_FAMILIES; family++) {
@@ -98,7 +99,7 @@ static void leave_all(const GuestCreation *task, GuestSpec *spec, const GuestSpe
     }
 }
 
-/* ---- joining one ---- */
+/* ---- joining a network ---- */
 
 static gboolean is_changed(const GuestNicSpec *nic, const GuestNicSpec *before)
 {
@@ -108,7 +109,8 @@ static gboolean is_changed(const GuestNicSpec *nic, const GuestNicSpec *before)
            g_strcmp0(nic->address6, before->address6) != 0;
 }
 
-/* That is how a guest follows a subnet that was added or widened after it. */
+/* Returns TRUE if the request sets the NIC's bridge again without addresses. This is how a
+ * guest picks up a subnet that was added or enlarged later. */
 static gboolean is_plugged_anew(const TaskRequest *request, const GuestNicSpec *nic)
 {
     const GuestNicSetParams params = guest_nic_set_params(request->params);
@@ -136,8 +138,8 @@ static json_t *ask(const TaskRequest *request, const json_t *nics, gboolean star
     return json_incref(json_object_get(answer, "nics"));
 }
 
-/* Only the first NIC gets a default route and the DNS server. A container's NIC has the MTU of
- * its bridge by itself; a VM's must be told. */
+/* Only the first NIC gets a default route and the DNS server. A container's NIC inherits the
+ * MTU of its bridge; a VM's needs it set explicitly. */
 static void fill(const GuestCreation *task, GuestSpec *spec, GuestNicSpec *nic,
                  gboolean writable, const Assigned *assigned)
 {

@@ -21,8 +21,8 @@ static gboolean is_nat(const char *name)
     return g_str_has_prefix(name, "lxcbr") || g_str_has_prefix(name, "virbr");
 }
 
-/* How good a default it is; 0: none. libvirt's and LXC's NAT bridges come last, and Docker's
- * are not for guests. */
+/* Ranks a link as the default bridge; 0 means unsuitable. libvirt's and LXC's NAT bridges come
+ * last, and Docker's are not for guests. */
 static int rank_of(const NetLink *link)
 {
     if (link->type != NET_LINK_BRIDGE ||
@@ -31,7 +31,7 @@ static int rank_of(const NetLink *link)
         return 0;
     if (strcmp(link->name, "vmbr0") == 0)
         return 5;
-    if (link->vnet) /* without an address it may be a tenant's */
+    if (link->vnet) /* without an address it may belong to a tenant */
         return has_address(link) ? 3 : 0;
     if (is_nat(link->name))
         return link->name[0] == 'v' ? 2 : 1;
@@ -57,7 +57,8 @@ static gboolean refuse(const GPtrArray *links, const char *missing, GError **err
                            missing ? " --name " : "", missing ? missing : "");
 }
 
-/* The bridge of that name, or for NULL the best one. The caller frees its name. */
+/* Finds the named bridge, or the best one if name is NULL. The caller frees the returned
+ * name. */
 static char *find_bridge(const char *name, GError **error)
 {
     g_autoptr(GPtrArray) links = net_links_read(error);

@@ -1,7 +1,8 @@
 /* guest.clone: volumes are copied, then the driver copies the definition. See create.h.
  *
- * A guest that runs is cloned from a temporary snapshot, or, if it is a VM that can have none,
- * through QEMU. Both are steps with a journal of their own, which stands in the task's. */
+ * A running guest is cloned from a temporary snapshot, or through QEMU if it is a VM that
+ * cannot have snapshots. Both are steps with their own journal, nested in the task's
+ * journal. */
 #include "agent/guest/create/creation.h"
 
 #include "agent/guest/change/vnets.h"
@@ -20,13 +21,13 @@
 #include <string.h>
 #include <sys/stat.h>
 
-/* What the agent adds to the parameters. source: the original's native identifier. live: it
- * runs, and is to be cloned as it is now. firewall: its rules. */
+/* Parameters that the agent adds. source: the source guest's native identifier. live: the
+ * source is running and its current state is cloned. firewall: its firewall rules. */
 #define CLONE_TASK(X) X(STRING, source) X(BOOLEAN, live) X(STRING, firewall)
 WIRE_STRUCT(CloneTask, clone_task, CLONE_TASK)
 
-/* Beside the volumes. snapshot: the temporary one. step: the journal of taking it, of deleting
- * it, or without one of reading through QEMU. */
+/* Journal fields besides the volumes. snapshot: the temporary snapshot. step: the journal of
+ * creating or deleting the snapshot or, if there is no snapshot, of reading through QEMU. */
 #define JOURNAL(X) X(STRING, snapshot) X(BOOLEAN, deleting) X(JSON, step)
 WIRE_STRUCT(Journal, journal_from, JOURNAL)
 
@@ -34,8 +35,8 @@ typedef struct {
     GuestCreation creation;
     GuestCloneParams params;
     const char *source;
-    const char *snapshot; /* that is being read; or NULL */
-    Job step;             /* the task's job, but its note is the journal's `step` */
+    const char *snapshot; /* the snapshot being read; or NULL */
+    Job step;             /* wraps the task's job; its note goes into the journal's `step` */
 } Clone;
 
 void guest_clone_locks(const TaskInfo *info, GPtrArray *objects)
@@ -90,7 +91,7 @@ static void clone_clear(Clone *clone)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Clone, clone_clear)
 
-/* On the original. Takes params over. */
+/* Runs an action on the source guest. Takes ownership of params. */
 static gboolean act(Clone *clone, GuestAct which, json_t *params, GError **error)
 {
     g_autoptr(json_t) given = params, unused = NULL;
@@ -170,7 +171,7 @@ static gboolean copy_volume(Clone *clone, const GuestOrigin *origin, StorageAddr
     spec.gid = status.st_gid;
     if (clone->params.linked && !check_link(volume, storage, &spec.format, error))
         return FALSE;
-    /* A container's snapshot may be a plain copy, which knows no storage. */
+    /* A container's snapshot may be a plain copy that belongs to no storage. */
     if (!storage)
         storage = volume->adhoc ? guest_volumes_home(volumes->catalog, &volume->address)
                                 : volume->place.name;
@@ -226,7 +227,7 @@ static gboolean make_guest(GuestSpec *spec, const GArray *origins, gpointer user
                                    creation->request->native, spec, creation->job, error);
 }
 
-/* ---- the original ---- */
+/* ---- the source guest ---- */
 
 static void add_address(const GuestVolume *volume, gpointer addresses)
 {
@@ -247,7 +248,7 @@ static gboolean from_stopped(Clone *clone, GError **error)
             : NULL;
     if (!spec)
         return FALSE;
-    guint next = 0; /* the driver has told of the own disks, in their order */
+    guint next = 0; /* the driver reported the guest's own disks, in order */
     for (GuestDiskSpec *disk = spec->disks; disk && next < addresses->len; disk = disk->next) {
         const StorageAddress *address =
             disk->own ? &g_array_index(addresses, StorageAddress, next++) : NULL;
@@ -280,7 +281,7 @@ static gboolean from_running(Clone *clone, GError **error)
                 &(GuestSnapshotParams){.name = name, .description = why}),
             &failure))
         return from_snapshot(clone, name, error) && delete_snapshot(clone, name, error);
-    /* A refusal comes before the act has a journal. */
+    /* A refused action has not written a journal yet. */
     if (!disks->read_running || json_object_get(creation->volumes.note, "step") ||
         wire_error_code(failure) != WIRE_ERROR_STATE)
         return wire_fail(error, wire_error_code(failure),
@@ -293,7 +294,7 @@ static gboolean from_running(Clone *clone, GError **error)
         make_guest, clone, error);
 }
 
-/* Before there is a guest that could start without them. */
+/* Copies the firewall rules before the guest exists, so that it cannot start without them. */
 static gboolean copy_firewall(const TaskRequest *request, GError **error)
 {
     const FirewallImportParams params = {request->object, clone_task(request->params).firewall,
@@ -330,7 +331,8 @@ static gboolean recover_step(Clone *clone, const Journal *journal, GError **erro
                            journal->step, &clone->step, &outcome, error);
 }
 
-/* First the original goes on. Its snapshot goes last: an unfinished copy may stand on it. */
+/* Recovers the source guest first. Its snapshot is deleted last, because an unfinished copy may
+ * depend on it. */
 gboolean guest_clone_recover(const TaskRequest *request, const json_t *note, const Job *job,
                              char **outcome, GError **error)
 {

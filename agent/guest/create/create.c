@@ -77,7 +77,7 @@ gboolean guest_creation_check(const GuestSpec *spec, const GuestSpec *old, GErro
     return TRUE;
 }
 
-/* Takes params over. */
+/* Takes ownership of params. */
 static gboolean act(const GuestCreation *creation, GuestAct which, json_t *params,
                     GError **error)
 {
@@ -87,7 +87,7 @@ static gboolean act(const GuestCreation *creation, GuestAct which, json_t *param
     return guest_hookscript_act(&guest, which, given, creation->job, &unused, error);
 }
 
-/* Proxmox VE has a daemon that calls mknod in the place of an unprivileged container. */
+/* Proxmox VE has a daemon that calls mknod on behalf of an unprivileged container. */
 static gboolean lacks_mknod(const GuestSpec *spec)
 {
     g_auto(GStrv) idle = spec && spec->unprivileged ? proxmox_config_idle(spec) : NULL;
@@ -121,8 +121,8 @@ gboolean guest_creation_autostart(const GuestCreation *creation, gboolean enable
 
 /* ---- from parameters to a spec ---- */
 
-/* An image may know cloud-init; a system that is installed from a CD is asked everything. The
- * network is tried when nothing else can be started from. */
+/* An image may support cloud-init, so it gets a seed; an installer on a CD asks for its
+ * settings. Network boot comes last in the boot order. */
 static void add_vm_disks(GuestSpec *spec, const GuestCreateParams *params,
                          gboolean tells_inside)
 {
@@ -163,7 +163,7 @@ static gboolean add_flat(GuestSpec *spec, const json_t *given, GError **error)
     }
     if (!guest_fields_apply(spec, fields, error))
         return FALSE;
-    /* A VM that is told nothing needs no seed, and asks for an address by itself. */
+    /* A VM without cloud-init settings needs no seed, and uses DHCP on its own. */
     if (!seeded && spec->nics && guest_nic_defaults_to_dhcp(spec->nics))
         spec->nics->address = "dhcp";
     return TRUE;
@@ -188,7 +188,7 @@ GuestSpec *guest_create_spec(GuestKind kind, const json_t *given, GError **error
 
 /* ---- the guest ---- */
 
-/* What a list of images knows of the system on the first disk. */
+/* Applies what the image list knows about the operating system on the first disk. */
 static void fit_to_image(GuestSpec *spec, const Job *job)
 {
     g_autoptr(json_t) needs =
@@ -200,7 +200,7 @@ static void fit_to_image(GuestSpec *spec, const Job *job)
     guest_fields_overlay(spec, needs);
 }
 
-/* What comes after the definition, and can be done again. */
+/* Runs the idempotent steps that follow the definition. */
 static gboolean finish(const GuestCreation *creation, GError **error)
 {
     return (!guest_create_params(creation->request->params).onboot ||
@@ -238,7 +238,8 @@ gboolean guest_create_run(const TaskRequest *request, const Job *job, json_t **r
     fit_to_image(spec, job);
     g_autoptr(json_t) remarks =
         guest_login_remarks(creation.driver, spec, guest_create_params(request->params).start);
-    /* Without a volume too: a killed task's definition may still be on its way. */
+    /* Write the journal even with no volumes: a killed task's definition may still appear
+     * later. */
     if (!job_note(job, creation.volumes.note, error) ||
         !guest_provide_volumes(&creation, spec, NULL, error))
         return FALSE;

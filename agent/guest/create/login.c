@@ -5,7 +5,8 @@
 
 #include <string.h>
 
-/* Distributions whose cloud images call their user after them. NULL: not known. */
+/* Returns the login user, or NULL if unknown. The cloud images of these distributions name
+ * their default user after the distribution. */
 static const char *find_user(const GuestDriver *driver, const GuestSpec *spec,
                              const char *source)
 {

@@ -1,5 +1,5 @@
-/* guest.media: what guests can be made from, for people who choose: images, ISOs and templates
- * of this node's storages. */
+/* guest.media: lists the images, ISOs and templates in this node's storages, as choices for a
+ * new guest. */
 #include "agent/guest/create/create.h"
 
 #include "agent/storage/ask.h"
@@ -9,7 +9,7 @@
 
 enum { LIST_SECONDS = 15, LIST_DEADLINE = 20000 /* ms */ };
 
-/* What is on a list only can be named, too: it is downloaded first. */
+/* Adds the entries of the image lists, which can be chosen too and are downloaded first. */
 static void add_listed(json_t *media, const json_t *images)
 {
     static const struct {

@@ -41,17 +41,17 @@ void guest_spec_measure(GuestSpec *spec, const GuestOwner *guest)
             continue;
         disk->size = disk->path ? (gint64)guest_volumes_limit(guest->catalog, disk->source)
                                 : wire_get_integer(one, "size", 0);
-        /* Of a VM that is off, only its storage knows the size of what is no file. */
+        /* For a stopped VM, only the storage knows the size of a volume that is not a file. */
         const char *volume = wire_get_string(one, "volume", NULL);
         if (!disk->size && !disk->path && !disk->cdrom && !disk->seed && volume)
             disk->size = (gint64)guest_volumes_size(guest->catalog, volume);
     }
 }
 
-/* ---- what is there ---- */
+/* ---- existing volumes ---- */
 
-/* debian-13-ct for debian-13, which is the image for VMs, if a storage or a list has that. The
- * caller frees it. */
+/* Returns the container template for a VM image name (debian-13-ct for debian-13), if a storage
+ * or an image list has it. The caller frees it. */
 static char *find_twin_template(const GuestCreation *task, const char *name)
 {
     g_autofree char *template = g_strconcat(name, "-ct", NULL);
@@ -64,7 +64,7 @@ static char *find_twin_template(const GuestCreation *task, const char *name)
                : NULL;
 }
 
-/* field: the parameter of guest.create for such a thing. */
+/* field: the guest.create parameter that names this kind of medium. */
 static gboolean find_medium(const GuestCreation *task, const char *text, const char *field,
                             StorageContent content, gboolean downloads, StorageAddress *address,
                             GError **error)
@@ -87,7 +87,8 @@ static gboolean find_medium(const GuestCreation *task, const char *text, const c
     return wire_fail_field(error, wire_error_code(why), field, "%s: %s", field, why->message);
 }
 
-/* Whether the change takes the volume from where it is, to put it on another bus or path. */
+/* Returns TRUE if the change detaches the volume, so that it can move to another bus or
+ * path. */
 static gboolean is_released(const GuestSpec *spec, const GuestSpec *old, const char *volume)
 {
     const GuestDiskSpec *before = old->disks, *disk = spec->disks;
@@ -98,8 +99,7 @@ static gboolean is_released(const GuestSpec *spec, const GuestSpec *old, const c
     return before && !disk;
 }
 
-/* Its snapshots may name a disk that a guest had: that does not keep it from having it again.
- */
+/* A guest may reattach a former disk even if its snapshots still refer to that disk. */
 static gboolean find_volume(const GuestCreation *task, const GuestSpec *spec, const char *text,
                             const GuestSpec *old, StorageAddress *address, GError **error)
 {
@@ -125,10 +125,10 @@ static gboolean find_volume(const GuestCreation *task, const GuestSpec *spec, co
                                                                      error);
 }
 
-/* ---- what is new ---- */
+/* ---- new volumes ---- */
 
-/* The one that was asked for, or that of the guest's first disk; NULL: the node's default. The
- * caller frees it. */
+/* Returns the requested storage, else that of the guest's first disk, else NULL for the node's
+ * default. The caller frees it. */
 static char *choose_storage(const GuestCreation *task, const GuestSpec *spec,
                             const GuestDiskSpec *disk)
 {
@@ -146,7 +146,7 @@ static char *choose_storage(const GuestCreation *task, const GuestSpec *spec,
     return g_strdup(disk->storage);
 }
 
-/* A directory for a container belongs to its root user. */
+/* Sets the owner of a container's new directory to the container's root user. */
 static gboolean find_owner(const GuestCreation *task, const GuestSpec *spec,
                            const GuestSpec *old, VolumeSpec *volume, GError **error)
 {
@@ -165,7 +165,8 @@ static gboolean find_owner(const GuestCreation *task, const GuestSpec *spec,
     return TRUE;
 }
 
-/* For an image on its way: the disk's storage if it holds files, else one that does. */
+/* Returns a scratch directory for an image import: in the disk's storage if that is file-based,
+ * else in one that is. */
 static char *scratch_directory(const GuestCreation *task, const char *storage)
 {
     const json_t *catalog = task->volumes.catalog;
@@ -178,8 +179,8 @@ static char *scratch_directory(const GuestCreation *task, const char *storage)
                : g_strdup("/var/tmp");
 }
 
-/* A disk is never smaller than its image. takes_cd: as Proxmox VE, where a CD is a raw image.
- */
+/* A disk is never smaller than its image. takes_cd: accept an ISO as a raw image, as Proxmox VE
+ * does. */
 static gboolean import_disk(GuestCreation *task, const char *storage, VolumeSpec volume,
                             const StorageAddress *from, gboolean takes_cd,
                             StorageAddress *address, GError **error)
@@ -232,7 +233,7 @@ static gboolean write_files(const char *directory, json_t *files, GError **error
     JSON_MEMBERS (name, text, files) {
         g_autofree char *path = g_build_filename(directory, name, NULL);
         g_autofree char *folder = g_path_get_dirname(path);
-        (void)g_mkdir_with_parents(folder, 0700); /* writing tells what is wrong */
+        (void)g_mkdir_with_parents(folder, 0700); /* the write below reports a failure */
         if (!g_file_set_contents(path, json_string_value(text), -1, error))
             return FALSE;
     }
@@ -259,7 +260,7 @@ static json_t *read_snippet(const json_t *catalog, const char *volume, GError **
 {
     g_auto(GStrv) names = g_strsplit(volume, ":snippets/", 2);
     StoragePlace place;
-    /* A definition may come from anywhere. */
+    /* The definition is untrusted input. */
     if (g_strv_length(names) != 2 || strchr(names[1], '/'))
         return wire_fail_null(error, WIRE_ERROR_PARAMS, "%s is not a snippet", volume);
     const StorageDriver *driver = storage_place_find(catalog, names[0], &place, error);
@@ -289,13 +290,13 @@ static json_t *seed_files(const GuestCreation *task, const GuestSpec *spec, GErr
             return NULL;
     g_autofree char *inherited = guest_inherit_nameservers(spec, task->job);
     GuestSpec told = proxmox_config_named(spec);
-    /* Only the seed has the node's servers, not the definition. */
+    /* The node's name servers go only into the seed, not into the definition. */
     told.nameserver = inherited ? inherited : spec->nameserver;
     return cloud_init_arrange(&told,
                               cloud_init_files_with(&told, task->request->native, texts));
 }
 
-/* The directory has a password's hash, so it is in the journal before it exists. */
+/* The temporary directory holds a password hash, so it is journaled before it is created. */
 static gboolean make_seed(GuestCreation *task, const GuestSpec *spec, const GuestDiskSpec *disk,
                           StorageAddress *address, GError **error)
 {
@@ -352,7 +353,7 @@ gboolean guest_provide_volumes(GuestCreation *task, GuestSpec *spec, const Guest
                                       : 1) &&
                 !guest_provide_volume(task, spec, disk, old, error))
                 return FALSE;
-    /* Two names may have meant one volume. */
+    /* Two different names may resolve to the same volume. */
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         for (const GuestDiskSpec *other = disk->next; other; other = other->next)
             if (!disk->cdrom && disk->source && g_strcmp0(disk->source, other->source) == 0 &&

@@ -1,4 +1,5 @@
-/* What a guest gets before the task that makes it: see create.h. */
+/* Validates a new guest and assigns its identifiers before the creation task starts: see
+ * create.h. */
 #include "agent/guest/create/create.h"
 
 #include "agent/guest/change/configure.h"
@@ -23,7 +24,7 @@ typedef struct {
     Request *request;
     GuestKind kind;
     json_t *params; /* with all defaults */
-    int number;     /* that it shall have; 0: any */
+    int number;     /* the requested number; 0: any */
     char *name, *native, *object;
 } Beginning;
 
@@ -42,7 +43,7 @@ static void fail(Beginning *beginning, GError *error)
     beginning_free(beginning);
 }
 
-/* ---- what is checked and decided at once ---- */
+/* ---- synchronous checks ---- */
 
 gboolean guest_check_name(const char *name, GError **error)
 {
@@ -67,7 +68,7 @@ static gboolean check_source(GuestKind kind, GuestCreateParams params, GError **
                            guest_driver_of(kind)->noun);
 }
 
-/* Who has a role only on a pool has been given that one already. */
+/* For a caller with only a pool role, the pool has already been set. */
 static gboolean take_pool(Beginning *beginning, GError **error)
 {
     const char *pool = guest_create_params(beginning->params).pool;
@@ -191,7 +192,7 @@ static gboolean decide_create(Beginning *beginning, GError **error)
     return spec && beginning->native;
 }
 
-/* Takes params over. */
+/* Takes ownership of params. */
 static void begin(Request *request, json_t *params, gboolean (*decide)(Beginning *, GError **))
 {
     GError *error = NULL;
@@ -212,7 +213,7 @@ void guest_create_serve(Request *request)
     begin(request, json_copy(request->params), decide_create);
 }
 
-/* Guests that others have made may have names that are no host names. */
+/* Guests created by other tools may have names that are not valid host names. */
 static gboolean decide_as_said(Beginning *beginning, GError **error)
 {
     (void)guest_kind_from_name(guest_create_params(beginning->params).type, &beginning->kind);
@@ -232,7 +233,7 @@ void guest_create_serve_as(Request *request, json_t *params)
     begin(request, params, decide_as_said);
 }
 
-/* The task is about the new guest, and holds the other one. */
+/* The task's object is the new guest; it also locks the source guest. */
 static gboolean decide_clone(Beginning *beginning, GError **error)
 {
     const Request *request = beginning->request;
@@ -274,7 +275,8 @@ void guest_clone_serve(Request *request)
         begin(request, json_copy(request->params), decide_clone);
 }
 
-/* libvirt and LXC know the name only when the task is nearly over. */
+/* Locks the name and attached volumes: libvirt and LXC learn the name only near the end of the
+ * task. */
 void guest_spec_locks(const TaskInfo *info, GPtrArray *objects)
 {
     const char *name = guest_create_params(info->params).name;

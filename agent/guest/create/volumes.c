@@ -12,9 +12,9 @@
 
 #include <string.h>
 
-enum { VOLUMES_MAX = 1000 /* of one use, of one guest */ };
+enum { VOLUMES_MAX = 1000 /* per guest and use */ };
 
-/* One of a note's "volumes". */
+/* An entry of the journal's "volumes". */
 #define ENTRY(X)                                                                               \
     X(STRING, storage)                                                                         \
     X(STRING, volume)                                                                          \
@@ -68,10 +68,10 @@ char *guest_volumes_name(const json_t *catalog, const StorageAddress *address, j
     return storage_handle_name(&volume);
 }
 
-/* ---- making and releasing ---- */
+/* ---- creating and releasing ---- */
 
-/* The first number of that use whose name is free. A guest that was deleted and left its disks
- * may have had the same. */
+/* Returns the first free volume name for this guest and use. A deleted guest with the same
+ * number may have left its disks behind. */
 static char *free_name(const StorageDriver *driver, const StoragePlace *place,
                        const char *guest, const char *use, VolumeSpec *spec, GError **error)
 {
@@ -92,7 +92,8 @@ static char *free_name(const StorageDriver *driver, const StoragePlace *place,
                           place->name, VOLUMES_MAX, owner, use);
 }
 
-/* The entry of a copy also names its origin, where a kill may leave something behind. */
+/* Journals a volume. For a copy it also records the origin, where a killed task may leave a
+ * temporary snapshot. */
 static gboolean note_volume(GuestVolumes *volumes, const StoragePlace *place,
                             const char *volume, const char *name, const StorageOrigin *from,
                             GError **error)
@@ -152,7 +153,7 @@ gboolean guest_volumes_copy(GuestVolumes *volumes, const char *storage, const ch
             guest_volumes_warn_unlimited(volumes->job, driver, &place, volume, spec.size);
         return driver->locate(&place, volume, address, error);
     }
-    /* Somebody was faster with that name: it is not this guest's to remove. */
+    /* Another process took the name first, so this task must not remove that volume. */
     json_t *list = json_object_get(volumes->note, "volumes");
     if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_STATE) &&
         json_array_remove(list, json_array_size(list) - 1) == 0)
@@ -184,7 +185,8 @@ void guest_volumes_sweep_origin(const json_t *catalog, const char *storage, cons
                  failure->message);
 }
 
-/* Whether somebody has begun to use it since. An error when that is not known. */
+/* Returns TRUE, with error set, if the volume has come into use since, or if that cannot be
+ * determined. */
 static gboolean is_used(const TaskRequest *request, const StorageDriver *driver,
                         const StoragePlace *place, const char *volume, GError **error)
 {
@@ -193,7 +195,8 @@ static gboolean is_used(const TaskRequest *request, const StorageDriver *driver,
            !guest_volumes_allow(request, &address, error);
 }
 
-/* Those of a tree in a directory storage do not go with it, and may be there without it. */
+/* Removes the snapshots of a rootfs in a directory storage. They are not removed with the
+ * rootfs, and may exist without it. */
 static gboolean release_history(const StorageDriver *driver, const StoragePlace *place,
                                 const char *volume, GError **error)
 {
@@ -284,7 +287,7 @@ gboolean guest_volumes_allow_own(const TaskRequest *request, const StorageAddres
                  error);
 }
 
-/* ---- by their paths ---- */
+/* ---- lookup by path ---- */
 
 char *guest_volumes_at(const json_t *catalog, const char *where)
 {

@@ -1,5 +1,5 @@
-/* guest.disks and guest.unused: what disks a guest has, from its driver, and what could be
- * given to it, from the storages. */
+/* guest.disks and guest.unused: lists a guest's disks, from its driver, and the volumes that
+ * can be attached to it, from the storages. */
 #include "agent/guest/disks/disks.h"
 
 #include "agent/guest/create/volumes.h"
@@ -36,7 +36,7 @@ static void listing_free(gpointer data)
     g_free(listing);
 }
 
-/* The names of the disks that one may change, and of drives. */
+/* Returns the names of the CD drives if drives is set, else of the other disks. */
 static json_t *names_of(const json_t *disks, gboolean drives)
 {
     json_t *names = json_array();
@@ -46,8 +46,8 @@ static json_t *names_of(const json_t *disks, gboolean drives)
     return names;
 }
 
-/* The size of a container's volume is its storage's to know, and so is that of a Ceph image
- * that no QEMU has open. */
+/* Fills in missing sizes. Only the storage knows the size of a container's volume, or of a Ceph
+ * image that no QEMU has open. */
 static void add_sizes(const json_t *catalog, json_t *disks)
 {
     JSON_EACH (disk, disks) {
@@ -96,8 +96,9 @@ static gpointer run_unused(gpointer data, GError **error)
     return unused ? json_pack("{s:o}", "unused", unused) : NULL;
 }
 
-/* Its name in `qm config` or `pct config`, if that is not its own: libvirt and LXC rename no
- * guest that runs, and have each name once. NULL otherwise. */
+/* Returns the guest's name in `qm config` or `pct config` if it differs from the real name,
+ * else NULL. They can differ because libvirt and LXC cannot rename a running guest and require
+ * unique names. */
 static json_t *other_name(const GuestOwner *guest)
 {
     g_autoptr(GuestSpec) spec = guest->driver->spec(guest->settings, guest->native, TRUE, NULL);
@@ -107,8 +108,9 @@ static json_t *other_name(const GuestOwner *guest)
     return config && name && g_strcmp0(name, spec->name) != 0 ? json_string(name) : NULL;
 }
 
-/* A container's root is as df in it shows it. Only while it runs is that certain to be mounted,
- * and a file system larger than the limit is not the container's own. */
+/* Measures the boot disk. A container's rootfs is reported as df shows it inside the container.
+ * It is certain to be mounted only while the container runs, and a file system larger than the
+ * limit is not the container's own. */
 static gpointer run_measure(gpointer data, GError **error)
 {
     const Listing *listing = data;
@@ -136,7 +138,7 @@ static gpointer run_measure(gpointer data, GError **error)
     return json_pack("{s:I,s:I,s:o*}", "size", size, "used", used, "name", other_name(&guest));
 }
 
-/* job: all but its key and what concerns its data and its result. */
+/* job: complete except for key, data, free_data and free_result. */
 static void submit(const Agent *agent, const Guest *guest, const char *method, WorkerJob job)
 {
     Listing *listing = g_new(Listing, 1);

@@ -15,7 +15,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-/* Of create/creation.h: the guest's driver, its settings and the volumes on the task's note. */
+/* From create/creation.h: the guest's driver, its settings and the volumes in the task's
+ * journal. */
 typedef GuestCreation Work;
 
 static gboolean find_disk(const Work *work, const char *name, GuestDisk *disk, GError **error)
@@ -23,10 +24,10 @@ static gboolean find_disk(const Work *work, const char *name, GuestDisk *disk, G
     return work->driver->disks->find(&work->settings, work->request->native, name, disk, error);
 }
 
-/* ---- larger ---- */
+/* ---- resizing ---- */
 
-/* QEMU grows a file or a Ceph image that it has open by itself. A block device grows first, and
- * then QEMU is told. */
+/* QEMU itself grows a file or Ceph image that it has open. A block device is grown first, and
+ * QEMU is notified afterwards. */
 static gboolean resize(const Work *work, const GuestDisk *disk, guint64 size, GError **error)
 {
     g_auto(StorageHandle) volume = {0};
@@ -102,10 +103,11 @@ static gboolean run_resize(Work *work, json_t **result, GError **error)
            resize(work, &disk, size, error);
 }
 
-/* ---- elsewhere ---- */
+/* ---- moving ---- */
 
-/* Whether the disk's snapshots come along, as the guest's must. It is said before anything is
- * copied why they can't, or that those of other programs stay behind. */
+/* Decides whether the disk's snapshots move with it; the guest's own snapshots must. Before
+ * anything is copied, reports why they cannot move, or that snapshots of other programs stay
+ * behind. */
 static gboolean plan_history(const Work *work, const GuestDiskMoveParams *params,
                              const GuestDisk *disk, const StorageSendOptions *options,
                              StorageOrigin *origin, GError **error)
@@ -113,7 +115,7 @@ static gboolean plan_history(const Work *work, const GuestDiskMoveParams *params
     const StorageHandle *volume = origin->volume;
     gboolean needed = origin->history;
     g_autoptr(GError) failure = NULL;
-    /* Snapshots that are directories can be rolled back to wherever they are. */
+    /* Directory snapshots allow a rollback from any location. */
     if (disk->address.format == STORAGE_TREE && volume->driver->snapshot_locate) {
         origin->history =
             needed && !volume->adhoc && storage_send_check(volume, options, &failure);
@@ -136,14 +138,14 @@ static gboolean plan_history(const Work *work, const GuestDiskMoveParams *params
                             : "Delete them first, or leave them in the old volume with --keep");
 }
 
-/* QEMU neither sees the holes of these, nor can it skip them when it writes. */
+/* Returns TRUE for thin devices, whose holes QEMU can neither detect nor skip when writing. */
 static gboolean has_thin_devices(const StorageDriver *driver)
 {
     return driver->extents && !driver->shared;
 }
 
-/* An overlay needs space of its own, so a move has one only where QEMU's copy would store the
- * holes, or take minutes for them. *data: the bytes that are no holes. */
+/* Decides whether to use an overlay. It needs extra space, so it is used only where QEMU's copy
+ * would allocate the holes or spend minutes on them. *data: the allocated bytes. */
 static gboolean plan_overlay(const GuestDisk *disk, const StorageHandle *volume,
                              const StorageDriver *target, gboolean *wanted, guint64 *data,
                              GError **error)
@@ -159,7 +161,8 @@ static gboolean plan_overlay(const GuestDisk *disk, const StorageHandle *volume,
     return TRUE;
 }
 
-/* Named after the new volume; hidden, as what is not whole. NULL: no storage holds files. */
+/* Returns the overlay's path, named after the new volume and hidden like other incomplete
+ * files. Returns NULL if no storage is file-based. */
 static char *overlay_path(const json_t *catalog, const StorageHandle *volume,
                           const StorageAddress *to)
 {
@@ -175,7 +178,8 @@ static char *overlay_path(const json_t *catalog, const StorageHandle *volume,
                : NULL;
 }
 
-/* Empty and as large for one that runs, whose content the driver copies; else with it. */
+/* Creates the target volume. For a running guest it is empty and of the same size, and the
+ * driver copies the data; otherwise it is a full copy. */
 static gboolean make_target(Work *work, const GuestDiskMoveParams *params, GuestDisk *disk,
                             gboolean history, StorageAddress *to, GError **error)
 {
@@ -226,7 +230,7 @@ static gboolean make_target(Work *work, const GuestDiskMoveParams *params, Guest
     return TRUE;
 }
 
-/* What nobody uses any more of the old volume and the new one goes. */
+/* Moves a disk, then releases whichever of the old and new volumes is no longer used. */
 static gboolean run_move(Work *work, json_t **result, GError **error)
 {
     g_auto(GuestDisk) disk = {0};
@@ -274,7 +278,7 @@ static gboolean check(TaskStart *start, GError **error)
     return guest_permits(guest_of_task(start), GUEST_ACT_DISK, error);
 }
 
-/* A linked clone has a size of its own, and sees nothing of what its template gains. */
+/* Admins may resize a template's disk: a linked clone has its own size and is not affected. */
 static gboolean check_resize(TaskStart *start, GError **error)
 {
     return (guest_state(guest_of_task(start)) == GUEST_STATE_TEMPLATE &&

@@ -24,8 +24,8 @@ struct ClusterNeeds {
     char *node, *person, *uri;
     GStrv paths;
     guint port;
-    char *unknown;      /* why nothing can be said of some node; or NULL */
-    GPtrArray *members; /* names of the other nodes that are seen */
+    char *unknown;      /* why some node cannot be checked; or NULL */
+    GPtrArray *members; /* names of the other online nodes */
     json_t *stored;     /* guests of all others: {type, name, native, node, definition} */
     json_t *storages;   /* of this node, see storage_catalog() */
     GuestNeedsDoor door;
@@ -34,7 +34,8 @@ struct ClusterNeeds {
 
 /* ---- in the main loop ---- */
 
-/* Every other node of corosync.conf is seen, or off for sure. */
+/* Lists the online nodes. Sets unknown unless every other node in corosync.conf is online or
+ * certainly down. */
 static void look_at_members(ClusterNeeds *needs, const Agent *agent)
 {
     const CorosyncText *conf = agent->cluster ? cluster_part_conf(agent->cluster) : NULL;
@@ -53,7 +54,7 @@ static void look_at_members(ClusterNeeds *needs, const Agent *agent)
         if (!name || g_str_equal(name, needs->node))
             continue;
         if (seen && seen->member && cluster_nodes_is_preview(agent->store, name))
-            continue; /* it can't be asked: the store speaks for it */
+            continue; /* cannot be queried: use the store instead */
         if (seen && seen->member)
             g_ptr_array_add(needs->members, g_strdup(name));
         else if (!up || !view->quorate)
@@ -142,7 +143,7 @@ const GuestSettings *cluster_needs_settings(const ClusterNeeds *needs)
 
 /* ---- in a worker ---- */
 
-/* One answer for each path; more than one source may know somebody. */
+/* Appends whom to the users of one path; several sources may report users. */
 static void add_users(GPtrArray *users, guint index, const char *whom)
 {
     char *before = users->pdata[index];
@@ -160,7 +161,8 @@ static void find_all(GPtrArray *users, const GuestNeeds *needs, const GPtrArray 
     }
 }
 
-/* A guest may lie in a storage, but no storage goes with a guest that it lies in. */
+/* Counts storage directories as users: a guest may be inside a storage, but a storage inside a
+ * guest's directory must not be deleted with the guest. */
 static void add_storages(GuestNeeds *needs, const json_t *storages)
 {
     JSON_MEMBERS (name, storage, storages) {
@@ -187,8 +189,8 @@ static gboolean ask_here(const ClusterNeeds *self, const GuestNeedsQuestion *que
     return TRUE;
 }
 
-/* Of nodes that are off, or too old. Their paths are taken for the same as those here: nobody
- * can be asked. */
+/* Checks the stored definitions for nodes that are down or too old to query. Their paths are
+ * assumed to refer to the same files as here. */
 static gboolean ask_store(const ClusterNeeds *self, const GuestNeedsQuestion *question,
                           GPtrArray *users, GError **error)
 {
@@ -213,9 +215,9 @@ static gboolean ask_store(const ClusterNeeds *self, const GuestNeedsQuestion *qu
 
 /* ---- other nodes ---- */
 
-/* A file to find the path by, in it or beside it. Where none can be made (a file system that is
- * read-only, or dead; a shared device) both words are empty, and the other node takes the path
- * for its own. */
+/* Creates a probe file in or next to the path, by which other nodes can identify it. If that is
+ * not possible (a read-only or dead file system, a shared device), both strings are empty, and
+ * the other node assumes that the path is the same there. */
 static void probe_make(const char *path, json_t *directories, json_t *probes)
 {
     g_autofree char *one = peer_id_new(), *two = peer_id_new();

@@ -1,5 +1,5 @@
-/* cluster.needs, migration.needs, guest.removal and guest.rollback_plan: who needs a path, and
- * what would go with a guest or a rollback. Asked in a worker. */
+/* cluster.needs, migration.needs, guest.removal and guest.rollback_plan: report who uses a
+ * path, and what deleting or rolling back a guest would remove. The queries run in a worker. */
 #include "agent/guest/disks/disks.h"
 #include "agent/guest/disks/needs.h"
 #include "agent/guest/disks/removal.h"
@@ -19,7 +19,7 @@ typedef struct {
     ClusterNeeds *needs;
     char *node;
     json_t *params;
-    const GuestDriver *driver; /* of a question about a guest */
+    const GuestDriver *driver; /* set if the query is about a guest */
     char *native, *id;
     json_t *catalog;
 } Question;
@@ -46,7 +46,7 @@ static void ask(Request *request, const Guest *guest, WorkerFunction run)
     question->native = guest ? g_strdup(guest->summary->native) : NULL;
     question->id = guest ? g_strdup(guest->id) : NULL;
     question->catalog = guest ? storage_catalog(request->agent) : NULL;
-    /* Two nodes may ask each other at once: what others ask has threads of its own. */
+    /* Two nodes may query each other at once, so queries from peers get their own threads. */
     worker_submit(request->agent->workers,
                   &(WorkerJob){.key = request->peer ? "needs of other nodes" : "needs",
                                .deadline = GUEST_NEEDS_DEADLINE,
@@ -63,7 +63,7 @@ static json_t *users_json(const char *whom)
     return whom ? wire_string(whom) : json_null();
 }
 
-/* ---- of all nodes ---- */
+/* ---- cluster-wide query ---- */
 
 static gpointer run_needs(gpointer data, GError **error)
 {
@@ -91,9 +91,10 @@ static void serve_needs(Request *request)
     ask(request, NULL, run_needs);
 }
 
-/* ---- of this one, for another ---- */
+/* ---- local query from a peer ---- */
 
-/* The path as it is here: nothing of the other node's directory may be needed, or there. */
+/* Translates a peer's path to the local one by finding its probe file. Returns NULL if the
+ * peer's directory is not present or not used here. */
 static char *translate(const GuestNeeds *here, const char *path, const char *directory,
                        const char *probe)
 {
@@ -135,7 +136,7 @@ static void serve_needs_here(Request *request)
     ask(request, NULL, run_here);
 }
 
-/* ---- what goes with a guest ---- */
+/* ---- what is removed with a guest ---- */
 
 static gpointer run_removal(gpointer data, GError **error)
 {

@@ -59,7 +59,7 @@ static gboolean is_volume(const json_t *disk)
             g_regex_match_simple(":rootdir/[^/]+$", volume, 0, 0));
 }
 
-/* A VM owns a link in its folder, but not what that leads to. */
+/* A VM owns a symlink in its folder, but not the link's target. */
 static gboolean is_link(const json_t *disk)
 {
     const char *where = text_of(disk, "where");
@@ -67,7 +67,7 @@ static gboolean is_link(const json_t *disk)
            !guest_needs_avoids(where) && g_file_test(where, G_FILE_TEST_IS_SYMLINK);
 }
 
-/* Why all_disks does not take it; NULL: nothing speaks against that. The caller frees it. */
+/* Returns why all_disks must skip this disk, or NULL if it need not. The caller frees it. */
 static char *why_not_own(const Plan *plan, const json_t *disk)
 {
     int owner = volume_name_owner(text_of(disk, "volume"), NULL);
@@ -82,8 +82,8 @@ static char *why_not_own(const Plan *plan, const json_t *disk)
                : NULL;
 }
 
-/* The driver knows no unused volumes, and leaves a container's to their storages. A new object.
- */
+/* Returns a new object with the driver's parameters. The driver does not know unused volumes,
+ * and leaves a container's volumes to their storages. */
 static json_t *driver_params(const Plan *plan, const json_t *disks)
 {
     g_autoptr(json_t) names = json_deep_copy(plan->params.disks.items);
@@ -103,7 +103,7 @@ static json_t *driver_params(const Plan *plan, const json_t *disks)
     return params;
 }
 
-/* The driver's entry for the disk in one of its lists; -1: there is none. */
+/* Returns the index of the disk in one of the driver's lists, or -1. */
 static gssize find_entry(const Plan *plan, const json_t *list, const json_t *disk)
 {
     for (size_t i = 0; i < json_array_size(list); i++) {
@@ -130,7 +130,8 @@ static void put(const Plan *plan, json_t *list, const json_t *disk, const char *
                                         "why", why ? wire_string(why) : NULL));
 }
 
-/* QEMU's lock is all that is seen of a host outside the cluster that has the storage, too. */
+/* Checks QEMU's file lock, the only sign that a host outside the cluster uses the same
+ * storage. */
 static gboolean is_written(const char *path)
 {
     int file = guest_needs_avoids(path) || !g_file_test(path, G_FILE_TEST_IS_REGULAR)
@@ -142,7 +143,8 @@ static gboolean is_written(const char *path)
     return written;
 }
 
-/* Who needs it beside the guest, or why that is not known. The caller frees it. */
+/* Returns who else uses the path, or why that cannot be checked; NULL if nobody does. The
+ * caller frees it. */
 static char *find_obstacle(const Plan *plan, const json_t *disk, const char *path)
 {
     g_autoptr(GPtrArray) paths = g_ptr_array_new();

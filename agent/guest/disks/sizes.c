@@ -1,17 +1,15 @@
-/* guest.sizes: how large each guest's boot disk is, for dashboards that ask every second.
+/* guest.sizes: the size of each guest's boot disk, for dashboards that poll every second.
  *
- * Measuring may be slow or hang, so what was measured is kept with the guest. A request
- * measures some that are due, one after another and the oldest first, and answers with all that
- * is known.
- */
+ * Measuring may be slow or hang, so results are cached in the Guest. Each request refreshes
+ * some expired entries, one at a time and oldest first, and returns all cached values. */
 #include "agent/guest/disks/disks.h"
 
 #include "agent/guest/inventory/guests_private.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
 
-/* Microseconds. A request takes longer for sizes that are unknown or that a task may have
- * changed than for those that are only old. */
+/* Microseconds. A request spends more time on sizes that are unknown or that a task may have
+ * changed than on those that are merely expired. */
 enum {
     GOOD_FOR = 60 * G_USEC_PER_SEC,
     TIME_FOR_NEW = G_USEC_PER_SEC,
@@ -21,7 +19,7 @@ enum {
 typedef struct {
     Request *request;
     char *only;    /* a guest's id; NULL: all */
-    char *current; /* the one that is being measured */
+    char *current; /* the guest being measured */
     gint64 begun;
 } Round;
 
@@ -81,7 +79,7 @@ static json_t *make_answer(const Round *round)
 
 static void go_on(Round *round);
 
-/* After a failure the last figures stay. */
+/* On failure the previous values are kept. */
 static void on_measured(gpointer result, const GError *error, gpointer user)
 {
     Round *round = user;

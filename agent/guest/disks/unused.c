@@ -37,7 +37,7 @@ gboolean guest_disks_use(const json_t *catalog, const json_t *disks, const char 
     return FALSE;
 }
 
-/* ---- the record: a JSON array of volumes by number, escaped to one word ---- */
+/* ---- the record: a JSON array of volumes, indexed by number and URI-escaped ---- */
 
 static json_t *read_record(const GuestOwner *guest)
 {
@@ -57,7 +57,8 @@ static json_t *name_on_record(const json_t *record, const char *volume)
 
 /* ---- listing ---- */
 
-/* When that is not known it is shown: whatever removes or attaches it asks again. */
+/* Returns FALSE if the check fails, so the volume is listed: removing or attaching it checks
+ * again. */
 static gboolean has_other_user(const GuestOwner *guest, const char *path)
 {
     GuestSettings here = *guest->settings;
@@ -69,8 +70,9 @@ static gboolean has_other_user(const GuestOwner *guest, const char *path)
     return users && users->pdata[0];
 }
 
-/* A CD or a foreign image that a script has downloaded into the VM's folder, whose name does
- * not tell. A guest can write any header into a disk that is named as one. */
+/* Detects an ISO or foreign image that a script downloaded into the VM's folder under an
+ * uninformative name. Files named as disks are exempt, because a guest can write any header
+ * into its disk. */
 static gboolean is_download(const StorageVolume *volume)
 {
     StorageFormat format;
@@ -95,7 +97,7 @@ static void list_storage(const GuestOwner *guest, const char *storage, const jso
             continue;
         (void)storage_format_from_name(one->format ? one->format : "", &format);
         g_autofree char *where = driver->where(&place, one->name, format);
-        /* Of storages within each other only the inner one has it. */
+        /* With nested storages, the volume belongs only to the inner one. */
         g_autofree char *inner = guest_volumes_at(guest->catalog, where);
         if ((inner && strcmp(inner, volume) != 0) ||
             guest_disks_use(guest->catalog, disks, volume) || has_other_user(guest, where))
@@ -158,7 +160,7 @@ json_t *guest_unused_recorded(const GuestOwner *guest, GError **error)
     return find_recorded(guest, record, error);
 }
 
-/* It takes the first number whose volume is attached again or gone. */
+/* Reuses the first number whose volume was reattached or deleted. */
 gboolean guest_unused_record(const GuestOwner *guest, const char *volume, GError **error)
 {
     if (!guest_volumes_is_owned(volume, guest->id))

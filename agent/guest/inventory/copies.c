@@ -12,12 +12,12 @@ struct GuestCopies {
     GuestTable *table;
     guint watch, idle;
     GHashTable *elsewhere; /* native -> number of another node's guest */
-    GHashTable *natives;   /* the other way round */
-    GHashTable *due;       /* natives to be looked at */
-    GHashTable *alarms;    /* natives of those that have one */
+    GHashTable *natives;   /* number -> native */
+    GHashTable *due;       /* natives to check */
+    GHashTable *alarms;    /* natives with a raised alarm */
 };
 
-/* ---- what the store says of the others ---- */
+/* ---- other nodes' guests in the store ---- */
 
 static void forget(GuestCopies *copies, int number)
 {
@@ -29,8 +29,8 @@ static void forget(GuestCopies *copies, int number)
     g_hash_table_remove(copies->natives, GINT_TO_POINTER(number));
 }
 
-/* Containers of different nodes may well have one path: those count that were taken from here.
- */
+/* Containers on different nodes may have the same path, so only those moved from this node
+ * count. */
 static gboolean may_be_ours(const GuestCopies *copies, const json_t *object)
 {
     const char *own = copies->table->agent->node;
@@ -56,7 +56,7 @@ static void take(GuestCopies *copies, int number, const StoreDocument *document)
     guest_copies_note(copies, native);
 }
 
-/* The definition of one of them may be another now. */
+/* Also triggered by a change of the guest's definition. */
 static void on_changed(const char *path, const StoreDocument *document, guint64 revision,
                        gpointer user)
 {
@@ -76,7 +76,7 @@ static gboolean load(const StoreDocument *document, gpointer user)
     return TRUE;
 }
 
-/* ---- the judgement ---- */
+/* ---- detecting duplicates ---- */
 
 static gboolean is_one(const GuestTable *table, const Guest *guest, int number)
 {
@@ -87,7 +87,7 @@ static gboolean is_one(const GuestTable *table, const Guest *guest, int number)
     return here && there && g_bytes_equal(here, there);
 }
 
-/* As guest_documents_find(); NULL: it is nowhere else. */
+/* Returns the guest's duplicate on another node, as guest_documents_find() does, or NULL. */
 static json_t *find_copy(const GuestCopies *copies, const Guest *guest)
 {
     const GuestTable *table = copies->table;
@@ -164,8 +164,8 @@ static void judge(GuestCopies *copies, const char *native)
                      name, own, guest->id, node, id);
 }
 
-/* The store gave its number to another node while this one was off, and it is still here: it
- * gets one of its own. One that a task is at work on is about to go. */
+/* Renumbers a local guest whose number the store gave to another node while this node was down.
+ * Skips a guest with an active task, which is about to leave. */
 static void renumber(GuestTable *table, const char *native)
 {
     const Guest *guest = guest_table_find_native(table, native);

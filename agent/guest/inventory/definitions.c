@@ -12,10 +12,10 @@ typedef struct {
     const GuestDriver *driver;
     char *native, *name, *actor;
     int number;
-    guint64 hash;     /* as the driver tells */
+    guint64 hash;     /* as reported by the driver */
     guint64 stored;   /* of the store's copy; 0: none */
-    gboolean busy;    /* it is being read or written */
-    guint64 given_up; /* the hash of what could not be; 0: nothing */
+    gboolean busy;    /* a read or write is in progress */
+    guint64 given_up; /* hash of the version that failed to save; 0: none */
 } Definition;
 
 struct GuestDefinitions {
@@ -37,7 +37,7 @@ static void look(Definition *definition);
 
 /* ---- writing ---- */
 
-/* Which one, as it may be gone when the answer comes. */
+/* Identifies the Definition, which may be freed before the callback runs. */
 typedef struct {
     GuestDefinitions *definitions;
     char *native;
@@ -57,7 +57,8 @@ static void tell(const Definition *definition)
                   definition->name);
 }
 
-/* Until it changes, or the store does: what is too large stays so. */
+/* Stops retrying until the definition or the store changes: an oversized definition would fail
+ * again. */
 static void give_up(Definition *definition, guint64 hash, const GError *error)
 {
     Agent *agent = definition->definitions->agent;
@@ -109,7 +110,7 @@ static void reading_free(gpointer data)
     g_free(reading);
 }
 
-/* The text comes back with what it is of. */
+/* A definition's text, with the guest that it belongs to. */
 typedef struct {
     char *native, *text;
     char *files; /* see guest_documents_set_files() */
@@ -151,7 +152,7 @@ static void put(Definition *definition, const char *text)
                            on_saved, saving);
 }
 
-/* Who asked, as it may be gone when the answer comes. */
+/* Identifies the Definition, which may be freed before the callback runs. */
 typedef struct {
     GuestDefinitions *definitions;
     char *native;

@@ -8,8 +8,8 @@ static gint by_number(gconstpointer a, gconstpointer b)
     return ((const GuestOwner *)a)->number - ((const GuestOwner *)b)->number;
 }
 
-/* In the order of their numbers, so that the plan of a join can tell which guest gets which
- * (tui/command/cluster/numbers.h). */
+/* Flushes pending writes in order of guest number, so that a join plan can predict the number
+ * of each guest (tui/command/cluster/numbers.h). */
 static gboolean on_settle(gpointer user)
 {
     GuestDocuments *documents = user;
@@ -36,35 +36,36 @@ static gboolean on_settle(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-/* Not from within the store's news: others of them may be on their way. */
+/* Defers the flush to an idle callback, because more store notifications may follow. */
 void guest_documents_settle(GuestDocuments *documents)
 {
     if (!documents->settle)
         documents->settle = g_idle_add(on_settle, documents);
 }
 
-/* ---- what the store tells ---- */
+/* ---- store notifications ---- */
 
 static void take_here(GuestDocuments *documents, int number, const json_t *object)
 {
     const char *native = wire_get_string(object, "native", NULL);
     GuestKind kind;
-    /* A document that does not say who has the number still keeps it taken: the
-     * number is not given out while its path is there. */
+    /* A document without a valid owner still reserves the number: it is not allocated while the
+     * path exists. */
     if (!native || !guest_kind_from_name(wire_get_string(object, "kind", NULL), &kind))
         return;
     const GuestOwner *known = g_hash_table_lookup(documents->by_native, native);
     if (known && known->number == number)
         return;
-    /* It was forgotten while this claim was under way, and the document goes next. */
+    /* The guest was forgotten while this claim was in flight; the document is deleted next. */
     if (!known && !guest_owner_find(documents, number) &&
         g_hash_table_contains(documents->doomed, GINT_TO_POINTER(number)))
         return;
     GuestOwner *other = guest_owner_find(documents, number);
-    /* The echo of a write from before a rename, not a rival for the number. */
+    /* This echoes our own write from before a rename; it is not a competing claim. */
     if (other && guest_owner_was(other, native))
         return;
-    /* An agent that starts before its store has caught up may have given the number again. */
+    /* An agent that starts before its store has caught up may have allocated the number
+     * twice. */
     if (other && other->seen && !other->visiting)
         guest_owner_renumber(documents, other);
     if (known) {
@@ -80,7 +81,7 @@ static void take_here(GuestDocuments *documents, int number, const json_t *objec
     owner->seen = FALSE;
 }
 
-/* The document of a number is another, or gone. */
+/* Handles a change or deletion of a number's document. */
 static void take_owner(GuestDocuments *documents, int number, const StoreDocument *document)
 {
     g_autoptr(json_t) object = document ? document_parse(document->content) : NULL;
@@ -91,7 +92,7 @@ static void take_owner(GuestDocuments *documents, int number, const StoreDocumen
     }
     if (!owner || owner->visiting)
         return;
-    /* What this node is about to write of it comes too late. */
+    /* The guest is on another node now, so any pending local write is obsolete. */
     if (guest_owner_is_elsewhere(documents, owner, object)) {
         guest_owner_drop(documents, number);
     } else if (!owner->writing) {
@@ -114,7 +115,7 @@ static void on_store_changed(const char *path, const StoreDocument *document, gu
         take_owner(documents, number, document);
 }
 
-/* Alone, all is this node's, whatever its name was. */
+/* On a standalone node all guests are local, whatever node name their documents have. */
 static gboolean load_one(const StoreDocument *document, gpointer user)
 {
     GuestDocuments *documents = user;

@@ -1,4 +1,4 @@
-/* What was said of guests while this node was alone, for when it has joined a cluster. */
+/* Carries guest metadata from the standalone store over to the cluster after a join. */
 #include "agent/guest/inventory/documents_private.h"
 
 #include "agent/store/audit.h"
@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-/* The documents below an owner's path come after it. */
+/* Relies on the order of paths: an owner's document comes before those below it. */
 static void read_words_alone(GuestDocuments *documents, const GArray *alone)
 {
     g_autofree char *native = NULL;
@@ -39,7 +39,7 @@ static void read_words_alone(GuestDocuments *documents, const GArray *alone)
     }
 }
 
-/* What was said of the guest when this node was alone. */
+/* Returns the guest's metadata from when this node was standalone, or NULL. */
 static StoreContent *find_words_alone(GuestDocuments *documents, const char *native)
 {
     const GArray *alone = store_documents_alone(documents->store);

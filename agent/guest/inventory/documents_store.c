@@ -1,4 +1,4 @@
-/* Where the store holds what of guests: paths, reading of all nodes' guests, deleting. */
+/* Guest documents in the store: their paths, reading the guests of all nodes, and deletion. */
 #include "agent/guest/inventory/documents_private.h"
 
 #include "agent/store/document.h"
@@ -27,7 +27,7 @@ gboolean guest_document_is_here(const GuestDocuments *documents, const json_t *o
     return g_str_equal(node, documents->node);
 }
 
-/* ---- of all nodes ---- */
+/* ---- guests of all nodes ---- */
 
 json_t *guest_documents_find(const GuestDocuments *documents, int number)
 {
@@ -92,7 +92,7 @@ static gboolean has_name(const StoreDocument *document, gpointer user)
     return TRUE;
 }
 
-/* 0 when none or several are named so. */
+/* Returns 0 unless exactly one guest has this name. */
 static int number_of_name(const GuestDocuments *documents, const char *name)
 {
     NameSearch search = {name, 0, 0};
@@ -135,8 +135,8 @@ typedef struct {
     int number;
 } Deleting;
 
-/* What could not be is tried again when the store works; on a conflict the number has gone
- * to another already. */
+/* A failed deletion is retried when the store is back. A conflict means that the number already
+ * belongs to another guest. */
 static void on_deleted(guint64 revision, const GError *error, gpointer user)
 {
     Deleting *deleting = user;
@@ -166,7 +166,7 @@ void guest_documents_delete_doomed(GuestDocuments *documents)
     g_autoptr(GList) numbers = g_hash_table_get_keys(documents->doomed);
     for (GList *node = numbers; node; node = node->next) {
         int number = GPOINTER_TO_INT(node->data);
-        /* One whose claim is still under way is deleted when that has ended. */
+        /* If the claim is still in flight, the deletion waits until it completes. */
         if (documents->writes == 0 || guest_document_find(documents, number, ""))
             delete_one(documents, number);
     }

@@ -72,7 +72,7 @@ static void on_document_changed(int number, gpointer user)
     }
 }
 
-/* What was told of it under its number is gone from the inventory with that. */
+/* Publishes the guest under its new number, and removes the old one from the inventory. */
 static void on_renumbered(const char *native, int from, int to, gpointer user)
 {
     GuestTable *table = user;
@@ -241,7 +241,7 @@ gboolean guest_permits(const Guest *guest, GuestAct act, GError **error)
                      guest->summary->name, guest_act_participle(act), refusal);
 }
 
-/* folded: NULL while only the very name will do. */
+/* folded: the case-folded text, or NULL to match the name exactly. */
 static gboolean fits(const Guest *guest, const char *text, const char *folded, guint64 number)
 {
     if (number && (guint64)guest->number == number)
@@ -252,7 +252,7 @@ static gboolean fits(const Guest *guest, const char *text, const char *folded, g
     return g_strcmp0(name, folded) == 0;
 }
 
-/* vm/101 where 101 is a container, of whichever node. */
+/* Detects an id of the wrong kind, such as vm/101 where 101 is a container on any node. */
 static gboolean is_other_kind(const GuestTable *table, const char *text, GError **error)
 {
     GuestKind kind;
@@ -290,7 +290,8 @@ static gboolean is_only_one(const GuestTable *table, const char *text, guint64 n
     return TRUE;
 }
 
-/* Right after the start, or without its daemon, a guest that is there may be unknown. */
+/* An existing guest may be unknown right after startup, or while its driver's daemon is
+ * down. */
 static void set_not_found(const GuestTable *table, const char *text, GError **error)
 {
     GuestKind kind;
@@ -314,7 +315,7 @@ static void set_not_found(const GuestTable *table, const char *text, GError **er
                          text, alone ? "on" : "in the cluster of", table->agent->node);
 }
 
-/* *other: one more that fits, or NULL. */
+/* Sets *other to a second match, or NULL. */
 static Guest *look_up(const GuestTable *table, const char *text, const char *folded,
                       guint64 number, Guest **other)
 {
@@ -361,7 +362,7 @@ void guest_table_look(GuestTable *table, const Guest *guest)
             driver->driver->observe_look(driver->observer, guest->summary->native);
 }
 
-/* Of a guest that was just made the store knows already, and the table not yet. */
+/* A newly created guest is in the store before it is in the table. */
 static char *native_in_store(const GuestTable *table, const char *id, GuestKind *kind)
 {
     int number;

@@ -7,7 +7,7 @@ struct GuestsLost {
     Store *store;
     GuestDocuments *documents;
     guint watch;
-    GHashTable *nodes; /* names of those that are not seen */
+    GHashTable *nodes; /* names of the unreachable nodes */
     GHashTable *shown; /* number -> guest_documents_find(), as it is in the inventory */
 };
 
@@ -20,8 +20,8 @@ static void hide(GuestsLost *self, int number)
     g_hash_table_remove(self->shown, GINT_TO_POINTER(number));
 }
 
-/* Always the whole object, as if it were new: who hears of it first needs to know its node.
- * guest: as guest_documents_find(); stolen. */
+/* Always publishes the whole object as new, because a watcher that first sees it needs its
+ * node. guest: from guest_documents_find(); takes ownership. */
 static void show(GuestsLost *self, int number, json_t *guest)
 {
     const json_t *before = g_hash_table_lookup(self->shown, GINT_TO_POINTER(number));

@@ -16,8 +16,8 @@
 
 enum { TAGS_MAX = 64 };
 
-/* template_onboot: a template never starts, so its definition does not say onboot. What was
- * asked for is kept, for programs that compare it. */
+/* template_onboot: a template never starts, so its definition has no onboot. The requested
+ * value is stored here, for clients that compare it. */
 #define DOCUMENT(X)                                                                            \
     X(STRINGS, tags)                                                                           \
     X(STRING, notes)                                                                           \
@@ -26,11 +26,11 @@ enum { TAGS_MAX = 64 };
     X(BOOLEAN, template) X(JSON, startup) X(BOOLEAN, protection) X(BOOLEAN, template_onboot)
 WIRE_STRUCT(Document, document_of, DOCUMENT)
 
-/* What checks add to a task's parameters. before: see fingerprint(). */
+/* Parameters that checks add to a task. before: see fingerprint(). */
 #define ADDED(X) X(JSON, marks) X(STRING, before) X(JSON, startup)
 WIRE_STRUCT(Added, added, ADDED)
 
-/* ---- into the document ---- */
+/* ---- writing to the document ---- */
 
 static json_t *edit_marks(const json_t *document, gpointer marks, GError **error)
 {
@@ -44,7 +44,8 @@ static void on_saved(const GError *error, gpointer marks)
     json_decref(marks);
 }
 
-/* marks is taken over. A new guest has its number before it is observed. */
+/* Takes ownership of marks. Works by number, which a new guest has before its driver reports
+ * it. */
 static void put_marks(const Agent *agent, const char *id, json_t *marks)
 {
     GuestKind kind;
@@ -57,7 +58,7 @@ static void put_marks(const Agent *agent, const char *id, json_t *marks)
 
 /* ---- tags and notes ---- */
 
-/* tags without `less` and with `more`, sorted: a new array. */
+/* Returns a new sorted array: tags without `less`, plus `more`. */
 static json_t *choose_tags(WireStrings tags, WireStrings less, WireStrings more, GError **error)
 {
     g_autoptr(GPtrArray) all = g_ptr_array_new_with_free_func(g_free);
@@ -85,7 +86,7 @@ static json_t *choose_tags(WireStrings tags, WireStrings less, WireStrings more,
     return g_steal_pointer(&sorted);
 }
 
-/* What guest.set with these parameters changes in the document: a new object. */
+/* Returns a new object with the document changes that these guest.set parameters make. */
 static json_t *read_changes(const Agent *agent, const json_t *document, GuestSetParams params,
                             GError **error)
 {
@@ -156,7 +157,8 @@ json_t *guest_marks_show(const Agent *agent, const Guest *guest)
     return wire_struct_write(guest_spec_part_guest.fields, &spec);
 }
 
-/* What a change that has taken effect alters of the guest as it is observed. Caller frees. */
+/* Returns a fingerprint of the observed guest, which differs once a change has taken effect.
+ * The caller frees it. */
 static char *fingerprint(const Guest *guest)
 {
     g_autofree char *digest = guest ? guest_digest(guest) : NULL;
@@ -165,7 +167,7 @@ static char *fingerprint(const Guest *guest)
                  : g_strdup("");
 }
 
-/* NULL: it stays. */
+/* Returns the new text, or NULL if it is unchanged. */
 static const char *changed_text(const char *before, const char *text)
 {
     return g_strcmp0(unless_empty(before), unless_empty(text)) == 0 ? NULL : text ? text : "";
@@ -198,7 +200,7 @@ gboolean guest_marks_take(const Agent *agent, const Guest *guest, GuestSpec *spe
         guest ? guest_table_document(agent->guests, guest) : json_object();
     Document old = document_of(document);
     const GuestSpec wanted = *spec;
-    GuestSpec marks = {.kind = GUEST_KIND_VM}; /* which may have no disk */
+    GuestSpec marks = {.kind = GUEST_KIND_VM}; /* a VM is valid without disks */
     for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
         const WireMember *field = guest_spec_field(&guest_spec_part_guest, names[i]);
         (void)guest_field_set(spec, field, &marks, guest_field_get(field, spec));
@@ -310,7 +312,8 @@ static void add_path(const GuestVolume *volume, gpointer paths)
         g_ptr_array_add(paths, g_strdup(volume->address->path));
 }
 
-/* Nobody writes below the clones by mistake, as by virsh start: QEMU is not root. */
+/* Read-only files prevent accidental writes to the base of linked clones, as by virsh start:
+ * QEMU does not run as root. */
 static void set_writable(const GPtrArray *paths, gboolean writable)
 {
     struct stat status;
@@ -363,9 +366,9 @@ gboolean guest_template_run(const TaskRequest *request, const Job *job, json_t *
     return TRUE;
 }
 
-/* ---- turns ---- */
+/* ---- boot order ---- */
 
-/* The driver hears that it does not start by itself. */
+/* If an order or delay is given, the driver's own autostart is turned off. */
 gboolean guest_turn_check(TaskStart *start, GError **error)
 {
     GuestAutostartParams params = guest_autostart_params(start->params);

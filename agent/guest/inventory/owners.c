@@ -1,4 +1,4 @@
-/* Who of this node's guests has which number, and the claims of numbers in the store. */
+/* The numbers of this node's guests, and their claims in the store. */
 #include "agent/guest/inventory/documents_private.h"
 
 #include "agent/store/document.h"
@@ -7,9 +7,9 @@
 
 #include <string.h>
 
-enum { WRITES_MAX = 512 /* under way; the store takes more, but not without end */ };
+enum { WRITES_MAX = 512 /* in flight; the store allows more, but has a limit too */ };
 
-/* Who waits for the claim hears of it once. */
+/* Calls the claim's callback, at most once. */
 static void tell_claimed(GuestOwner *owner, const GError *error)
 {
     GuestDocumentsClaimed claimed = owner->claimed;
@@ -44,7 +44,7 @@ GuestOwner *guest_owner_find(const GuestDocuments *documents, int number)
 GuestOwner *guest_owner_add(GuestDocuments *documents, int number, GuestKind kind,
                             const char *native, const char *name)
 {
-    /* by_native borrows its keys, so one that is replaced must leave it too. */
+    /* by_native borrows its keys, so a replaced owner must be removed from it too. */
     if (guest_owner_find(documents, number))
         guest_owner_drop(documents, number);
     GuestOwner *owner = g_new0(GuestOwner, 1);
@@ -91,7 +91,7 @@ void guest_owner_rename(GuestDocuments *documents, GuestOwner *owner, const char
 
 /* ---- claiming ---- */
 
-/* The claim of one that is doomed may still be on its way into the store. */
+/* A number marked for deletion is not free: its claim may still be in flight. */
 gboolean guest_documents_is_free(const GuestDocuments *documents, int number)
 {
     return !guest_owner_find(documents, number) &&
@@ -99,7 +99,7 @@ gboolean guest_documents_is_free(const GuestDocuments *documents, int number)
            !g_hash_table_contains(documents->doomed, GINT_TO_POINTER(number));
 }
 
-/* All below the hint are taken. */
+/* All numbers below the hint are taken. */
 int guest_owner_free_number(GuestDocuments *documents)
 {
     if (!store_knows(documents->store, NULL)) {
@@ -129,8 +129,8 @@ void guest_owner_renumber(GuestDocuments *documents, GuestOwner *owner)
 typedef struct {
     GuestDocuments *documents;
     int number;
-    char *native, *name, *state; /* what was written */
-    gboolean with_words;         /* of when this node was alone */
+    char *native, *name, *state; /* the values written */
+    gboolean with_words;         /* includes standalone metadata */
 } Writing;
 
 static void writing_free(Writing *writing)
@@ -141,7 +141,8 @@ static void writing_free(Writing *writing)
     g_free(writing);
 }
 
-/* This node left the cluster, got another name, and is back with the guest. */
+/* Returns TRUE if this node left the cluster and has rejoined with the guest under another
+ * name. */
 static gboolean is_back(GuestDocuments *documents, const GuestOwner *owner,
                         const json_t *object)
 {
@@ -151,7 +152,8 @@ static gboolean is_back(GuestDocuments *documents, const GuestOwner *owner,
            guest_documents_alone_knows(documents, owner);
 }
 
-/* Of this node. Alone all is, also what it wrote under another name. */
+/* Returns TRUE if the document belongs to this node. On a standalone node all do, even those
+ * written under another node name. */
 static gboolean is_own(GuestDocuments *documents, const GuestOwner *owner, const json_t *object)
 {
     return guest_document_is_here(documents, object) || store_is_alone(documents->store) ||
@@ -166,8 +168,8 @@ gboolean guest_owner_is_elsewhere(const GuestDocuments *documents, const GuestOw
            g_strcmp0(wire_get_string(object, "native", ""), owner->native) == 0;
 }
 
-/* Somebody else wrote: either another guest has the number, or it is to be tried again. Only a
- * guest that is here gets another number: else the cluster would show one that nobody has. */
+/* Handles a write conflict: retries, unless another guest has the number. Only a guest that
+ * exists here is renumbered; otherwise the cluster would list a guest that no node has. */
 static void on_conflict(GuestDocuments *documents, GuestOwner *owner)
 {
     const StoreDocument *document = guest_document_find(documents, owner->number, "");
@@ -186,7 +188,7 @@ static void on_conflict(GuestDocuments *documents, GuestOwner *owner)
     }
 }
 
-/* A write has ended: others may wait for their turn. */
+/* Counts a completed write, and resumes any backlog. */
 static void note_end(GuestDocuments *documents)
 {
     documents->writes--;
@@ -202,7 +204,7 @@ static void on_written(guint64 revision, const GError *error, gpointer user)
         note_end(documents);
     GuestOwner *owner = guest_owner_find(documents, writing->number);
     WireErrorCode code = error ? wire_error_code(error) : WIRE_ERROR_FAILED;
-    /* It was forgotten while its claim was under way. */
+    /* The guest was forgotten while its claim was in flight. */
     if (!owner && code != WIRE_ERROR_CANCELLED &&
         g_hash_table_contains(documents->doomed, GINT_TO_POINTER(writing->number)))
         guest_documents_forget(documents, writing->number);
@@ -240,7 +242,8 @@ static void on_written(guint64 revision, const GError *error, gpointer user)
     writing_free(writing);
 }
 
-/* Whose number it was, for the node to see that it was not taken from it by chance. */
+/* Records the previous node, so that it can tell a deliberate takeover from a number
+ * collision. */
 static void add_origin(json_t *content, const json_t *present)
 {
     const char *node = wire_get_string(present, "node", NULL);

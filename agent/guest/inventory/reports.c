@@ -1,4 +1,4 @@
-/* What the drivers say: guests that come, change and go, figures, and their own health. */
+/* Handles driver events: guests added, changed and removed, metrics, and driver health. */
 #include "agent/guest/inventory/guests_private.h"
 #include "agent/guest/supervisor.h"
 
@@ -29,7 +29,8 @@ static void tell_change(GuestTable *table, const Guest *guest, const GuestSummar
                       guest_state_name(now->state));
 }
 
-/* QEMU stops a VM that could not write, so that it loses nothing: somebody has to make room. */
+/* Raises an alarm for a VM that QEMU paused on a write error to avoid data loss: an
+ * administrator must free space. */
 static void review_disk(const GuestTable *table, const Guest *guest)
 {
     const GuestSummary *now = guest->summary;
@@ -69,8 +70,8 @@ static Guest *add_guest(GuestTable *table, const GuestDriver *driver,
     return guest;
 }
 
-/* News is a guest that this node has not seen before, or that had gone; those
- * found when the agent starts are not. */
+/* Logs an event for a guest that is new to this node or has come back, but not for known guests
+ * found at agent startup. */
 static void tell_arrival(GuestTable *table, const Guest *guest)
 {
     gboolean back = g_hash_table_remove(table->departed, guest->id);
@@ -166,7 +167,7 @@ static void on_looked(const char *native, gpointer user)
     observation_waits_end(((const GuestTableDriver *)user)->table->waits, native);
 }
 
-/* Most often a driver tells of the same guests in the same order as before. */
+/* Uses a cache by position: a driver usually reports the same guests in the same order. */
 static Guest *find_measured(const GuestTableDriver *driver, size_t place, const char *native)
 {
     gpointer *guest = &driver->measured->pdata[place];
@@ -175,7 +176,8 @@ static Guest *find_measured(const GuestTableDriver *driver, size_t place, const 
     return *guest;
 }
 
-/* How busy the guests were in the last hour: now and then, for it changes slowly. */
+/* Publishes the guests' load over the last hour, at long intervals because it changes
+ * slowly. */
 static void publish_hours(GuestTableDriver *driver)
 {
     gint64 now = g_get_monotonic_time();
@@ -196,7 +198,7 @@ static void on_figures(const GuestFigures *figures, size_t count, gpointer user)
     gboolean watched = inventory_watched(table->agent->inventory, OBJECT_GUEST);
     for (size_t i = 0; i < count; i++) {
         Guest *guest = find_measured(driver, i, figures[i].native);
-        /* What was measured before it stopped may come after the news that it did. */
+        /* Metrics sampled before the guest stopped may arrive after the stop event. */
         if (!guest || has_ended(guest->summary->state))
             continue;
         double *vcpu = guest->figures.vcpu_count == figures[i].vcpu_count
@@ -245,8 +247,8 @@ static void publish_drivers(GuestTable *table)
     inventory_update(table->agent->inventory, OBJECT_NODE, table->agent->node, fields);
 }
 
-/* A node may well have no libvirt or no LXC; one that had it and lost it is in
- * trouble. */
+/* A node without libvirt or LXC is normal; raise an alarm only if a driver hangs, or worked and
+ * is now gone. */
 static void check_driver(const GuestTable *table, const GuestTableDriver *driver,
                          GuestDriverHealth health, const char *reason)
 {

@@ -1,4 +1,4 @@
-/* What the inventory shows of guests. */
+/* Publishes guests to the inventory. */
 #include "agent/guest/inventory/guests_private.h"
 #include "agent/guest/supervisor.h"
 
@@ -52,7 +52,7 @@ void guest_publish(GuestTable *table, Guest *guest)
 
 void guest_publish_figures(GuestTable *table, Guest *guest)
 {
-    /* Alone they would make an object of a guest that is hidden. */
+    /* Publishing metrics would create an inventory object for a hidden guest. */
     if (!inventory_find(table->agent->inventory, OBJECT_GUEST, guest->id))
         return;
     guest->shown = TRUE;

@@ -1,4 +1,4 @@
-/* What the store says of guests, and is told of them: numbers, owners, words. */
+/* The guest table's access to the store: numbers, owners and metadata. */
 #include "agent/guest/inventory/documents_private.h"
 #include "agent/guest/inventory/guests_private.h"
 
@@ -62,7 +62,8 @@ void guest_table_set_lost(GuestTable *table, GHashTable *nodes)
     guests_lost_nodes(table->lost, nodes);
 }
 
-/* What a node that has left did last tells nothing of now. */
+/* Guests of a node that has left get the state "left", because their last known state is
+ * stale. */
 json_t *guest_table_all(const GuestTable *table, const char *node)
 {
     json_t *all = guest_documents_all(table->documents, node);

@@ -1,4 +1,4 @@
-/* What the store holds of one guest beside its number: Gantry's own words, the definition. */
+/* A guest's documents in the store besides its number: Gantry's metadata and the definition. */
 #include "agent/guest/inventory/documents_private.h"
 
 #include "agent/store/document.h"
@@ -28,13 +28,13 @@ guint64 guest_documents_revision(const GuestDocuments *documents, int number)
     return document_revision(documents->store, path);
 }
 
-/* A document that is being put over the one that is there. */
+/* A pending replacement of a document. */
 typedef struct {
     GuestDocuments *documents;
     int number;
     char *path;
-    char *native; /* whose number it was, "": nobody's */
-    char *text;   /* or, by its words that are there: */
+    char *native; /* the number's owner at the start; "": none */
+    char *text;   /* the new text; or NULL to edit the metadata with: */
     const json_t *params;
     GuestDocumentsEdit edit;
     GuestDocumentsSaved saved;

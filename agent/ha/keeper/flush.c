@@ -13,7 +13,8 @@
 
 enum { SYSTEMS_MAX = 64, CHILD_SOCKET = 3, GFS2_SUPER_MAGIC = 0x01161970 };
 
-/* Other nodes may write to it, too. FUSE stands for GlusterFS and its like. */
+/* Returns TRUE if other nodes may write to this file system too. FUSE covers GlusterFS and
+ * similar. */
 static gboolean is_shared(int directory)
 {
     static const guint32 kinds[] = {NFS_SUPER_MAGIC,  CIFS_SUPER_MAGIC, SMB2_SUPER_MAGIC,
@@ -28,7 +29,7 @@ static gboolean is_shared(int directory)
     return FALSE;
 }
 
-/* One directory of each shared file system; how many. */
+/* Opens one directory on each shared file system; returns the count. */
 static guint open_systems(const json_t *paths, int *directories)
 {
     dev_t devices[SYSTEMS_MAX];
@@ -52,7 +53,8 @@ static guint open_systems(const json_t *paths, int *directories)
     return count;
 }
 
-/* A byte asks, and a byte answers. syncfs() also reports an error of long ago, once. */
+/* The child's loop: syncs for each byte received and replies with one byte. Retries because
+ * syncfs() also reports an old error, once. */
 G_GNUC_NORETURN static void serve(const json_t *paths, int socket)
 {
     int directories[SYSTEMS_MAX];

@@ -1,9 +1,9 @@
-/* The processes of guests, found by what the kernel shows of them alone.
+/* Finds the processes of guests using only information from the kernel.
  *
- * A VM is found by QEMU's arguments, a container by the command socket of its monitor, which
- * exists however it was started. Both lead to the guest's cgroup. That is what counts from then
- * on: a process that was killed and hangs in the kernel has lost its arguments and its sockets,
- * but stays in its cgroup until it has closed its last file. */
+ * A VM is found by QEMU's arguments, a container by its monitor's command socket, which exists
+ * however it was started. Both lead to the guest's cgroup, which is tracked from then on: a
+ * killed process that hangs in the kernel has lost its arguments and sockets, but stays in its
+ * cgroup until it has closed its last file. */
 #include "agent/ha/keeper/private.h"
 
 #include "backend/base/each.h"
@@ -24,8 +24,8 @@
 
 enum {
     ARGUMENTS_MAX = 32 << 10,
-    DEPTH_MAX = 32, /* of cgroups within a guest's */
-    PATIENCE = 30   /* s, until a start that was let through is seen */
+    DEPTH_MAX = 32, /* of nested cgroups below a guest's */
+    PATIENCE = 30   /* s, for a permitted start to show a process */
 };
 
 typedef struct {
@@ -70,10 +70,10 @@ static gsize read_proc(pid_t pid, const char *name, char *text, gsize size)
     return (gsize)length;
 }
 
-/* ---- cgroups: of version 2, or else of the freezer's hierarchy ---- */
+/* ---- cgroups: v2, or else the v1 freezer hierarchy ---- */
 
-/* Only a group that libvirt or LXC made for one guest will do: all that is in it gets killed.
- */
+/* Records the cgroup only if libvirt or LXC created it for one guest, because all its processes
+ * get killed. */
 static void note_cgroup(const Search *search, KeeperGuest *guest, pid_t pid)
 {
     static const char *const names[] = {"/lxc.payload.", "/machine-qemu", "/qemu-"};
@@ -99,7 +99,8 @@ static void note_cgroup(const Search *search, KeeperGuest *guest, pid_t pid)
     guest->inode = status.st_ino;
 }
 
-/* Whether there is a thread in the group or below it. In version 1 the frozen do not die. */
+/* Returns TRUE if the cgroup or a descendant has a thread. When killing on v1 it also thaws
+ * them, because frozen tasks do not die. */
 static gboolean visit_cgroup(const Search *search, const char *path, gboolean kill_them,
                              guint depth)
 {
@@ -137,7 +138,7 @@ static gboolean visit_cgroup(const Search *search, const char *path, gboolean ki
     return found;
 }
 
-/* Forgets what has ended. */
+/* Checks the guest's known cgroup and process, and forgets those that have ended. */
 static void visit_known(const Search *search, KeeperGuest *guest)
 {
     struct stat status;
@@ -187,7 +188,7 @@ static void visit_machine(const Search *search, pid_t pid)
 
 /* ---- containers ---- */
 
-/* As liblxc names it: by its path, or by the FNV-1a hash of one that is too long. */
+/* Matches liblxc's socket name: the path, or its FNV-1a hash if the path is too long. */
 static gboolean is_command_socket(const char *name, const char *native)
 {
     char own[sizeof(struct sockaddr_un)];
@@ -235,8 +236,8 @@ static gboolean is_in_container(pid_t pid)
            own.st_ino != other.st_ino;
 }
 
-/* One child of a monitor is the container's first process, with which the kernel ends all
- * others; the monitor outlives it. */
+/* One child of the monitor is the container's init, whose death makes the kernel kill all its
+ * other processes. The monitor outlives it. */
 static void visit_monitor(const Search *search, KeeperGuest *guest, pid_t monitor)
 {
     char name[48], children[512];
@@ -268,7 +269,7 @@ static void visit_descriptors(const Search *search, pid_t pid)
         (void)closedir(descriptors);
 }
 
-/* ---- all ---- */
+/* ---- scanning all guests ---- */
 
 static void visit_processes(const Search *search, gboolean has_machines)
 {

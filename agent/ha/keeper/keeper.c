@@ -21,18 +21,18 @@
 enum {
     CLIENTS = 16,
     PRIORITY = 50,
-    GLANCE = 200 /* ms, while a start or an end is awaited */,
+    GLANCE = 200 /* ms, while waiting for a guest to start or stop */,
     FEEDING = 1 /* s, for a watchdog that can't be disarmed */,
     SETTLING = 15 /* s */
 };
 
-/* In a file that this process maps: what must outlive it. Version 0.1.0 has the first three, so
- * the others are 0 after it. */
+/* State that must outlive this process, kept in a mapped file. Version 0.1.0 writes only the
+ * first three fields, so the others are 0 after an upgrade. */
 typedef struct {
-    guint32 session, is_held; /* or it is being ended */
+    guint32 session, is_held; /* also set while the lease is ending */
     gint64 begin;
     guint32 seconds, is_armed;
-    guint64 sole; /* the version of the list whose sole voter it is; 0: of none */
+    guint64 sole; /* member list version in which this node is sole voter; 0: none */
     gint64 hold;
 } Record;
 
@@ -41,15 +41,15 @@ typedef struct {
     KeeperNet net;
     Watchdog watchdog;
     KeeperFlush flush;
-    json_t *told; /* by the agent, see keeper.h; and its own "cgroups" and "device" */
+    json_t *told; /* from the agent (see keeper.h), plus the keeper's "cgroups" and "device" */
     GPtrArray *guests;
     Record *record;
     int listener, clients[CLIENTS];
-    gboolean needed, is_settled, is_awaiting; /* a start or an end */
+    gboolean needed, is_settled, is_awaiting; /* awaiting a guest's start or stop */
     gboolean has_processes;                   /* of guests, at the last search */
-    gint64 listed;                            /* the nodes, whose keys are made then */
+    gint64 listed;                            /* time of the last member list and keys */
     gint64 glanced;
-    sigset_t signals; /* those that are blocked while it waits */
+    sigset_t signals; /* signal mask during ppoll() */
 } Keeper;
 
 static volatile sig_atomic_t is_ended; /* by SIGTERM */
@@ -76,7 +76,7 @@ static void save(const Keeper *keeper)
 
 /* ---- the guests ---- */
 
-/* As keeper_guests_find(). The next keeper gets to know their cgroups. */
+/* Calls keeper_guests_find(), and saves the guests' cgroups for a restarted keeper. */
 static guint search(Keeper *keeper, gboolean kills_all)
 {
     keeper->glanced = clock_now();
@@ -106,8 +106,8 @@ static gboolean is_idle(const Keeper *keeper)
     return keeper->lease.phase == LEASE_REST || keeper->lease.phase == LEASE_SEEK;
 }
 
-/* A lease without a watchdog is none. Under a new one nothing was started yet, and one of
- * another length leaves the last one as it was: neither is a reason to end a guest. */
+/* Rejects a lease that the watchdog cannot back. No guest has started under a new lease, and a
+ * failed change of length leaves the previous lease valid, so neither case kills guests. */
 static void refuse_lease(Lease *lease, LeasePhase phase, gint64 time, gint64 begin)
 {
     lease->is_backed = FALSE;
@@ -153,8 +153,8 @@ static void step(Keeper *keeper, LeaseEvent event)
         (void)fprintf(stderr, "this node holds a lease\n");
 }
 
-/* Another device takes the place of one that is armed only when that is at rest again, also
- * under the next keeper. */
+/* Switches to another device only after the armed one is disarmed, even across a keeper
+ * restart. */
 static gboolean check_watchdog(Keeper *keeper)
 {
     const char *last = wire_get_string(keeper->told, "device", NULL);
@@ -170,8 +170,9 @@ static gboolean check_watchdog(Keeper *keeper)
     return works;
 }
 
-/* A node whose watchdog does not work asks for no lease, so that the others take its guests.
- * One that holds a lease keeps it, and the watchdog, until no guest has a process here. */
+/* A node whose watchdog does not work requests no lease, so that the others take over its
+ * guests. A node that holds a lease keeps it, and the watchdog, until no guest has a process
+ * here. */
 static void review_need(Keeper *keeper)
 {
     gboolean need = keeper->needed || keeper->has_processes;
@@ -184,8 +185,8 @@ static void review_need(Keeper *keeper)
         keeper_flush_prepare(&keeper->flush, json_object_get(keeper->told, "paths"));
 }
 
-/* Some time after the nodes were listed the keys of all nodes are made, which takes most of the
- * memory. What it needs to end the guests comes back at once. */
+/* Trims memory a while after a new member list, because deriving all nodes' keys accounts for
+ * most of it. The search then pages back in what is needed to kill the guests. */
 static void settle(Keeper *keeper)
 {
     if (keeper->is_settled || clock_now() < keeper->listed + LEASE_S(SETTLING))
@@ -212,7 +213,7 @@ static void glance(Keeper *keeper)
         review_need(keeper);
 }
 
-/* ---- what the agent tells ---- */
+/* ---- input from the agent ---- */
 
 static int place_of(const KeeperNet *net, const char *name)
 {
@@ -222,7 +223,7 @@ static int place_of(const KeeperNet *net, const char *name)
     return -1;
 }
 
-/* *before: see lease_init(). An agent of version 0.1.0 tells the times with the members. */
+/* *before: see lease_init(). An agent of version 0.1.0 sends the times inside "members". */
 static LeaseTimes told_times(const Keeper *keeper, gint64 *before)
 {
     const json_t *members = json_object_get(keeper->told, "members");
@@ -239,7 +240,7 @@ static void take_times(Keeper *keeper)
 {
     gint64 before;
     const LeaseTimes times = told_times(keeper, &before);
-    /* A watchdog that refused the last time may take this one. */
+    /* A watchdog that refused the previous timeout may accept this one. */
     if (times.wanted != keeper->lease.times.wanted)
         keeper->watchdog.failed = 0;
     lease_set_times(&keeper->lease, &times, clock_now());
@@ -333,7 +334,8 @@ static void take_watch(Keeper *keeper, const json_t *names)
     step(keeper, (LeaseEvent){.kind = LEASE_WATCH, .nodes = nodes});
 }
 
-/* What is the same as before is passed over, so that the agent can say everything each time. */
+/* Stores the value and returns TRUE if it has changed, so that the agent can send its full
+ * state each time. */
 static gboolean is_news(Keeper *keeper, const json_t *question, const char *key)
 {
     json_t *value = json_object_get(question, key);
@@ -373,8 +375,8 @@ static void take_news(Keeper *keeper, const json_t *question)
         take_watch(keeper, json_object_get(keeper->told, "watch"));
 }
 
-/* These are no news that a new keeper could be told again: its Record has what became of them.
- */
+/* Grants are not saved in told, so they are not replayed after a restart; the Record holds
+ * their effect. */
 static void take_grants(Keeper *keeper, const json_t *question)
 {
     gint64 sole = wire_get_integer(question, "sole", 0);
@@ -387,10 +389,10 @@ static void take_grants(Keeper *keeper, const json_t *question)
         step(keeper, (LeaseEvent){.kind = LEASE_HOLD, .until = hold});
 }
 
-/* ---- its answers ---- */
+/* ---- answers to the agent ---- */
 
-/* Whoever starts a guest under high availability needs the lease under which this node claimed
- * it. Of others the keeper knows nothing, and lets them through. */
+/* An HA guest may start only under the lease with which this node claimed it. Guests that the
+ * keeper does not know may always start. */
 static gboolean lets_start(Keeper *keeper, const char *native)
 {
     KeeperGuest *guest = find_guest(keeper, native);
@@ -401,7 +403,7 @@ static gboolean lets_start(Keeper *keeper, const char *native)
         return FALSE;
     guest->begins = now;
     keeper->is_awaiting = TRUE;
-    keeper_flush_reopen(&keeper->flush); /* its storage may be mounted only now */
+    keeper_flush_reopen(&keeper->flush); /* its storage may be newly mounted */
     return TRUE;
 }
 
@@ -512,7 +514,7 @@ static void turn(Keeper *keeper)
         waits[1 + CLIENTS + i] = (struct pollfd){keeper->net.doors[i], POLLIN, 0};
     int wait = patience(keeper);
     const struct timespec span = {wait / 1000, wait % 1000 * 1000000L};
-    /* SIGTERM is let in here alone, so that none is missed. */
+    /* SIGTERM is unblocked only here, so that it cannot be missed. */
     int ready = ppoll(waits, G_N_ELEMENTS(waits), wait < 0 ? NULL : &span, &keeper->signals);
     if (keeper->lease.run)
         step(keeper, (LeaseEvent){.kind = LEASE_TICK});
@@ -530,7 +532,7 @@ static void turn(Keeper *keeper)
     glance(keeper);
 }
 
-/* ---- beginning ---- */
+/* ---- startup ---- */
 
 static int listen_at(const char *path)
 {
@@ -585,7 +587,7 @@ int main(void)
                      .told = json_object(),
                      .watchdog = {.device = -1},
                      .listed = clock_now()};
-    (void)signal(SIGPIPE, SIG_IGN); /* of a journal that restarts */
+    (void)signal(SIGPIPE, SIG_IGN); /* raised when journald restarts */
     umask(0077);
     keeper_net_init(&keeper.net);
     for (guint i = 0; i < CLIENTS; i++)
@@ -608,8 +610,8 @@ int main(void)
     await_end(&keeper);
     while (!is_ended)
         turn(&keeper);
-    /* When the machine goes down its guests have ended before. Else it waits for the next
-     * keeper, armed. */
+    /* At machine shutdown the guests have already stopped, so disarm the watchdog. Otherwise it
+     * stays armed for the next keeper. */
     if (search(&keeper, FALSE) == 0 && keeper.lease.phase != LEASE_ENDING)
         watchdog_rest(&keeper.watchdog);
     keeper_flush_prepare(&keeper.flush, NULL);

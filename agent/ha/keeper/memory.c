@@ -1,4 +1,5 @@
-/* The keeper has in memory what it uses, so that it needs no disk, and nothing else. */
+/* Locks the pages that the keeper uses into memory, so that it never needs the disk, and drops
+ * the rest. */
 #include "agent/ha/keeper/private.h"
 
 #include <errno.h>
@@ -13,7 +14,7 @@ void keeper_memory_lock(void)
         (void)fprintf(stderr, "cannot lock memory: %s\n", g_strerror(errno));
 }
 
-/* What nobody writes to is the same as in its file. */
+/* Drops read-only segments, which can be read back from their files. */
 static int trim(struct dl_phdr_info *object, size_t size, void *user)
 {
     const ElfW(Addr) page = (ElfW(Addr))sysconf(_SC_PAGESIZE);

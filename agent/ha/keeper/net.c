@@ -100,7 +100,7 @@ void keeper_net_send(KeeperNet *net, guint to, const LeaseMessage *message)
     guint8 bytes[HA_MESSAGE_SIZE], datagram[PEER_DATAGRAM_MAX];
     KeeperPeer *peer = &net->peers[to];
     ha_message_write(message, bytes);
-    /* One datagram for all links, so that what comes by the second is dropped unread. */
+    /* Send the same datagram on all links, so that the receiver drops the duplicates. */
     gsize size = peer->sealer ? peer_seal(peer->sealer, bytes, sizeof bytes, datagram) : 0;
     for (guint link = 0; size > 0 && link < COROSYNC_LINKS_MAX; link++) {
         const PeerAddress *address = &peer->addresses[link];

@@ -35,7 +35,8 @@ static gboolean open_device(Watchdog *watchdog)
     return TRUE;
 }
 
-/* A device may round the time up; then the others would not wait long enough. */
+/* Fails if the device rounds the timeout up, because the other nodes would then not wait long
+ * enough. */
 static gboolean set_time(Watchdog *watchdog, guint seconds)
 {
     char what[64];
@@ -80,7 +81,7 @@ gboolean watchdog_feed(Watchdog *watchdog, gint64 span)
     return TRUE;
 }
 
-/* It may be armed and not open: by the keeper before this one. */
+/* Opens the device if necessary: the previous keeper may have left it armed. */
 void watchdog_rest(Watchdog *watchdog)
 {
     int off = WDIOS_DISABLECARD;

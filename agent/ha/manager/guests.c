@@ -1,4 +1,4 @@
-/* What people and tasks ask of the manager, a guest at a time. */
+/* Per-guest requests to the HA manager, from users and tasks. */
 #include "agent/ha/manager/private.h"
 #include "agent/ha/placement/reach.h"
 #include "agent/store/document.h"
@@ -117,7 +117,7 @@ typedef struct {
     char *id;
 } Adding;
 
-/* Of ha.set, or of ha.add, which has the same but for the state. */
+/* Applies the parameters of ha.set, or of ha.add, which has the same ones except state. */
 static void read_options(HaGuestDocument *document, HaSetParams params)
 {
     document->priority = (int)WIRE_OR(params, priority, document->priority);
@@ -130,7 +130,7 @@ static void read_options(HaGuestDocument *document, HaSetParams params)
     document->wanted = params.state ? g_str_equal(params.state, "started") : document->wanted;
 }
 
-/* Of the nodes that would not take it; NULL: all would. */
+/* Returns a warning about the nodes that cannot run the guest, or NULL if all can. */
 static char *make_warning(const HaEntry *entry)
 {
     const HaGuestDocument *document = entry->document;
@@ -161,7 +161,7 @@ static void adding_drop(gpointer user)
     g_free(adding->id);
 }
 
-/* The other nodes have said what they lack for it. */
+/* Called when the other nodes have reported what they lack to run the guest. */
 static void on_reach(const json_t *answers, gpointer user)
 {
     g_autofree Adding *adding = user;
@@ -227,7 +227,7 @@ void ha_manager_add(HaManager *manager, Request *request, const Guest *guest)
                             .user = adding});
 }
 
-/* ---- of any node: its own may be gone for good ---- */
+/* ---- guests of any node, since their own may be gone for good ---- */
 
 static gboolean is_named(const HaGuestDocument *document, const char *text)
 {
@@ -236,7 +236,7 @@ static gboolean is_named(const HaGuestDocument *document, const char *text)
            g_str_equal(text, document->name);
 }
 
-/* Sets the request's object. A guest of this node comes first. */
+/* Sets the request's object. A local guest takes precedence. */
 static gboolean resolve(const HaManager *manager, Request *request, GError **error)
 {
     const char *text = ha_remove_params(request->params).guest, *id = NULL;
@@ -274,7 +274,7 @@ static HaGuestDocument *read_meant(const Store *store, const Request *request, G
     return document;
 }
 
-/* Whoever changes the settings of a guest that has failed wants it tried again. */
+/* Changing the settings of a failed guest also retries it. */
 static StoreTransaction *build_change(const Store *store, gpointer user, GError **error)
 {
     const Request *request = user;

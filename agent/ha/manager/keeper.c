@@ -6,7 +6,8 @@
 #include "backend/ha/keeper_client.h"
 #include "backend/wire/message.h"
 
-/* It would take a namesake for the guest, refuse its start and kill it. */
+/* Omits guests shadowed by a namesake, which the keeper would mistake for the guest, block and
+ * kill. */
 static json_t *guests_for_keeper(const HaManager *manager)
 {
     json_t *list = json_array();
@@ -26,8 +27,8 @@ static json_t *guests_for_keeper(const HaManager *manager)
     return list;
 }
 
-/* The directories around all that this node's guests need, while they are to run. The keeper
- * holds them open, which must not keep a machine that goes down from unmounting them. */
+/* Lists the directories that hold the files of this node's guests, but only of guests that run
+ * or should run. The keeper holds them open, which must not block unmounting at shutdown. */
 static json_t *paths_for_keeper(const HaManager *manager)
 {
     g_autoptr(json_t) seen = json_object();
@@ -110,7 +111,8 @@ static gboolean on_soon(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-/* When something changed. Changes often come several at a time. */
+/* Schedules an update of the keeper after a change; deferred, because changes often come in
+ * bursts. */
 void ha_manager_ask_soon(HaManager *manager)
 {
     manager->is_stale = TRUE;

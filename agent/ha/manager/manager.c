@@ -22,13 +22,13 @@
 
 enum {
     EVERY = 200 /* ms */,
-    CALM = 1000 /* ms, between questions while nothing happens */,
-    SECOND = 5 /* turns */,
-    REVIEW = 50 /* turns */,
+    CALM = 1000 /* ms between keeper polls when idle */,
+    SECOND = 5 /* ticks */,
+    REVIEW = 50 /* ticks */,
     REACH = 60 /* s */
 };
 
-/* As the keeper's. */
+/* Uses the same clock as the keeper. */
 gint64 ha_clock_now(void)
 {
     struct timespec now;
@@ -61,7 +61,7 @@ static gboolean is_coming(const HaEntry *entry)
     return g_str_equal(entry->document->to, entry->manager->agent->node);
 }
 
-/* This node has something of it, or is about to. */
+/* Returns TRUE if the guest is on this node, migrating to it, or being added here. */
 gboolean ha_entry_is_ours(const HaEntry *entry)
 {
     return ha_entry_is_here(entry) || is_coming(entry) || entry->adding;
@@ -80,8 +80,8 @@ gboolean ha_guest_is_active(const Guest *guest)
     return guest && guest_state_is_active(guest->summary->state);
 }
 
-/* By its native identifier: its number may be another guest's while this node does not yet know
- * that the guest is elsewhere. */
+/* Looks the guest up by native identifier: its number may be another guest's until this node
+ * learns that the guest has moved. */
 const Guest *ha_entry_guest(const HaEntry *entry)
 {
     return ha_entry_is_shadowed(entry) ? NULL
@@ -139,7 +139,7 @@ static void drop_entry(HaManager *manager, int number)
     guest_table_publish_all(manager->agent->guests);
 }
 
-/* ---- who the others are ---- */
+/* ---- cluster members ---- */
 
 static void on_members(gpointer result, const GError *error, gpointer user)
 {
@@ -164,7 +164,7 @@ static void follow_members(HaManager *manager)
         ha_members_read(manager->agent, conf, on_members, manager);
 }
 
-/* ---- acts ---- */
+/* ---- actions ---- */
 
 typedef struct {
     HaManager *manager;
@@ -180,7 +180,8 @@ static void on_written(guint64 revision, const GError *error, gpointer user)
     if (!entry)
         return;
     entry->busy = entry->says_wanted = FALSE;
-    /* Whether it took place is not known: under no lease is it claimed until it is read. */
+    /* The write's outcome is unknown, so treat the guest as unclaimed until the document is
+     * read again. */
     if (error && wire_error_code(error) != WIRE_ERROR_CONFLICT)
         entry->document->session = 0;
     Request *adding = g_steal_pointer(&entry->adding);
@@ -224,7 +225,8 @@ static void say_wanted(HaEntry *entry, gboolean wanted)
     commit(entry, ha_guest_write(&wish));
 }
 
-/* The guest's number goes with it, so that it is one row: see guest/inventory/documents.h. */
+/* Moves the guest's number in the same transaction, so that it stays a single entry: see
+ * guest/inventory/documents.h. */
 static void put_owner(const HaEntry *entry, const char *node, StoreTransaction *transaction)
 {
     const Agent *agent = entry->manager->agent;
@@ -276,7 +278,8 @@ static void hand_over(HaEntry *entry, const HaView *view, const HaAct *act)
     commit(entry, transaction);
 }
 
-/* A move is over. The two nodes have settled the number themselves, unless one was lost. */
+/* Records the end of a migration. The two nodes have already transferred the number, unless one
+ * was lost. */
 static void arrive(HaEntry *entry, const char *node)
 {
     const HaManager *manager = entry->manager;
@@ -292,7 +295,7 @@ static void arrive(HaEntry *entry, const char *node)
     wish.session = stays ? document->session : document->arrival;
     wish.to = (char *)(gintptr) "";
     wish.arrival = 0;
-    /* A migration that was cut short may not have brought its state files. */
+    /* An interrupted migration may not have copied the guest's state files. */
     wish.moved = stays ? wish.moved : is_lost ? 1 : 0;
     StoreTransaction *transaction = ha_guest_write(&wish);
     if (is_lost)
@@ -300,7 +303,7 @@ static void arrive(HaEntry *entry, const char *node)
     commit(entry, transaction);
 }
 
-/* ---- people ---- */
+/* ---- user requests ---- */
 
 void ha_manager_note_wish(HaManager *manager, const TaskInfo *info, gboolean run)
 {
@@ -311,8 +314,8 @@ void ha_manager_note_wish(HaManager *manager, const TaskInfo *info, gboolean run
     entry->wish = failed ? WISH_NONE : run ? WISH_RUN : WISH_STOP;
 }
 
-/* Who starts a guest wants it to run, and who stops it does not; what ends by itself, or with
- * its node, is started again. */
+/* Updates the wanted state after a user starts or stops the guest. A guest that stops by
+ * itself, or with its node, is restarted. */
 static gboolean heed_people(HaEntry *entry)
 {
     const Guest *guest = ha_entry_guest(entry);
@@ -330,7 +333,7 @@ static gboolean heed_people(HaEntry *entry)
     return TRUE;
 }
 
-/* ha.set, of any node, has said whether one of this node's is to run. */
+/* Applies a change of the wanted state that ha.set, on any node, made for a local guest. */
 static void follow_wanted(HaEntry *entry, const HaGuestDocument *next)
 {
     if (entry->document->wanted == next->wanted || entry->says_wanted ||
@@ -358,7 +361,8 @@ static void stop(HaEntry *entry)
     ha_entry_shut_down(entry, on_stop_asked, write);
 }
 
-/* A guest that is to be added waits until this node holds a lease, and has it on its roll. */
+/* A guest being added waits until this node holds a lease and has written the guest to its
+ * roll. */
 static void try_adding(HaEntry *entry)
 {
     HaManager *manager = entry->manager;
@@ -389,7 +393,8 @@ static void try_adding(HaEntry *entry)
     drop_entry(manager, entry->document->number);
 }
 
-/* The move may begin when the other node holds a lease, and has said so of the guest. */
+/* The migration may start once the target node holds a lease and has recorded it in the guest's
+ * document. */
 static void try_leaving(HaEntry *entry)
 {
     HaGuestDocument *document = entry->document;
@@ -413,7 +418,7 @@ static void try_leaving(HaEntry *entry)
     request_finish(g_steal_pointer(&entry->leaving), error ? NULL : json_object(), error);
 }
 
-/* ---- the turn ---- */
+/* ---- periodic work ---- */
 
 static void follow_plan(HaManager *manager, GPtrArray *entries)
 {
@@ -441,7 +446,7 @@ static void follow_plan(HaManager *manager, GPtrArray *entries)
     }
 }
 
-/* Or the events would only say that the guests have crashed. */
+/* Logs the loss of the lease; otherwise the events would show only that the guests crashed. */
 static void tell_lease_end(const HaManager *manager, const json_t *answer)
 {
     gboolean need = FALSE;
@@ -471,7 +476,7 @@ static void on_answer(const json_t *answer, gpointer user)
     manager->has_answered = TRUE;
     ha_warnings_tell(manager->agent, ha_manager_trouble(manager), has_guests);
     ha_lease_time_review(manager->lease, answer, has_guests);
-    /* What the keeper does not know yet must not be acted on. */
+    /* Do not act until the keeper has the current state. */
     if (answer && manager->is_stale)
         ha_manager_ask_soon(manager);
     if (!answer || manager->is_stale || !manager->members)
@@ -507,7 +512,7 @@ static gboolean waits_for_lease(const HaManager *manager)
     return FALSE;
 }
 
-/* In a moment, when the other nodes have heard of the change, too. */
+/* Schedules a reachability check shortly, once the other nodes have seen the change too. */
 static void reach_soon(HaManager *manager)
 {
     manager->reached = MIN(manager->reached, ha_clock_now() + G_TIME_SPAN_SECOND);
@@ -531,7 +536,7 @@ static void on_reach(const json_t *answers, gpointer user)
         if (json_object_size(lacks) > 0)
             manager->reached = MIN(manager->reached, ha_clock_now() + manager->reach_pause);
         if (!json_equal(lacks, entry->document->lacks)) {
-            /* Until the store has it. */
+            /* Check again until the store has the result. */
             reach_soon(manager);
             if (!entry->busy)
                 ha_entry_write(entry, &wish);
@@ -561,8 +566,8 @@ static void reach(HaManager *manager, const HaView *view)
                                      .user = manager});
 }
 
-/* What is left of a guest that was deleted after its node had left, or that an agent of version
- * 0.1.0 took out of high availability. */
+/* Deletes the orphaned HA documents of a guest that was deleted after its node left, or that an
+ * agent of version 0.1.0 removed from HA. */
 static gboolean sweep(const StoreDocument *document, gpointer user)
 {
     const HaManager *manager = user;
@@ -616,11 +621,11 @@ static gboolean on_timer(gpointer user)
         store_each(agent->store, HA_GUEST_FOLDER, sweep, manager);
         store_each(agent->store, HA_FIRMWARE_FOLDER, sweep, manager);
     }
-    /* A machine that is back from a restart says so when its guests are under its new lease:
-     * the others would give away what is under none. */
+    /* A rebooted node announces its return only once its guests are under its new lease;
+     * otherwise the other nodes would fail them over. */
     if (current && !waits_for_lease(manager) && manager->turns++ % REVIEW == 0) {
         ha_away_review(agent);
-        manager->is_other = TRUE; /* the list may not have been written */
+        manager->is_other = TRUE; /* retry a failed write of the roll */
     }
     if (current && !manager->was_current) {
         manager->was_current = TRUE;
@@ -671,7 +676,7 @@ static void on_changed(const char *path, const StoreDocument *document, guint64 
     ha_manager_ask_soon(manager);
 }
 
-/* Any guest may have come to use the name or the files of one under high availability. */
+/* Any guest may now use the name or the files of an HA guest. */
 static void on_guest_changed(const char *path, const StoreDocument *document, guint64 revision,
                              gpointer user)
 {
@@ -679,8 +684,9 @@ static void on_guest_changed(const char *path, const StoreDocument *document, gu
     int number = guest_documents_number_of(path);
     const HaEntry *entry = ha_manager_entry(manager, number);
     if (number)
-        ha_owners_read(manager, number); /* its memory may be another, too */
-    /* At once, and by every node: the next guest may get the same number. */
+        ha_owners_read(manager, number); /* its memory size may have changed too */
+    /* Every node removes a deleted guest from the rules at once: the next guest may reuse its
+     * number. */
     if (!document && strchr(path, '/') == strrchr(path, '/') && ha_manager_is_current(manager))
         ha_rules_sweep(manager);
     if (strchr(path, '/') != strrchr(path, '/') && entry && ha_entry_is_here(entry))
@@ -691,7 +697,7 @@ static void on_guest_changed(const char *path, const StoreDocument *document, gu
     ha_manager_ask_soon(manager);
 }
 
-/* Storages or replicas. */
+/* Called when storages or replicas change. */
 static void on_disks_changed(const char *path, const StoreDocument *document, guint64 revision,
                              gpointer user)
 {

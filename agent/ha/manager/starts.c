@@ -1,4 +1,4 @@
-/* Starts of this node's guests: the pauses between them, giving up, and trying again. */
+/* Starts this node's HA guests: backoff, giving up and retrying. */
 #include "agent/ha/away.h"
 #include "agent/ha/manager/private.h"
 #include "backend/base/error.h"
@@ -9,7 +9,7 @@
 enum {
     STABLE = 30,     /* s: a guest that ends sooner after its start has crashed */
     PAUSE_MAX = 300, /* s */
-    RETRY = 600,     /* s, for one that has failed although nothing has changed */
+    RETRY = 600,     /* s, before a failed guest is retried if nothing changes */
     CRASHES_TOLD = 3
 };
 
@@ -86,7 +86,7 @@ void ha_manager_note_start(HaManager *manager, const TaskInfo *info)
     if (info->state == TASK_DONE) {
         forget_failures(entry);
         entry->starts.is_defined = TRUE;
-        /* It may have ended again before anybody has seen it run. */
+        /* Record the start now: the guest may stop before it is ever observed running. */
         entry->starts.since = entry->document->wanted ? ha_clock_now() : 0;
     } else if (info->state != TASK_CANCELLED) {
         note_failure(entry, info->error ? info->error : "its task was interrupted");
@@ -96,7 +96,7 @@ void ha_manager_note_start(HaManager *manager, const TaskInfo *info)
 
 /* ---- running ---- */
 
-/* Nobody and nothing of Gantry's has stopped it. */
+/* Returns TRUE if neither a user nor Gantry stopped the guest. */
 static gboolean ended_by_itself(const HaEntry *entry)
 {
     const HaManager *manager = entry->manager;
@@ -142,10 +142,10 @@ void ha_starts_follow(HaEntry *entry, const HaGuestDocument *next)
     }
 }
 
-/* ---- what the others are told ---- */
+/* ---- reporting to the cluster ---- */
 
-/* One that has failed is tried again when a node can take it that could not, and after a while.
- * The nodes that it has not failed on come first. */
+/* Retries a failed guest when another node becomes suitable, or after RETRY. Nodes on which it
+ * has not failed are preferred. */
 static void review_failed(HaEntry *entry, const HaView *view, const HaGuest *guest,
                           HaGuestDocument *next)
 {

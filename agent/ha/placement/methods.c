@@ -1,5 +1,5 @@
-/* guest.place and guest.place_new: the placement for whoever is not the manager, which is a
- * drain, a recovery, the console and the command line. They change nothing. */
+/* guest.place and guest.place_new: placement for callers other than the HA manager, namely
+ * drain, recovery, the console and the command line. They change nothing. */
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/nodes.h"
 #include "agent/ha/manager/private.h"
@@ -33,7 +33,8 @@ void ha_placement_cluster_as_asked(const HaManager *manager, const json_t *answe
             json_string_value(json_object_get(answers, cluster->nodes[i].name));
 }
 
-/* A PlacementAnswer. The guest is that node's from then on. */
+/* Chooses a node and returns a PlacementAnswer. The guest then counts towards that node in
+ * cluster. */
 static json_t *place(PlacementCluster *cluster, const PlacementGuest *guest, const char *id)
 {
     const Placement placement = placement_choose(cluster, guest);
@@ -64,7 +65,7 @@ static json_t *place(PlacementCluster *cluster, const PlacementGuest *guest, con
     return placement_answer_json(&answer);
 }
 
-/* ---- guests that exist ---- */
+/* ---- existing guests ---- */
 
 static gboolean add_named(const HaManager *manager, const char *node, const char *field,
                           guint32 *nodes, GError **error)
@@ -77,7 +78,8 @@ static gboolean add_named(const HaManager *manager, const char *node, const char
     return TRUE;
 }
 
-/* Its node among the places ("vm/100=node2"), else the targets. */
+/* Reads the guest's allowed nodes: its entry in places ("vm/100=node2"), or else the
+ * targets. */
 static gboolean read_named(const HaManager *manager, const GuestPlaceParams *params,
                            const char *id, guint32 *nodes, GError **error)
 {
@@ -183,7 +185,7 @@ void ha_placement_serve(Request *request)
 
 /* ---- a new guest ---- */
 
-/* One thing that it needs, and the list in which a node has it. */
+/* A requirement of the guest, and the method and list that show whether a node meets it. */
 typedef struct {
     const char *name; /* NULL: not needed */
     const char *what, *method, *list;
@@ -201,7 +203,7 @@ static void read_needs(const GuestPlaceNewParams *params, Need needs[NEEDS])
     needs[4] = (Need){params->template, "the template", "guest.media", "template"};
 }
 
-/* Media are listed by their names, of which a part is enough; the others as objects. */
+/* Media are listed as names, and a substring matches; other items are objects. */
 static gboolean lists(const json_t *list, const char *name)
 {
     JSON_EACH (one, list) {
@@ -215,8 +217,8 @@ static gboolean lists(const json_t *list, const char *name)
     return FALSE;
 }
 
-/* What no node has counts against none: a medium may be a path, a VM may be emulated, and the
- * creation itself says best what is wrong with a name. */
+/* A requirement that no node meets is ignored: a medium may be a path, a VM may be emulated,
+ * and guest creation gives a better error for a wrong name. */
 static void add_lack(char **lacks, guint32 with, guint32 without, const char *what,
                      const char *name)
 {

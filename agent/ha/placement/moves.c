@@ -1,5 +1,5 @@
-/* cluster.moves: the migrations that would balance the cluster, mend its rules or move a group
- * (backend/placement/moves.h). It changes nothing; agent/drain/arrange.c runs them. */
+/* cluster.moves: plans the migrations that would balance the cluster, satisfy its rules or move
+ * a group (backend/placement/moves.h). It changes nothing; agent/drain/arrange.c runs them. */
 #include "backend/placement/moves.h"
 #include "agent/cluster/nodes.h"
 #include "agent/ha/freeze.h"
@@ -15,13 +15,13 @@
 enum { ANSWER_SECONDS = 25, PLAN_MS = 60000 };
 enum { TOLERANCE = 10 /* percentage points */, LIMIT = 50 };
 
-/* What the answer says of a guest besides its name. */
+/* A guest's fields in the answer, besides its name. */
 typedef struct {
     const char *id;
     GuestState state;
 } Label;
 
-/* The search for a plan may take a second, so a worker does it, with copies of all facts. */
+/* Planning may take a second, so it runs in a worker, on copies of all inputs. */
 typedef struct {
     json_t *given;
     ClusterMovesParams params;
@@ -29,9 +29,9 @@ typedef struct {
     PlacementRules *rules;
     PlacementCluster cluster;
     GArray *guests; /* PlacementMover */
-    GArray *labels; /* one for each of them */
+    GArray *labels; /* one Label per guest */
     PlacementBalance balance;
-    guint node; /* that the parameters name, or PLACEMENT_NONE */
+    guint node; /* from the parameters, or PLACEMENT_NONE */
 } Planning;
 
 static void planning_free(gpointer data)
@@ -44,7 +44,7 @@ static void planning_free(gpointer data)
     g_array_unref(planning->labels);
 }
 
-/* ---- the facts ---- */
+/* ---- inputs ---- */
 
 static void keep(const Planning *planning, const char **text)
 {
@@ -109,7 +109,7 @@ static void gather_guests(Planning *planning, const HaManager *manager, const js
     }
 }
 
-/* In processors. */
+/* Gathers load and capacity, in CPUs. */
 static void gather_cpu(Planning *planning, const Store *store, const json_t *answers,
                        guint node)
 {
@@ -267,7 +267,7 @@ static void on_answers(const json_t *answers, gpointer user)
                                                .user = request});
 }
 
-/* A plan is no good while guests are moved by another. */
+/* A plan would be stale while another plan is migrating guests. */
 static gboolean may_plan(const Agent *agent, const ClusterMovesParams *params, GError **error)
 {
     g_autofree char *older = cluster_nodes_older(agent->store, "0.2.0", NULL);

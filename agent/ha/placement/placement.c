@@ -1,5 +1,5 @@
-/* The facts of every placement (backend/placement/placement.h). They come from the store and
- * the membership, so that all nodes gather the same. */
+/* Gathers the inputs for every placement (backend/placement/placement.h). They come from the
+ * store and the membership, so that all nodes get the same. */
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/nodes.h"
 #include "agent/guest/inventory/documents.h"
@@ -14,16 +14,16 @@
 #include "backend/guest/spec/spec.h"
 #include "backend/wire/params/node.h"
 
-/* Sums of all guests stay far below the limit of their type, whatever definitions say. */
+/* Caps a guest's memory, so that sums cannot overflow whatever the definitions say. */
 #define MEMORY_MAX (G_GINT64_CONSTANT(1) << 44)
 
-/* ha/status/NODE. trouble: why it can't run guests under high availability. memory: what its
- * guests without a limit use beyond HA_MEMORY_STEP each. migrating: see
- * ha_placement_mover(). Version 0.1.0 writes none. */
+/* ha/status/NODE. trouble: why the node cannot run HA guests. memory: what its guests without a
+ * memory limit use beyond HA_MEMORY_STEP each. migrating: see ha_placement_mover(). Version
+ * 0.1.0 does not write this document. */
 #define HA_STATUS(X) X(STRING, trouble) X(INTEGER, memory) X(BOOLEAN, migrating)
 WIRE_STRUCT(HaStatus, ha_status, HA_STATUS)
 
-/* ---- what this node tells the others ---- */
+/* ---- publishing this node's status ---- */
 
 static gint64 unlimited_memory(const HaManager *manager)
 {
@@ -99,7 +99,8 @@ void ha_status_publish(HaManager *manager)
 
 /* ---- guests ---- */
 
-/* The definition is read once after each change, and only when somebody places a guest. */
+/* Parses the definition lazily, when a placement needs it, and caches the result until the next
+ * change. */
 static gint64 memory_of(const HaManager *manager, HaOwner *owner)
 {
     if (owner->memory)

@@ -1,5 +1,5 @@
-/* ha.preview: what the loss of a node would do now. The guests are placed as a failover places
- * them, from the same facts and in the same order. */
+/* ha.preview: simulates the loss of a node. Guests are placed as in a real failover, from the
+ * same inputs and in the same order. */
 #include "agent/ha/alone.h"
 #include "agent/ha/freeze.h"
 #include "agent/ha/manager/private.h"
@@ -11,8 +11,8 @@ typedef struct {
     const HaManager *manager;
     PlacementCluster cluster; /* without the node */
     guint node;
-    const char *obstacle; /* to every failover; or NULL */
-    char *trouble;        /* the first guest that would not run, or not well; or NULL */
+    const char *obstacle; /* what blocks all failover; or NULL */
+    char *trouble;        /* the first guest that would stay down or lack memory; or NULL */
     guint restarted, unprotected;
     json_t *rows; /* NULL: not wanted */
 } Loss;

@@ -16,7 +16,7 @@ typedef struct {
     guint open;
 } Round;
 
-/* One node's part. A worker that is late outlives the round. */
+/* The calls to one node. Holds copies, because a late worker outlives the round. */
 typedef struct {
     char *own, *node, *awaited;
     guint port;

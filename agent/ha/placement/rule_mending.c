@@ -1,5 +1,5 @@
-/* The leader's watch over the rules: when rule.mend is started, and the alarms for what it
- * can't mend. */
+/* The leader's monitoring of the rules: starts rule.mend, and raises alarms for violations that
+ * it cannot fix. */
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/store/store.h"
 #include "agent/core/alarms.h"
@@ -11,18 +11,18 @@
 #include "backend/wire/params/cluster.h"
 
 enum {              /* s */
-       SETTLE = 10, /* for a node that is back, and for a person who is not done yet */
+       SETTLE = 10, /* for a returning node, or a user still making changes */
        QUIET = 3,   /* after the last migration: a drain may be about to begin the next */
        PAUSE_MIN = 30,
        PAUSE_MAX = 3600
 };
 
 struct HaMending {
-    char *situation;    /* what is broken, and which nodes work; or NULL */
-    gint64 due, pause;  /* of the next try in that situation */
-    char *why;          /* the last try did not mend all; NULL: none has ended */
-    gboolean is_asking; /* for the plan, or for the task */
-    json_t *alarms;     /* their keys */
+    char *situation;    /* the violations and node states; or NULL */
+    gint64 due, pause;  /* of the next attempt for this situation */
+    char *why;          /* why the last attempt left violations; NULL: none has ended */
+    gboolean is_asking; /* waiting for the plan or the task id */
+    json_t *alarms;     /* keys of the raised alarms */
 };
 
 HaMending *ha_mending_new(void)
@@ -61,7 +61,8 @@ static void on_begun(const json_t *result, const GError *error, gpointer user)
         set_why(mending, error->message);
 }
 
-/* A task is started only for migrations that may work, or people would be told of each try. */
+/* Starts a task only if some migration is possible; otherwise every attempt would notify
+ * users. */
 static void on_planned(const json_t *result, const GError *error, gpointer user)
 {
     HaManager *manager = user;
@@ -104,7 +105,7 @@ static void set_alarms(HaManager *manager, const PlacementCluster *cluster, cons
             alarms_clear(manager->agent->alarms, json_string_value(key));
 }
 
-/* NULL: no guest should move. */
+/* Returns a summary of the violations and node states, or NULL if no guest needs to move. */
 static char *describe(const HaManager *manager, const PlacementCluster *cluster)
 {
     g_autoptr(GString) text = g_string_new(NULL);

@@ -112,7 +112,7 @@ static gboolean set_nodes(const HaManager *manager, WireStrings nodes, json_t *r
     return TRUE;
 }
 
-/* params: of rule.set, or of rule.add, which has some of the same. */
+/* params: from rule.set, or from rule.add, which shares some of them. */
 static gboolean fill_rule(const HaManager *manager, const RuleSetParams *params, json_t *rule,
                           GError **error)
 {

@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-/* The store's rules, and what they were built from. */
+/* A cache of the store's rules, with the revision and members that it was built from. */
 struct HaRules {
     PlacementRules *built;
     guint64 revision;
@@ -106,7 +106,7 @@ static const PlacementRules *present_rules(const HaManager *manager)
     return cache->built;
 }
 
-/* One that migrates counts where it is going. */
+/* A migrating guest counts as being on its target node. */
 static const char *node_of(const HaManager *manager, int number)
 {
     const HaEntry *entry = ha_manager_entry(manager, number);
@@ -142,7 +142,7 @@ gboolean ha_manager_lets_place(const HaManager *manager, const char *id, const c
                              owner->name, node, why);
 }
 
-/* ---- what is gone ---- */
+/* ---- removing deleted guests and nodes ---- */
 
 static gboolean is_gone(const HaManager *manager, const char *list, const char *item)
 {
@@ -152,7 +152,8 @@ static gboolean is_gone(const HaManager *manager, const char *list, const char *
     return cluster_part_has_left(manager->agent->cluster, node);
 }
 
-/* Appends their names to gone, and returns how many are left. */
+/* Removes deleted guests or nodes from the list, appends their names to gone, and returns how
+ * many items remain. */
 static size_t drop_gone(const HaManager *manager, json_t *rule, const char *list, GString *gone)
 {
     json_t *items = json_object_get(rule, list);

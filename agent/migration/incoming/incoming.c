@@ -34,7 +34,7 @@ static gboolean enter_step(Incoming *incoming, const char *step, GError **error)
     return incoming_write_journal(incoming, error);
 }
 
-/* ---- the conversation with the source ---- */
+/* ---- the control connection to the source ---- */
 
 enum {
     LINE_MAX_BYTES = PEER_LINE_MAX,
@@ -53,7 +53,8 @@ static gboolean listen_for_source(Incoming *incoming, GError **error)
     return incoming->listening >= 0;
 }
 
-/* Until there is something, or the job is cancelled, or the time is over (0: never). */
+/* Waits until the descriptor is readable. Fails on cancellation or after seconds (0: no
+ * timeout). */
 static gboolean await(const Incoming *incoming, int descriptor, int seconds, const char *what,
                       GError **error)
 {
@@ -98,7 +99,7 @@ static gboolean send_answer(Incoming *incoming, json_t *done, const GError *fail
                      incoming->offer->from);
 }
 
-/* A socket of that name; waits for one connection to it. -1. */
+/* Listens on the named socket and accepts one connection. Returns -1 on error. */
 static int accept_at(Incoming *incoming, const char *name, GError **error)
 {
     g_autofree char *path = move_place_path(incoming->offer->id, name);
@@ -127,7 +128,8 @@ static json_t *take_line(Incoming *incoming, GError **error)
                           incoming->offer->from);
 }
 
-/* Waits for the source, or for its next line. NULL when it has gone (UNREACHABLE). */
+/* Returns the source's next command, accepting its connection first if needed. Returns NULL
+ * (UNREACHABLE) if the source has disconnected. */
 static json_t *receive_command(Incoming *incoming, GError **error)
 {
     char piece[4096];
@@ -156,8 +158,8 @@ static GuestHooked hooked(const Incoming *incoming)
                          incoming->offer->number};
 }
 
-/* A live one was started by libvirt and waits; another is started if it shall run. job:
- * for warnings. */
+/* Resumes or starts the guest if run is set. After a live migration libvirt has already started
+ * it, paused. job receives the warnings. */
 static gboolean run_guest(Incoming *incoming, gboolean run, const Job *job, GError **error)
 {
     const MigrationOffer *offer = incoming->offer;
@@ -182,7 +184,7 @@ static gboolean run_guest(Incoming *incoming, gboolean run, const Job *job, GErr
     return guest_hookscript_act(&guest, GUEST_ACT_START, none, incoming->job, &result, error);
 }
 
-/* Removes what is here of it; it never ran here. */
+/* Removes the local copy of the guest, which never ran on this node. */
 static gboolean remove_guest(Incoming *incoming, GError **error)
 {
     return incoming->driver->mover->remove(incoming->settings, incoming->offer->native,
@@ -191,17 +193,18 @@ static gboolean remove_guest(Incoming *incoming, GError **error)
 
 enum { ASK_AGAIN_US = 2000000, SHUT_US = 100000, SETTLE_US = 500000, SETTLE_SECONDS = 60 };
 
-/* ---- the commands: each answers what is done ---- */
+/* ---- commands: each returns the "done" value of its reply ---- */
 
 static json_t *do_verdict(Incoming *incoming, const MigrationCommand *command, GError **error)
 {
-    /* The copies that are made have their addresses in it. */
+    /* Computed only once: the verdict also stores the addresses of the copies already
+     * created. */
     if (!incoming->verdict)
         incoming->verdict = incoming_plan(incoming->settings, incoming->offer, error);
     return incoming->verdict ? migration_verdict_json(incoming->verdict) : NULL;
 }
 
-/* Nothing is made for a guest that this node has not found good. */
+/* Checks that this node's verdict allows the migration. Nothing may be created otherwise. */
 static gboolean is_agreed(const Incoming *incoming, GError **error)
 {
     if (incoming->verdict)
@@ -225,7 +228,7 @@ static json_t *do_images(Incoming *incoming, const MigrationCommand *command, GE
     return migration_verdict_json(incoming->verdict);
 }
 
-/* A job whose warnings go to the source: its task is the one that the user follows. */
+/* A job that relays its warnings to the source, whose task is the one the user watches. */
 typedef struct {
     const Job *task;
     json_t *warnings;
@@ -258,14 +261,15 @@ static gboolean receive_tree(Incoming *incoming, const MigrationDisk *disk,
     if (!tree_extras_apply(to->address.path, command->extras, job, error))
         return FALSE;
     incoming_limit_tree(incoming, disk, (guint64)MAX(command->limit, 0), job);
-    /* rsync leaves its files in the page cache, and the source is about to delete its own. */
+    /* rsync leaves its files in the page cache. Sync them, since the source is about to delete
+     * its copy. */
     int problem = storage_copy_settle(to->address.path);
     return !problem ||
            wire_fail(error, WIRE_ERROR_STORAGE, "%s cannot be written to its disk: %s",
                      to->address.path, g_strerror(problem));
 }
 
-/* "volume", "file" and "tree". */
+/* Handles the commands "volume", "file" and "tree". */
 static json_t *do_copy(Incoming *incoming, const MigrationCommand *command, GError **error)
 {
     gboolean tree = g_str_equal(command->do_, "tree");
@@ -325,20 +329,22 @@ static json_t *do_commit(Incoming *incoming, const MigrationCommand *command, GE
 {
     gboolean run = incoming->journal.run = command->run;
     gboolean live = incoming->offer->mode == MIGRATION_LIVE;
-    /* What came live is nowhere else any more: whoever recovers from here on knows it. */
+    /* A live-migrated guest now exists only on this node: journal that first, for recovery. */
     if (live && !enter_step(incoming, "committed", error))
         return NULL;
     g_autoptr(json_t) warnings = json_array();
     const Job job = {&relay_events, &(Relay){incoming->job, warnings}};
     if (!run_guest(incoming, run, &job, error)) {
-        /* One that can't be started here is given back before the source hears of it. */
+        /* If the guest cannot start here, remove it before the source is told of the
+         * failure. */
         if (!live && !remove_guest(incoming, NULL))
             job_log(incoming->job, "the guest could not be removed either");
         return NULL;
     }
     job_log(incoming->job, "%s now belongs to this node%s", incoming->offer->name,
             run ? ", and runs here" : "");
-    /* A refusal now would make the source start it too. Without the step, recovery asks. */
+    /* Ignore a journal error: failing now would make the source start the guest too. Without
+     * this step in the journal, recovery queries the source. */
     if (!live)
         (void)enter_step(incoming, "committed", NULL);
     incoming_end_replica(incoming, TRUE);
@@ -361,7 +367,8 @@ static const struct {
     {"commit", do_commit, TRUE, TRUE},
 };
 
-/* TRUE: go on, unless *done. FALSE: the migration has failed. */
+/* Runs one command. Returns FALSE if the migration has failed; otherwise more commands follow,
+ * unless *done is set. */
 static gboolean serve(Incoming *incoming, MigrationCommand command, gboolean *done,
                       GError **error)
 {
@@ -401,7 +408,7 @@ static void incoming_clear(Incoming *incoming)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Incoming, incoming_clear)
 
-/* journal: of the run that is recovered, or NULL. */
+/* journal is that of the run being recovered, or NULL. */
 static gboolean incoming_open(Incoming *incoming, const TaskRequest *request,
                               const json_t *journal, const Job *job, GError **error)
 {
@@ -433,7 +440,8 @@ static gboolean find_owner(Incoming *incoming, GError **error)
            mover->owner(incoming->settings, &incoming->uid, &incoming->gid, error);
 }
 
-/* Unless it is done its place stays, for the recovery to see who is still in. */
+/* On failure the migration directory is kept, so that recovery can see whether connections are
+ * still open. */
 gboolean incoming_run(const TaskRequest *request, const Job *job, json_t **result,
                       GError **error)
 {
@@ -455,7 +463,8 @@ gboolean incoming_run(const TaskRequest *request, const Job *job, json_t **resul
 
 typedef enum { SOURCE_KEEPS, SOURCE_GAVE_UP, SOURCE_LOST } SourceAnswer;
 
-/* Asks until there is an answer: nothing may be guessed. */
+/* Asks the source whether it still has the guest. Retries until the answer is definite:
+ * recovery must not guess. */
 static gboolean ask_source(Incoming *incoming, SourceAnswer *source, GError **error)
 {
     const MigrationOffer *offer = incoming->offer;
@@ -466,7 +475,7 @@ static gboolean ask_source(Incoming *incoming, SourceAnswer *source, GError **er
             move_route_outcome(&incoming->route, offer->kind, offer->native,
                                offer->streams ? offer->id : NULL, &found, &failure);
         gboolean has = WIRE_OR(found, defined, true);
-        /* While its task is at work it may be about to give the guest up. */
+        /* While the source's task is running, it may be about to release the guest. */
         if (answer && !(has && found.busy)) {
             *source = found.withdrawn || has ? SOURCE_KEEPS : SOURCE_GAVE_UP;
             return TRUE;
@@ -491,8 +500,8 @@ static gboolean ask_source(Incoming *incoming, SourceAnswer *source, GError **er
     }
 }
 
-/* Shuts the door and waits until all who came in through it have gone, and libvirt has
- * answered what they asked: what they have begun may come to be here until then. */
+/* Removes the listening socket, then waits until all connections have closed and libvirt has
+ * answered their calls. Until then a pending call could still create the guest on this node. */
 static gboolean shut_door(Incoming *incoming, GError **error)
 {
     while (!move_place_shut(incoming->offer->id)) {
@@ -503,14 +512,14 @@ static gboolean shut_door(Incoming *incoming, GError **error)
     return TRUE;
 }
 
-/* *here: something of it is. */
+/* Sets *here if the guest is defined on this node. */
 static gboolean look_here(Incoming *incoming, gboolean *here, GError **error)
 {
     const GuestDriver *driver = incoming->driver;
     g_autoptr(GError) failure = NULL;
     GuestPresence found;
-    /* The other node named the guest's directory: only one that this task made may be touched.
-     */
+    /* The source chose the path of the guest's directory, so touch it only if this task created
+     * it. */
     gboolean foreign = driver->mover->make && !incoming->journal.directory;
     Waiter waiter = wait_tries(NULL, SETTLE_SECONDS * G_USEC_PER_SEC / SETTLE_US, SETTLE_US);
     do {
@@ -526,9 +535,10 @@ static gboolean look_here(Incoming *incoming, gboolean *here, GError **error)
     return wire_pass(error, &failure);
 }
 
-/* libvirt ends by itself what was coming in when the connection breaks. Whichever of the two
- * is later finds it not running, not to be undefined, locked or not there: only what is left
- * counts, so it is tried until that is nothing. */
+/* Removes the guest and its volumes. This races with libvirt, which aborts an incoming
+ * migration itself when the connection breaks: the loser finds the domain not running,
+ * impossible to undefine, locked or missing. Only the end state matters, so retry until nothing
+ * is left. */
 static gboolean remove_all(Incoming *incoming, GError **error)
 {
     Waiter waiter = wait_seconds(NULL, SETTLE_SECONDS, SETTLE_US);
@@ -564,7 +574,8 @@ static gboolean keep_here(Incoming *incoming, gboolean run, char **outcome, GErr
     return TRUE;
 }
 
-/* Memory that is older than the disks would corrupt them. */
+/* Stops the guest if it is paused: resuming with memory older than the disks would corrupt
+ * them. */
 static gboolean discard_memory(const Incoming *incoming, GError **error)
 {
     const char *native = incoming->offer->native;

@@ -18,11 +18,11 @@ enum { ASK_SECONDS = 10 };
 
 #define CHOOSE "choose a storage with --storage; gantry storage ls lists them"
 
-/* A storage or a directory that gets disks. */
+/* A storage or directory that receives disks. */
 typedef struct {
     char *name;
     guint64 free, needed; /* bytes */
-    GHashTable *volumes;  /* of a storage: the names that are taken */
+    GHashTable *volumes;  /* storages only: volume names in use */
 } Space;
 
 typedef struct {
@@ -78,14 +78,15 @@ static Space *storage_space(const Planner *planner, const char *storage, GError 
         const char *name = wire_get_string(volume, "name", "");
         const char *dot = strchr(name, '.');
         g_hash_table_add(space->volumes, g_strdup(name));
-        /* A snapshot of a tree that is gone holds on to its name. */
+        /* A snapshot of a deleted tree still reserves the tree's name. */
         if (dot && g_str_equal(wire_get_string(volume, "format", ""), "tree"))
             g_hash_table_add(space->volumes, g_strndup(name, (gsize)(dot - name)));
     }
     return space;
 }
 
-/* What QEMU mirrors shares no blocks with the snapshots that went ahead. */
+/* Returns the bytes needed. A disk that QEMU mirrors shares no blocks with the snapshots sent
+ * before it. */
 static guint64 space_needed(const Planner *planner, const MigrationDisk *disk)
 {
     gboolean twice =
@@ -132,7 +133,7 @@ static void refuse_taken(const Planner *planner, const MigrationDisk *disk, cons
            why);
 }
 
-/* vm-101-disk-0 of images/vm-101-disk-0.qcow2 */
+/* Returns the base name without extension: vm-101-disk-0 for images/vm-101-disk-0.qcow2. */
 static char *stem_of(const char *volume)
 {
     char *name = g_path_get_basename(volume);
@@ -141,8 +142,8 @@ static char *stem_of(const char *volume)
     return name;
 }
 
-/* The directory that must be there for a file at that path: a storage's images/ and the folder
- * of a VM in it are made with the first thing in them. The caller frees it. */
+/* Returns the directory that must already exist for a file at path. A storage's images/ and a
+ * VM's folder in it are created on demand. The caller frees the result. */
 static char *home_of(const Planner *planner, const char *path)
 {
     g_autofree char *volume = NULL;
@@ -156,7 +157,7 @@ static char *home_of(const Planner *planner, const char *path)
     return directory;
 }
 
-/* to->format is NULL for what is copied byte for byte. */
+/* to->format is NULL for a disk that is copied byte for byte. */
 static void place_at_path(const Planner *planner, const MigrationDisk *disk,
                           MigrationDestination *to)
 {
@@ -165,7 +166,7 @@ static void place_at_path(const Planner *planner, const MigrationDisk *disk,
     to->kind = g_strdup(storage_driver_dir.kind);
     if (migration_target_goes_along(disk->target))
         return;
-    /* The guest's own directory is made with it. */
+    /* The guest's own directory is created with the guest. */
     g_autofree char *home = migration_disk_is_within(planner->offer, disk)
                                 ? g_path_get_dirname(directory)
                                 : home_of(planner, to->path);
@@ -178,7 +179,7 @@ static void place_at_path(const Planner *planner, const MigrationDisk *disk,
         reserve_in_directory(planner, home, space_needed(planner, disk));
 }
 
-/* A plain file in a storage's directory, for what cannot become a volume. */
+/* Places a disk that cannot become a volume as a plain file in the storage's directory. */
 static void place_as_file(const Planner *planner, const MigrationDisk *disk,
                           const StoragePlace *place, MigrationDestination *to)
 {
@@ -212,14 +213,15 @@ static char *volume_for(const StorageDriver *driver, int folder, const char *nam
     return driver->name(&(VolumeSpec){.name = name, .format = format, .folder = folder});
 }
 
-/* A disk that lies in a VM's folder and gets a new place goes into its own VM's: the folder
- * says who owns it, and the VM may have had another number. */
+/* Returns the folder for a relocated disk. A disk from a VM folder goes into the folder of the
+ * VM's current number: the folder determines ownership, and the VM may have been renumbered. */
 static int new_folder(const Planner *planner, const MigrationDisk *disk)
 {
     return volume_name_folder(disk->volume) ? planner->offer->number : 0;
 }
 
-/* The disk's own name, if it says whose the volume is; then the guest's names by number. */
+/* Returns a free volume name: the disk's current name if that identifies the guest as owner,
+ * otherwise the guest's first free numbered name. */
 static char *choose_name(const Planner *planner, const MigrationDisk *disk,
                          const StorageDriver *driver, const Space *space, StorageFormat format)
 {
@@ -239,7 +241,7 @@ static char *choose_name(const Planner *planner, const MigrationDisk *disk,
     }
 }
 
-/* name NULL: any that is free, in a storage that may hold such volumes. */
+/* If name is NULL, picks a free name; the storage must then allow this content type. */
 static void place_in_storage(const Planner *planner, const MigrationDisk *disk,
                              const char *storage, const char *name, MigrationDestination *to)
 {
@@ -250,7 +252,8 @@ static void place_in_storage(const Planner *planner, const MigrationDisk *disk,
         name ? storage_place_find(planner->catalog, storage, &place, &failure)
              : guest_volumes_place(planner->catalog, storage,
                                    tree ? STORAGE_ROOTDIR : STORAGE_IMAGES, &place, &failure);
-    /* A source of 0.1.0 sends a VM's disks as files, and must know their paths beforehand. */
+    /* A source running 0.1.0 sends a VM's disks as files and must know their paths in
+     * advance. */
     if (driver && !name && !tree && (!to->format || !planner->offer->streams)) {
         if (holds_files(driver))
             place_as_file(planner, disk, &place, to);
@@ -284,7 +287,8 @@ static void place_in_storage(const Planner *planner, const MigrationDisk *disk,
     space->needed += space_needed(planner, disk);
 }
 
-/* The storage here that would have a volume at the disk's very path, and its *name. */
+/* Returns the local storage in which a volume would have exactly the disk's path, and sets
+ * *name to that volume's name. */
 static const char *storage_for_path(const Planner *planner, const MigrationDisk *disk,
                                     StorageFormat format, char **name)
 {
@@ -298,7 +302,7 @@ static const char *storage_for_path(const Planner *planner, const MigrationDisk 
     *name = stem_of(volume);
     g_autofree char *usual = volume_for(driver, volume_name_folder(volume), *name, format);
     g_autofree char *where = driver->where(&place, usual, format);
-    /* ZFS would take any file in a dataset for that dataset. */
+    /* The ZFS driver would map any file in a dataset to the dataset itself. */
     gboolean same = g_str_equal(where, disk->path) ||
                     (holds_files(driver) && g_str_has_prefix(disk->path, where));
     return same && g_str_equal(usual, volume) ? storage : NULL;
@@ -310,7 +314,7 @@ static gboolean has_directory(const Planner *planner, const MigrationDisk *disk)
     return g_file_test(home, G_FILE_TEST_IS_DIR);
 }
 
-/* It keeps its path if it can; else a storage that holds files takes it. */
+/* Keeps the file's path if possible; otherwise places it in a file-based storage. */
 static void place_snapshot_file(const Planner *planner, const MigrationDisk *disk,
                                 MigrationDestination *to)
 {
@@ -369,7 +373,7 @@ static void check_medium(const Planner *planner, const MigrationDisk *disk)
                               disk->path, there ? "a different file" : "not");
 }
 
-/* The source may have a volume group of its own by the name of a shared one. */
+/* The source may have a local volume group with the same name as a shared one. */
 static gboolean is_shared_device(const Planner *planner, const MigrationDisk *disk)
 {
     g_autofree char *volume = NULL;
@@ -380,7 +384,7 @@ static gboolean is_shared_device(const Planner *planner, const MigrationDisk *di
            storage_device_is_reached(disk->path);
 }
 
-/* An image of Ceph is copied only to get it to a node that lacks its storage. */
+/* A Ceph image is copied only when the target node lacks its storage. */
 static gboolean is_shared(const Planner *planner, const MigrationDisk *disk)
 {
     if (disk->address.kind == STORAGE_AT_BLOCK)

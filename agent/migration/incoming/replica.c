@@ -1,4 +1,4 @@
-/* A guest comes to its replica: see outgoing/replica.c. */
+/* Receives a guest on a node that holds its replica: see outgoing/replica.c. */
 #include "agent/migration/incoming/private.h"
 #include "agent/replication/receive.h"
 #include "agent/replication/tasks.h"
@@ -47,7 +47,7 @@ gboolean incoming_open_replica(const Incoming *incoming, GError **error)
     return replica_roll_back(&site, error);
 }
 
-/* Should the store not take it now, the agent turns the direction when it can. */
+/* If the store cannot be updated now, the agent reverses the replication direction later. */
 void incoming_end_replica(const Incoming *incoming, gboolean stays)
 {
     g_autoptr(GError) error = NULL;

@@ -14,7 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* A volume that is being made. */
+/* A volume being created. */
 typedef struct {
     Incoming *incoming;
     const MigrationDisk *disk;
@@ -36,7 +36,8 @@ static GuestNeeds *needs_of_others(const Incoming *incoming, GError **error)
                             incoming->offer->native, error);
 }
 
-/* Frees the name for a file that comes: what has it is renamed, if nobody here needs it. */
+/* Frees path for an incoming file by renaming the existing one. Fails if a local guest uses
+ * it. */
 static gboolean put_aside(const Incoming *incoming, const char *path, GError **error)
 {
     g_autofree char *aside = g_strdup_printf("%s.before-%s", path, incoming->offer->id);
@@ -65,7 +66,8 @@ static const StorageDriver *activate(const Incoming *incoming, const char *stora
     return driver && driver->activate(place, error) ? driver : NULL;
 }
 
-/* Its directory serves as its storage. A storage that it lies in must be online. */
+/* Uses the file's directory as an ad hoc storage. If the path is inside a storage, that must be
+ * online. */
 static gboolean find_at_path(Copy *copy, GError **error)
 {
     const Incoming *incoming = copy->incoming;
@@ -106,7 +108,8 @@ static gboolean write_entry(const Copy *copy, gboolean made, GError **error)
     return incoming_write_journal(copy->incoming, error);
 }
 
-/* Its name is free and in the journal afterwards. A tree gets its limit when it is whole. */
+/* Checks that the volume's name is free and journals it. A tree gets its size limit only once
+ * it is complete. */
 static gboolean copy_begin(Copy *copy, Incoming *incoming, const MigrationDisk *disk,
                            GError **error)
 {
@@ -130,7 +133,8 @@ static gboolean copy_begin(Copy *copy, Incoming *incoming, const MigrationDisk *
     return write_entry(copy, FALSE, error);
 }
 
-/* failure, which is taken, says how making it went. */
+/* Finishes creating the volume. Takes ownership of failure, which is NULL if creation
+ * succeeded. */
 static gboolean copy_end(Copy *copy, GError *failure, GError **error)
 {
     const StorageHandle *handle = &copy->handle;
@@ -141,7 +145,7 @@ static gboolean copy_end(Copy *copy, GError *failure, GError **error)
         address->format = copy->spec.format;
         return write_entry(copy, TRUE, error);
     }
-    /* Somebody was faster with that name: it is not this migration's to release. */
+    /* Someone else took the name first: this migration must not release that volume. */
     if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_STATE) &&
         handle->driver->sweep(&handle->place, handle->volume, NULL) &&
         json_array_remove(copy->incoming->volumes, copy->index) == 0)
@@ -247,7 +251,7 @@ gboolean incoming_make_directory(Incoming *incoming, GError **error)
     return incoming_write_journal(incoming, error);
 }
 
-/* Somebody may have come to use what was half made. */
+/* Checks that no other guest has started to use the partially created volumes. */
 static gboolean is_unused(const Incoming *incoming, GError **error)
 {
     size_t count = json_array_size(incoming->volumes);

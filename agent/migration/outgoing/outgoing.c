@@ -17,13 +17,13 @@
 
 enum {
     COMMAND_SECONDS = 120,
-    COMMIT_SECONDS = 240, /* a container's start takes its time */
+    COMMIT_SECONDS = 240, /* starting a container can be slow */
     SHUTDOWN_SECONDS = 180,
     AGAIN_US = 1000000,
     ENDING_US = 50000,
     ENDING_SECONDS = 20,   /* for the target's task to end after the commit */
-    LIBVIRT_SECONDS = 300, /* for a daemon that was killed to be there again */
-    TARGET_SECONDS = 900   /* for the other node to be reached, in one recovery */
+    LIBVIRT_SECONDS = 300, /* for a killed daemon to come back */
+    TARGET_SECONDS = 900   /* to reach the target, per recovery attempt */
 };
 
 gboolean outgoing_write_journal(const Outgoing *outgoing, GError **error)
@@ -44,14 +44,14 @@ json_t *outgoing_command(const Outgoing *outgoing, MigrationCommand command, GEr
                         COMMAND_SECONDS + script_seconds(outgoing), NULL, error);
 }
 
-/* ---- beginning and end ---- */
+/* ---- setup and cleanup ---- */
 
 static void clear_handle(gpointer handle)
 {
     storage_handle_clear(handle);
 }
 
-/* journal: of the run that is recovered, or NULL. */
+/* journal is that of the run being recovered, or NULL. */
 static gboolean outgoing_open(Outgoing *outgoing, const TaskRequest *request,
                               const json_t *journal, const Job *job, GError **error)
 {
@@ -92,7 +92,7 @@ static void outgoing_clear(Outgoing *outgoing)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Outgoing, outgoing_clear)
 
-/* ---- the guest here ---- */
+/* ---- the local guest ---- */
 
 static gboolean act(const Outgoing *outgoing, GuestAct what, json_t *params, GError **error)
 {
@@ -108,8 +108,8 @@ static gboolean look(const Outgoing *outgoing, GuestPresence *here, GError **err
                                          error);
 }
 
-/* Where it is here, when libvirt answers and works on it no more: a job that is still at work
- * is given up. */
+/* Probes the local guest, waiting until libvirt responds and has no job on it. A live migration
+ * job that is still running is aborted. */
 static gboolean look_here(const Outgoing *outgoing, GuestPresence *found, GError **error)
 {
     Waiter waiter = wait_seconds(outgoing->job, LIBVIRT_SECONDS, AGAIN_US);
@@ -138,8 +138,9 @@ gboolean outgoing_stop_guest(Outgoing *outgoing, GError **error)
     return act(outgoing, GUEST_ACT_SHUTDOWN, guest_shutdown_params_json(&params), error);
 }
 
-/* It is this node's no more. After a live migration libvirt has seen to that, unless its last
- * step has failed, which it does not report: the VM is then still here, paused or shut off. */
+/* Removes the guest from this node. After a live migration libvirt has already done so, unless
+ * its last step failed, which it does not report: the VM is then still here, paused or shut
+ * off. */
 static gboolean give_up(const Outgoing *outgoing, GError **error)
 {
     GuestPresence here = {0};
@@ -158,7 +159,7 @@ static gboolean give_up(const Outgoing *outgoing, GError **error)
                                            outgoing->job, error);
 }
 
-/* After a refused commit: it is here again, and stopped. */
+/* Redefines the guest locally, stopped, after the target refused the commit. */
 static gboolean take_back(const Outgoing *outgoing, GError **error)
 {
     const OutgoingJournal *journal = &outgoing->journal;
@@ -219,7 +220,7 @@ static gboolean fail_with_replica_advice(const Outgoing *outgoing, GError **erro
     return FALSE;
 }
 
-/* The verdict of both; the probes are still there. */
+/* Collects the verdicts of both nodes. Leaves the probe files in place. */
 static gboolean check(Outgoing *outgoing, GError **error)
 {
     MigrationMode mode;
@@ -252,8 +253,8 @@ static json_t *make_plan(Outgoing *outgoing)
 {
     const MigrationOffer *offer = outgoing->offer;
     guint64 bytes = migration_verdict_bytes(outgoing->verdict, offer);
-    /* As fast as the last one there; before any it is a guess of a gigabit, which most networks
-     * of clusters have. */
+    /* Assume the rate of the last migration to that node. Without one, assume gigabit Ethernet,
+     * which most clusters have. */
     double pace = outgoing->context.pace > 0 ? outgoing->context.pace : 110 * 1048576.0;
     if (outgoing->params.bandwidth)
         pace = MIN(pace, (double)outgoing->params.bandwidth * 1048576.0);
@@ -261,7 +262,7 @@ static json_t *make_plan(Outgoing *outgoing)
     outgoing_list_volumes(outgoing);
     g_autoptr(json_t) verdict = migration_verdict_json(outgoing->verdict);
     g_autoptr(json_t) kept = outgoing_kept(outgoing);
-    MigrationPlan plan = migration_plan(verdict); /* its obstacles and disks */
+    MigrationPlan plan = migration_plan(verdict); /* fills in obstacles and disks */
     plan.guest = outgoing->request->object;
     plan.name = outgoing->request->name;
     plan.from = outgoing->route.own;
@@ -289,7 +290,8 @@ gboolean outgoing_plan_run(const TaskRequest *request, const Job *job, json_t **
 
 /* ---- the migration ---- */
 
-/* From here on a recovery finds out where it is. */
+/* Journals the start of the migration. From here on, recovery determines which node has the
+ * guest. */
 static gboolean begin_journal(Outgoing *outgoing, GError **error)
 {
     OutgoingJournal *journal = &outgoing->journal;
@@ -309,7 +311,8 @@ gboolean outgoing_ask_verdict(Outgoing *outgoing, const char *command, GError **
                         outgoing_command(outgoing, (MigrationCommand){command}, error), error);
 }
 
-/* What is released here in the end follows from the verdict that the target acts on. */
+/* Starts the target's task and fetches the verdict it acts on, which determines the local
+ * volumes to release at the end. */
 static gboolean begin_at_target(Outgoing *outgoing, GError **error)
 {
     g_autofree char *text = migration_offer_text(outgoing->offer);
@@ -336,7 +339,8 @@ static gboolean begin_at_target(Outgoing *outgoing, GError **error)
            outgoing_write_journal(outgoing, error);
 }
 
-/* TRUE: the target has it and is done. *refused: it could not, and gave it back. */
+/* Returns TRUE once the target owns the guest. Sets *refused if the target failed and handed
+ * the guest back. */
 static gboolean commit(const Outgoing *outgoing, PeerStream *control, gboolean *refused,
                        GError **error)
 {
@@ -382,8 +386,8 @@ static gboolean migrate(Outgoing *outgoing, GError **error)
            hand_over(outgoing, error);
 }
 
-/* The target's task answers the commit before it ends, and holds the guest until then: whoever
- * acts on the guest right after this task would be refused. */
+/* Waits for the target's task to end. That task answers the commit earlier but keeps the guest
+ * locked, so an operation right after this task would be refused. */
 static void await_target(const Outgoing *outgoing)
 {
     Waiter waiter = wait_seconds(NULL, ENDING_SECONDS, ENDING_US);
@@ -418,7 +422,8 @@ gboolean outgoing_run(const TaskRequest *request, const Job *job, json_t **resul
 
 /* ---- recovery ---- */
 
-/* Whether the other node has it for good: it is defined there and nobody is receiving. */
+/* Returns whether the target definitively has the guest: it is defined there and no task is
+ * receiving it. */
 static gboolean is_there(const Outgoing *outgoing, GError **error)
 {
     MigrationOutcome found;
@@ -427,8 +432,8 @@ static gboolean is_there(const Outgoing *outgoing, GError **error)
            found.defined && !found.busy;
 }
 
-/* It has been given up: the other node is told so until it hears it. *refused: it has
- * given it back. */
+/* Retries the commit of a guest already removed here until the target acknowledges it. Sets
+ * *refused if the target handed the guest back. */
 static gboolean push_through(const Outgoing *outgoing, gboolean *refused, GError **error)
 {
     const MoveRoute *route = &outgoing->route;
@@ -458,7 +463,7 @@ static gboolean push_through(const Outgoing *outgoing, gboolean *refused, GError
     }
 }
 
-/* Lets it go on, or starts it again where the migration had stopped it. */
+/* Keeps the guest on this node: resumes it, or restarts it if the migration had stopped it. */
 static gboolean stay_here(const Outgoing *outgoing, char **outcome, GError **error)
 {
     GuestPresence here;
@@ -501,7 +506,7 @@ gboolean outgoing_recover(const TaskRequest *request, const json_t *note, const 
     if (!peer_id_is_valid(journal.id) ||
         !migration_mode_from_name(journal.mode, &outgoing.mode))
         return wire_fail(error, WIRE_ERROR_PARSE, "the journal of the migration is damaged");
-    outgoing.id = g_strdup(journal.id); /* its sockets go at the end */
+    outgoing.id = g_strdup(journal.id); /* so that cleanup removes its sockets */
     if (!look_here(&outgoing, &here, error))
         return FALSE;
     if (here.defined) {

@@ -1,4 +1,5 @@
-/* A file with a random word beside each disk: whoever reads the word has the same storage. */
+/* Detects shared storage with a file holding a random token beside each disk: a node that can
+ * read the token shares that storage. */
 #include "agent/migration/outgoing/private.h"
 #include "agent/migration/place.h"
 #include "backend/base/io.h"
@@ -21,7 +22,7 @@ static gboolean write_one(const char *path, const char *token)
     return good;
 }
 
-/* One file a directory, whatever number of disks is in it. */
+/* Writes one probe file per directory, however many disks it holds. */
 void outgoing_write_probes(Outgoing *outgoing)
 {
     g_autoptr(GHashTable) tokens =

@@ -1,6 +1,6 @@
-/* A migration to a node that has a replica: runs (agent/replication/send.h) bring that up to
- * date, the last of them when the guest has stopped, and no disk is copied. The disks stay
- * here, and become the replica. */
+/* Migration to a node that has a replica. Replication runs (agent/replication/send.h) update
+ * the replica, the last one after the guest has stopped, and no disk is copied. The local disks
+ * stay and become the replica. */
 #include "agent/migration/outgoing/private.h"
 #include "agent/migration/place.h"
 #include "agent/replication/lock.h"

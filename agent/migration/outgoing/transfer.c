@@ -1,8 +1,8 @@
-/* How a guest's data gets to the target. Each disk that is copied goes in one of four ways:
+/* Transfers a guest's data to the target. Each copied disk uses one of four methods:
  *
- *   QEMU's mirror    a disk of a live migration (mirror.h); its snapshots go ahead of it
- *   rsync            a tree without snapshots, so that most of it goes while it runs (tree.h)
- *   byte for byte    what is no raw or qcow2 disk, and any disk for 0.1.0 (file.h)
+ *   QEMU's mirror    disks of a live migration (mirror.h); their snapshots are sent first
+ *   rsync            trees without snapshots, copied mostly while the guest runs (tree.h)
+ *   byte for byte    disks that are neither raw nor qcow2, and any disk for 0.1.0 (file.h)
  *   storage_send()   all others, with their snapshots
  */
 #include "agent/migration/file.h"
@@ -22,7 +22,7 @@ enum { COPY_SECONDS = 3600 /* for the last answer after a copy: fsync of slow di
 
 /* One round over the disks. */
 typedef struct {
-    const char *doing; /* for trees */
+    const char *doing; /* progress text for trees */
     double from, to;   /* percent of the job's progress */
     gboolean early;    /* the container runs, and another pass follows */
 } Pass;
@@ -32,10 +32,10 @@ typedef struct {
     Outgoing *outgoing;
     guint index;
     const MigrationDisk *disk;
-    Pass pass; /* with its own part of the progress */
+    Pass pass; /* narrowed to this disk's share of the progress */
     char *socket;
     PeerRelay *relay;
-    json_t *reply; /* the second answer */
+    json_t *reply; /* the target's second reply, after the copy */
 } Transfer;
 
 static void transfer_clear(Transfer *transfer)
@@ -46,7 +46,7 @@ static void transfer_clear(Transfer *transfer)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Transfer, transfer_clear)
 
-/* The target listens at a socket of that name then, and one here leads to it. */
+/* Has the target listen on the named socket, and creates a local socket relayed to it. */
 static gboolean transfer_begin(Transfer *transfer, MigrationCommand command, const char *name,
                                GError **error)
 {
@@ -60,8 +60,9 @@ static gboolean transfer_begin(Transfer *transfer, MigrationCommand command, con
     return transfer->relay != NULL;
 }
 
-/* failure, which is taken, says how sending went. Where only the connection broke, or rsync
- * ended, the target is nearer to the cause. */
+/* Finishes the transfer. Takes ownership of failure, which is NULL if sending succeeded. If the
+ * connection broke or rsync failed, the target's error is preferred, being closer to the
+ * cause. */
 static gboolean transfer_end(Transfer *transfer, GError *failure, GError **error)
 {
     const Outgoing *outgoing = transfer->outgoing;
@@ -163,7 +164,7 @@ static gboolean send_disk(Transfer *transfer, const MigrationDestination *to, GE
     return transfer->pass.early || send_stream(transfer, !to->format, error);
 }
 
-/* All that are copied; of those that QEMU mirrors, only the snapshots. */
+/* Sends all disks that are copied. For disks that QEMU mirrors, sends only the snapshots. */
 static gboolean send_disks(Outgoing *outgoing, Pass pass, GError **error)
 {
     const MigrationOffer *offer = outgoing->offer;
@@ -190,7 +191,8 @@ static gboolean send_disks(Outgoing *outgoing, Pass pass, GError **error)
     return TRUE;
 }
 
-/* A container that runs is copied twice: the second time, stopped, only what differs. */
+/* A running container is copied twice; the second pass, after it has stopped, sends only the
+ * changes. */
 static gboolean transfer_stopped(Outgoing *outgoing, GError **error)
 {
     gboolean restart = outgoing->mode == MIGRATION_RESTART;
@@ -212,7 +214,7 @@ static gboolean transfer_stopped(Outgoing *outgoing, GError **error)
 
 /* ---- live ---- */
 
-/* Whether zeros need not be written to the new disks. */
+/* Returns whether the new disks read as zeros, so that zeros need not be written. */
 static gboolean reads_as_zeros(const Outgoing *outgoing)
 {
     PTR_EACH (const MigrationDestination, to, outgoing->verdict->destinations) {

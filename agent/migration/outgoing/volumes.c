@@ -12,9 +12,9 @@ static StorageHandle *handle_of(const Outgoing *outgoing, guint index)
     return &g_array_index(outgoing->handles, StorageHandle, index);
 }
 
-/* ---- what there is ---- */
+/* ---- finding the volumes ---- */
 
-/* Only its storage knows how much of a device is in use. */
+/* Reads a block device's allocation from its storage; nothing else knows it. */
 static gboolean read_allocation(const StorageHandle *volume, MigrationDisk *disk,
                                 GError **error)
 {
@@ -47,7 +47,7 @@ static gboolean describe(const StorageHandle *volume, MigrationDisk *disk, GErro
     return file || read_allocation(volume, disk, error);
 }
 
-/* No storage is asked for a disk that cannot be copied anyway, or is not there. */
+/* The storage is not queried for a disk that cannot be copied anyway or does not exist. */
 gboolean outgoing_find_volumes(Outgoing *outgoing, GError **error)
 {
     const MigrationOffer *offer = outgoing->offer;
@@ -67,7 +67,7 @@ gboolean outgoing_find_volumes(Outgoing *outgoing, GError **error)
 
 /* ---- sending ---- */
 
-/* Without its history a linked clone is made whole. */
+/* A linked clone is sent without history, which flattens it. */
 static StorageSendOptions send_options(const Outgoing *outgoing, const MigrationDisk *disk,
                                        const MigrationDestination *to)
 {
@@ -131,7 +131,7 @@ gboolean outgoing_send_volume(Outgoing *outgoing, guint index, StorageChannel *c
     return storage_send(handle_of(outgoing, index), &options, channel, error);
 }
 
-/* ---- what stays and what goes ---- */
+/* ---- keeping and releasing volumes ---- */
 
 void outgoing_list_volumes(Outgoing *outgoing)
 {
@@ -216,7 +216,7 @@ json_t *outgoing_kept(const Outgoing *outgoing)
     return kept;
 }
 
-/* volume NULL: the path is the guest's directory. */
+/* If volume is NULL, path is the guest's directory. */
 static void release(const Outgoing *outgoing, const json_t *kept, const char *path,
                     const JournalVolume *volume)
 {

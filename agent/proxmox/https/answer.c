@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Some clients log in anew at these very words. */
+/* Some clients log in again on exactly this text. */
 #define INVALID "permission denied - invalid PVE ticket"
 
 enum { TICKET_SECONDS = 7200, PACK_MIN = 1024 /* bytes */ };
@@ -53,7 +53,7 @@ void api_reply_clear(ApiReply *reply)
     *reply = (ApiReply){0};
 }
 
-/* NULL: it would not become smaller. */
+/* Compresses text with gzip. Returns NULL if it would not become smaller. */
 static GBytes *pack(const char *text, gsize length)
 {
     struct libdeflate_compressor *compressor = libdeflate_alloc_compressor(1);
@@ -76,7 +76,7 @@ static void write_body(const json_t *body, gboolean unpacks, ApiReply *reply)
         reply->body = g_bytes_new_with_free_func(text, length, free, text);
 }
 
-/* errors is there only when there are some, and then it is an object. */
+/* The `errors` member is present only if there are errors, and is then an object. */
 static void write_reply(const ProxmoxAnswer *answer, gboolean unpacks, ApiReply *reply)
 {
     gboolean good = answer->status == 200;
@@ -102,7 +102,7 @@ static void refuse(ProxmoxAnswer *answer, guint status, const char *message)
 
 /* ---- tickets ---- */
 
-/* {"/vms": {...}} as {"vms": {...}}. */
+/* Converts {"/vms": {...}} to {"vms": {...}}. */
 static json_t *abilities(const ProxmoxAgents *way)
 {
     g_auto(ProxmoxAnswer) answer = {0};
@@ -189,7 +189,7 @@ static gboolean is_path(const ApiRequest *request, const char *path)
     return strcmp(request->path + strspn(request->path, "/"), path) == 0;
 }
 
-/* What can be said of them without asking the agent. */
+/* Checks the credentials as far as possible without asking the agent. */
 static gboolean check_shown(const ApiRequest *request, ProxmoxAnswer *answer)
 {
     const ApiCredentials *shown = &request->credentials;
@@ -205,7 +205,7 @@ static gboolean check_shown(const ApiRequest *request, ProxmoxAnswer *answer)
     return FALSE;
 }
 
-/* Nothing of the body is read for a stranger. */
+/* The body is not read until the client is authenticated. */
 static void call_with_file(const ApiRequest *request, ApiAgents *agents, ProxmoxAnswer *answer)
 {
     const ProxmoxAgents *way = api_agents_way(agents);
@@ -224,7 +224,7 @@ static void call_with_file(const ApiRequest *request, ApiAgents *agents, Proxmox
                            way, answer);
 }
 
-/* Any other call than vncwebsocket is answered as if it had asked for no WebSocket. */
+/* Calls other than vncwebsocket are answered as if no WebSocket upgrade was requested. */
 static ApiStream *call_with_upgrade(const ApiRequest *request, ApiAgents *agents,
                                     ProxmoxAnswer *answer)
 {
@@ -256,7 +256,7 @@ static void call_as_person(ApiPool *pool, const ApiRequest *request, ProxmoxAnsw
     if (!check_shown(request, answer))
         return;
     ApiAgents *agents = api_pool_take(pool, shown);
-    /* A storage may hang, and the client shall hear that before it gives up. */
+    /* A storage may hang; report that before the client times out. */
     api_agents_hurry(agents, strcmp(request->verb, "GET") == 0 &&
                                  g_str_has_suffix(request->path, "/content"));
     if (request->boundary)
@@ -265,7 +265,7 @@ static void call_as_person(ApiPool *pool, const ApiRequest *request, ProxmoxAnsw
         *stream = call_with_upgrade(request, agents, answer);
     else
         call(request, api_agents_way(agents), answer);
-    /* One that is refused may have been taken back: the next request shows it anew. */
+    /* Refused credentials may have been revoked, so the next request authenticates again. */
     api_pool_give(pool, shown, agents, answer->status != 401 && answer->status != 403);
     if (answer->status == 401 && !g_str_has_suffix(request->path, "/vncwebsocket")) {
         g_free(answer->message);
@@ -273,14 +273,14 @@ static void call_as_person(ApiPool *pool, const ApiRequest *request, ProxmoxAnsw
     }
 }
 
-/* ---- answers that are kept ---- */
+/* ---- cached answers ---- */
 
 static gboolean is_kept(const ApiRequest *request)
 {
     return request->question && is_path(request, "cluster/resources");
 }
 
-/* Whether the person may still ask: only the agent knows. */
+/* Asks the agent whether the user's credentials are still valid. */
 static gboolean is_welcome(ApiPool *pool, const ApiRequest *request)
 {
     g_auto(ProxmoxAnswer) answer = {0};
@@ -323,7 +323,7 @@ void api_answer_anew(ApiPool *pool, const char *socket, const ApiRequest *reques
     gboolean get = strcmp(request->verb, "GET") == 0;
     gint64 begun = g_get_monotonic_time();
     if (!is_verb(request->verb))
-        call(request, &nobody, &answer); /* and there is no such thing */
+        call(request, &nobody, &answer); /* reports that no such call exists */
     else if (request->refusal)
         refuse(&answer, 400, request->refusal->message);
     else if (is_path(request, "access/ticket") && strcmp(request->verb, "POST") == 0)

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* As openssl wants them: DNS:node1,IP:192.0.2.1 */
+/* Returns the node's names and addresses in openssl's syntax: DNS:node1,IP:192.0.2.1 */
 static char *names_of_node(void)
 {
     g_autoptr(GString) names = g_string_new("DNS:localhost,DNS:");
@@ -24,7 +24,7 @@ static char *names_of_node(void)
         socklen_t size = family == AF_INET    ? sizeof(struct sockaddr_in)
                          : family == AF_INET6 ? sizeof(struct sockaddr_in6)
                                               : 0;
-        /* A link-local address has the name of its link behind a %. */
+        /* Skip link-local addresses, which have their interface name after a %. */
         if (size &&
             getnameinfo(one->ifa_addr, size, text, sizeof text, NULL, 0, NI_NUMERICHOST) == 0 &&
             !strchr(text, '%'))

@@ -17,8 +17,8 @@
 enum {
     IDLE_SECONDS = 120,
     WHOLE_SECONDS = 60,   /* for a request, from its first byte to its last */
-    LINGER_SECONDS = 2,   /* between two pieces of what is thrown away */
-    LINGER_MAX = 1 << 28, /* bytes of it */
+    LINGER_SECONDS = 2,   /* between two reads of discarded input */
+    LINGER_MAX = 1 << 28, /* bytes of discarded input */
     LINGER_PIECE = 64 << 10,
 };
 
@@ -33,9 +33,9 @@ struct ApiConnection {
     gint64 begun; /* the request's first byte; 0: none yet */
     ApiHead head;
     char *body;
-    struct bufferevent *pipe; /* takes the body of an upload to the worker, */
-    int upload;               /* who reads it here */
-    guint64 left;             /* bytes of it that are still to come */
+    struct bufferevent *pipe; /* passes an upload's body to the worker */
+    int upload;               /* the worker's end of that pipe */
+    guint64 left;             /* upload bytes still to come */
     struct event *linger;
     guint64 thrown;
     gint gone; /* atomic */
@@ -52,7 +52,7 @@ static void end(ApiConnection *connection)
         bufferevent_free(connection->channel);
     connection->channel = NULL;
     if (connection->stage == WORK)
-        return; /* the answer comes, and finds nobody */
+        return; /* api_connection_answer() frees it */
     api_head_clear(&connection->head);
     g_free(connection->body);
     g_free(connection->address);
@@ -71,7 +71,8 @@ static void on_linger(evutil_socket_t socket, short what, void *user)
         end(connection);
 }
 
-/* All is said. To close while something still comes would take the answer from the client. */
+/* Starts a lingering close after the last reply. Closing while input still arrives could make
+ * the client lose the reply. */
 static void say_goodbye(ApiConnection *connection)
 {
     const struct timeval pause = {.tv_sec = LINGER_SECONDS};
@@ -91,8 +92,8 @@ static void release(const void *data, size_t length, void *body)
     g_bytes_unref(body);
 }
 
-/* TLS writes 16 KiB at a time. While it is corked, the kernel gathers those into large packets.
- */
+/* TLS writes 16 KiB at a time. While the socket is corked, the kernel merges those into large
+ * packets. */
 static void cork(const ApiConnection *connection, int corked)
 {
     (void)setsockopt(bufferevent_getfd(connection->channel), IPPROTO_TCP, TCP_CORK, &corked,
@@ -106,7 +107,7 @@ static void send_reply(ApiConnection *connection, const ApiReply *reply)
     const void *data = g_bytes_get_data(reply->body, &length);
     gboolean keep = connection->head.keep && reply->status < 400;
     cork(connection, TRUE);
-    /* Some clients compare the type letter by letter. */
+    /* Some clients compare the Content-Type exactly. */
     (void)evbuffer_add_printf(output,
                               "HTTP/1.1 %u %s\r\n"
                               "Content-Type: application/json;charset=UTF-8\r\n"
@@ -146,7 +147,7 @@ static gboolean is_upload(const ApiHead *head)
     return boundary && strcmp(head->verb, "POST") == 0;
 }
 
-/* The client is read no faster than the worker reads. */
+/* Reads from the client no faster than the worker consumes the data. */
 static void pump(struct bufferevent *unused, void *user)
 {
     ApiConnection *connection = user;
@@ -188,7 +189,7 @@ int api_connection_upload(const ApiConnection *connection)
 
 /* ---- requests ---- */
 
-/* FALSE: more has to come, or it was refused. */
+/* Returns FALSE if the header is incomplete or was rejected. */
 static gboolean read_head(ApiConnection *connection)
 {
     struct evbuffer *input = bufferevent_get_input(connection->channel);
@@ -230,7 +231,7 @@ static gboolean read_body(ApiConnection *connection)
     return TRUE;
 }
 
-/* Empty lines between two requests are passed over. */
+/* Skips empty lines between two requests. */
 static gboolean has_begun(ApiConnection *connection)
 {
     struct evbuffer *input = bufferevent_get_input(connection->channel);
@@ -268,7 +269,7 @@ static void on_written(struct bufferevent *channel, void *user)
 {
     ApiConnection *connection = user;
     cork(connection, FALSE);
-    /* The news may be of "100 Continue", and older than the answer. */
+    /* This callback may be for an earlier "100 Continue", with the reply still unsent. */
     if (connection->stage == ENDING && !connection->linger &&
         evbuffer_get_length(bufferevent_get_output(channel)) == 0)
         say_goodbye(connection);
@@ -280,7 +281,7 @@ static void on_event(struct bufferevent *channel, short what, void *user)
         end(user);
 }
 
-/* ---- the whole ---- */
+/* ---- public functions ---- */
 
 void api_connection_start(struct bufferevent *channel, const char *address,
                           ApiConnectionRequest request, gpointer user)
@@ -294,7 +295,7 @@ void api_connection_start(struct bufferevent *channel, const char *address,
                                   .upload = -1};
     bufferevent_setcb(channel, on_read, on_written, on_event, connection);
     bufferevent_setwatermark(channel, EV_READ, 0, API_HEAD_MAX + API_BODY_MAX);
-    /* Else a large answer takes a turn of the loop for every 16 KiB. */
+    /* Otherwise a large reply takes one loop iteration per 16 KiB. */
     (void)bufferevent_set_max_single_write(channel, 1 << 20);
     bufferevent_set_timeouts(channel, &idle, &idle);
     (void)bufferevent_enable(channel, EV_READ | EV_WRITE);
@@ -314,7 +315,7 @@ void api_connection_answer(ApiConnection *connection, const ApiReply *reply)
     }
     send_reply(connection, reply);
     if (connection->stage == HEAD)
-        on_read(connection->channel, connection); /* the next may be here already */
+        on_read(connection->channel, connection); /* a pipelined request */
 }
 
 void api_connection_refuse(ApiConnection *connection, guint status, const char *why)

@@ -9,14 +9,14 @@
 #include <event2/event.h>
 #include <openssl/rand.h>
 
-enum { LOGIN_SECONDS = 60, STALL_SECONDS = 120 /* of a client that takes nothing */ };
+enum { LOGIN_SECONDS = 60, STALL_SECONDS = 120 /* for a client that reads nothing */ };
 
 typedef struct {
     ApiQueue *queue;
     ApiStream *stream;
-    struct bufferevent *client; /* NULL: all is over, but for a look that is under way */
-    struct bufferevent *guest;  /* NULL: the last frame is on its way */
-    gboolean has_closed;        /* the client */
+    struct bufferevent *client; /* NULL: closed, except for a running check */
+    struct bufferevent *guest;  /* NULL: the close frame is being sent */
+    gboolean has_closed;        /* the client has closed */
     ApiWebsocket *socket;
     ApiTalk talk;
     struct event *clock;
@@ -27,7 +27,7 @@ typedef struct {
     /* While is_looking, these belong to a worker. */
     gboolean is_looking;
     ApiCredentials credentials;
-    int rows, columns; /* that the stream is told */
+    int rows, columns; /* the size sent to the stream */
     gboolean is_resized;
     gboolean is_unwelcome;
 } Console;
@@ -50,7 +50,7 @@ static void end(Console *console)
     consoles--;
 }
 
-/* The guest is let go at once; the client when it has answered, or at the next tick. */
+/* Disconnects the guest at once, and the client when it has answered or at the next tick. */
 static void say_goodbye(Console *console, ApiCloseCode code, const char *reason)
 {
     api_websocket_close(console->socket, code, reason);
@@ -72,7 +72,8 @@ static gboolean may_operate(const json_t *greeting, const char *member)
            wire_role_permits(role, WIRE_ROLE_OPERATOR);
 }
 
-/* In a worker. An agent that is slow ends no console. */
+/* Runs in a worker: revalidates the credentials and sends the window size. A slow agent does
+ * not close the console. */
 static void run_look(const char *socket, gpointer data)
 {
     Console *console = data;
@@ -104,7 +105,7 @@ static void run_look(const char *socket, gpointer data)
 
 static void on_looked(gpointer data);
 
-/* due: also when the size is as it was. */
+/* Starts run_look() if the window size changed, or in any case if `due`. */
 static void look(Console *console, gboolean due)
 {
     if (console->is_looking)
@@ -159,8 +160,9 @@ static void let_read(struct bufferevent *side, gboolean may)
         (void)(may ? bufferevent_enable : bufferevent_disable)(side, EV_READ);
 }
 
-/* A guest that floods its client must not keep that one's Ctrl-C from being read, so the client
- * has more room. It is held back at all because its pings are answered. */
+/* Applies backpressure. The client has the higher limit, so that a guest that floods it cannot
+ * keep its Ctrl-C from being read. It is throttled at all only because its pings produce
+ * replies. */
 static void hold_back(const Console *console)
 {
     size_t for_client = unsent(console->client) + evbuffer_get_length(console->talk.from_guest);
@@ -170,7 +172,7 @@ static void hold_back(const Console *console)
              for_guest < API_CONSOLE_BUFFER && for_client < 2 * (size_t)API_CONSOLE_BUFFER);
 }
 
-/* Something has come from either side, or all has gone to it. */
+/* Called when either side has sent data, or its output buffer has drained. */
 static void on_bytes(struct bufferevent *side, void *user)
 {
     Console *console = user;
@@ -186,7 +188,7 @@ static void on_bytes(struct bufferevent *side, void *user)
             say_goodbye(console, API_CLOSE_REFUSED, error->message);
     }
     if (console->guest && console->has_closed) {
-        /* Its last keys, as far as the stream takes them at once. */
+        /* Flush the client's last keystrokes, as far as possible without blocking. */
         (void)evbuffer_unfreeze(talk->to_guest, TRUE);
         (void)evbuffer_write(talk->to_guest, bufferevent_getfd(console->guest));
         say_goodbye(console, API_CLOSE_NORMAL, "");
@@ -201,8 +203,8 @@ static void on_bytes(struct bufferevent *side, void *user)
         end(console);
 }
 
-/* A terminal that failed at once has said why, and its client reads that after the login. Then
- * the stream is read again, and found ended again. */
+/* A terminal that failed at once has sent the reason, which the client receives after logging
+ * in. Then the stream is read again, and EOF is seen again. */
 static void on_event(struct bufferevent *side, short what, void *user)
 {
     Console *console = user;

@@ -4,7 +4,7 @@
 
 enum { FIELDS_MAX = 128 };
 
-/* RFC 9110, 5.6.2: what verbs and names of fields are made of. */
+/* RFC 9110, 5.6.2: the characters of methods and field names. */
 static gboolean is_token(const char *text)
 {
     for (const char *p = text; *p; p++)

@@ -9,7 +9,8 @@
 
 enum { REASON_MAX = 500, TICKET_TIME = 8 /* digits */ };
 
-/* "a+b%20c"; a + stays one where it is no form. NULL: no UTF-8. */
+/* Percent-decodes "a+b%20c"; + becomes a space only in a form. Returns NULL if the result is
+ * not UTF-8. */
 static char *decode(const char *text, gboolean form)
 {
     g_autofree char *spaced = g_strdup(text);
@@ -22,7 +23,7 @@ static char *decode(const char *text, gboolean form)
     return NULL;
 }
 
-/* No other parameter may have a NUL. Those of `env` become line breaks. */
+/* Only `env` may contain NUL bytes, which are converted to line breaks. */
 #define ENV "env"
 
 static json_t *refuse_line_break(GError **error)
@@ -69,7 +70,7 @@ static json_t *read_json(const char *body, gsize length, GError **error)
         g_autofree char *lines = proxmox_env_lines(env);
         json_object_set_new(sent, ENV, json_string(lines));
     }
-    /* This reading refuses any NUL that is left. */
+    /* Parsing again without JSON_ALLOW_NUL rejects any remaining NUL. */
     g_autofree char *text = sent ? json_dumps(sent, JSON_COMPACT) : NULL;
     json_t *params = text ? json_loads(text, 0, NULL) : NULL;
     if (json_is_object(params) && json_object_size(params) <= API_PARAMS_MAX)

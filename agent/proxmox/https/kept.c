@@ -3,12 +3,12 @@
 typedef struct {
     ApiReply reply;
     gint64 begun;
-    gboolean renewed; /* somebody makes a new one */
+    gboolean renewed; /* a refresh is under way */
 } Kept;
 
 G_LOCK_DEFINE_STATIC(kept);
-static GHashTable *answers; /* question -> Kept */
-static GHashTable *touched; /* person -> gint64, monotonic */
+static GHashTable *answers; /* request key -> Kept */
+static GHashTable *touched; /* credential -> gint64, monotonic */
 
 static void kept_free(gpointer data)
 {
@@ -25,7 +25,7 @@ static void copy_reply(const ApiReply *from, ApiReply *to)
                      .packed = from->packed};
 }
 
-/* With the lock. */
+/* The caller holds the lock. */
 static void make_tables(void)
 {
     if (answers)

@@ -10,18 +10,18 @@ struct ApiQueue {
     ApiQueueUpgrade upgrade;
     GThreadPool *workers;
     GAsyncQueue *done;   /* of Work */
-    int wake;            /* an eventfd: something is done */
+    int wake;            /* an eventfd; signals finished work */
     guint64 count;       /* of requests so far */
-    GHashTable *running; /* a question -> the Work that answers it */
+    GHashTable *running; /* request key -> the Work that answers it */
 };
 
 typedef struct Work {
     GPtrArray *connections; /* does not change once a worker has it */
     ApiRequest *request;
     ApiReply reply;
-    gboolean old;      /* the reply: a new one should be made for the next */
-    struct Work *next; /* the same question, which waits for the end of this one */
-    /* Of api_queue_run(), instead of all that. */
+    gboolean old;      /* the reply is stale and should be refreshed */
+    struct Work *next; /* an identical request, queued behind this one */
+    /* Used by api_queue_run() instead of the fields above. */
     void (*run)(const char *socket, gpointer data);
     void (*done)(gpointer data);
     gpointer data;
@@ -36,7 +36,7 @@ static void work_free(Work *work)
     g_free(work);
 }
 
-/* Nobody is asked for clients that have given up. */
+/* Returns whether any client is still connected; if not, the request is skipped. */
 static gboolean is_awaited(const Work *work)
 {
     for (guint i = 0; i < work->connections->len; i++)
@@ -68,7 +68,7 @@ static void start(ApiQueue *queue, Work *work)
     (void)g_thread_pool_push(queue->workers, work, NULL);
 }
 
-/* For nobody yet. */
+/* Refreshes a cached reply in the background, with no client waiting. */
 static void renew(ApiQueue *queue, ApiRequest *request)
 {
     Work *work = g_new0(Work, 1);
@@ -94,7 +94,7 @@ static void finish(ApiQueue *queue, Work *work)
         g_hash_table_remove(queue->running, work->request->question);
     if (next)
         start(queue, next);
-    /* Whoever has his answer may ask on at once. */
+    /* A client may send its next request as soon as it is answered. */
     for (guint i = 0; i < work->connections->len; i++)
         api_connection_answer(work->connections->pdata[i], &work->reply);
     if (work->old)

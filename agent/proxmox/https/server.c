@@ -33,8 +33,8 @@ typedef struct {
     SSL_CTX *tls;
     ApiPool *pool;
     ApiQueue *queue;
-    guint64 count; /* of requests, when it was last tidied */
-    guint rests;   /* how often nothing had been asked since then */
+    guint64 count; /* request count at the last cleanup */
+    guint rests;   /* consecutive cleanups without a request */
 } Server;
 
 /* ---- requests ---- */
@@ -102,7 +102,7 @@ static void on_client(struct evconnlistener *door, evutil_socket_t socket,
 static SSL_CTX *make_tls(const ApiCertificate *certificate, GError **error)
 {
     SSL_CTX *tls = SSL_CTX_new(TLS_server_method());
-    /* The cheapest cipher first: large lists cost little else. */
+    /* The cheapest cipher first: encryption is the main cost of large lists. */
     if (tls &&
         SSL_CTX_set_options(tls, SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA) &&
         SSL_CTX_set_ciphersuites(
@@ -121,8 +121,8 @@ static SSL_CTX *make_tls(const ApiCertificate *certificate, GError **error)
     return NULL;
 }
 
-/* While nobody asks, sessions and threads end one after another, and the memory of large
- * answers goes back to the system. */
+/* While the server is idle, sessions and threads expire one by one, and the memory of large
+ * replies is returned to the system. */
 static void on_tidy(evutil_socket_t descriptor, short what, void *user)
 {
     Server *server = user;
@@ -154,8 +154,8 @@ static void look_again(evutil_socket_t descriptor, short what, void *door)
     (void)evconnlistener_enable(door);
 }
 
-/* There is no descriptor left for a newcomer, who stays before the door: to look at it again
- * and again would cost a processor, and a line of the log each time. */
+/* Pauses the listener when descriptors run out. The pending connection stays in the backlog, so
+ * retrying at once would use a whole CPU and log a line each time. */
 static void on_short(struct evconnlistener *door, void *user)
 {
     const struct timeval pause = {.tv_sec = SHORT_SECONDS};
@@ -187,7 +187,7 @@ static gboolean open_door(Server *server, const char *address)
 static gboolean listen_at(Server *server, GError **error)
 {
     const ApiServerSettings *settings = server->settings;
-    /* All addresses of both kinds, or of the one that there is. */
+    /* By default, listen on all IPv6 and IPv4 addresses, or on IPv4 alone if that fails. */
     if (open_door(server, settings->address ? settings->address : "::") ||
         (!settings->address && open_door(server, "0.0.0.0")))
         return TRUE;
@@ -196,7 +196,8 @@ static gboolean listen_at(Server *server, GError **error)
                      g_strerror(errno));
 }
 
-/* agent/core/api_serving.h. The file stays open, and so locked, as long as the process. */
+/* See agent/core/api_serving.h. The file stays open, and thus locked, until the process
+ * exits. */
 static gboolean announce(const Server *server, GError **error)
 {
     const ApiServerSettings *settings = server->settings;
@@ -224,7 +225,7 @@ static gboolean announce(const Server *server, GError **error)
 int api_server_run(const ApiServerSettings *settings)
 {
     g_autoptr(GError) error = NULL;
-    static Server server; /* as long as the process: workers may be busy when it ends */
+    static Server server; /* static: workers may still be busy at exit */
     server = (Server){.settings = settings,
                       .base = event_base_new(),
                       .tls = make_tls(settings->certificate, &error)};

@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { TRIM = 64 << 20 /* bytes; the rest goes back when nobody asks (server.c) */ };
+enum { TRIM = 64 << 20 /* bytes; the rest is released when idle (server.c) */ };
 
 int main(int argc, char **argv)
 {
@@ -28,7 +28,8 @@ int main(int argc, char **argv)
     ApiCertificate certificate;
     (void)setlocale(LC_ALL, "C.UTF-8");
     (void)signal(SIGPIPE, SIG_IGN);
-    /* Large answers come and go in any of many threads: each would keep memory of its own. */
+    /* Limit the malloc arenas: large replies are built in many threads, and each would retain
+     * its own memory. */
     (void)mallopt(M_ARENA_MAX, 2);
     (void)mallopt(M_TRIM_THRESHOLD, TRIM);
     (void)umask(0077);

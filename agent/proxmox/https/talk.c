@@ -21,7 +21,7 @@ static gboolean read_login(ApiTalk *talk, GError **error)
     char *line = evbuffer_readln(talk->from_client, &length, EVBUFFER_EOL_LF);
     if (!line && evbuffer_get_length(talk->from_client) <= LINE_MAX_BYTES)
         return TRUE;
-    /* With a token, clients name it behind its user: root@pam!deploy:TICKET. */
+    /* With a token, clients append its name to the user: root@pam!deploy:TICKET. */
     size_t user = line ? strcspn(line, "!:") : 0;
     const char *ticket = line ? strchr(line, ':') : NULL;
     g_autofree char *shown = ticket ? g_strdup_printf("%.*s%s", (int)user, line, ticket) : NULL;
@@ -35,7 +35,7 @@ static gboolean read_login(ApiTalk *talk, GError **error)
     return TRUE;
 }
 
-/* Digits and a colon, from *at on. */
+/* Parses digits followed by a colon, starting at *at. */
 static Reading read_number(const char *text, size_t length, size_t *at, int *number)
 {
     *number = 0;
@@ -50,7 +50,7 @@ static Reading read_number(const char *text, size_t length, size_t *at, int *num
     return PARTIAL;
 }
 
-/* Like the original it passes over any byte that begins no message: "2" is one of those. */
+/* Like Proxmox's termproxy, skips any byte that starts no message, including "2". */
 static Reading read_message(ApiTalk *talk)
 {
     char text[HEAD_MAX];
@@ -105,7 +105,7 @@ static void add_word(struct evbuffer *buffer, guint32 word)
     (void)evbuffer_add(buffer, &word, sizeof word);
 }
 
-/* A stream that fails says why in its bytes: "\r\n[WHY]\r\n". */
+/* A failed stream sends its reason in-band: "\r\n[WHY]\r\n". */
 static gboolean on_guest_version(ApiTalk *talk, const guint8 *bytes, GError **error)
 {
     char rest[LINE_MAX_BYTES] = "";
@@ -137,7 +137,7 @@ static gboolean on_guest_result(ApiTalk *talk, const guint8 *bytes, GError **err
     return TRUE;
 }
 
-/* Before 3.7 the client has no choice, so that stage is left out. */
+/* Before RFB 3.7 the client does not choose a security type, so that stage is skipped. */
 static gboolean on_client_version(ApiTalk *talk, const guint8 *bytes, GError **error)
 {
     if (memcmp(bytes, RFB_VERSION, VERSION_BYTES - 2) != 0 || !g_ascii_isdigit(bytes[10]))
@@ -163,8 +163,8 @@ static gboolean on_client_security(ApiTalk *talk, const guint8 *bytes, GError **
     return TRUE;
 }
 
-/* DES, under the password with the bits of each byte turned round. OpenSSL offers only triple
- * DES by default, which with three equal keys is the same. */
+/* VNC authentication is DES, keyed with the password with the bits of each byte reversed.
+ * OpenSSL offers only triple DES by default, which is equivalent with three equal keys. */
 static gboolean is_right_response(const ApiTalk *talk, const guint8 *response)
 {
     guint8 key[3 * DES_BYTES] = {0}, right[sizeof talk->challenge + DES_BYTES];
@@ -196,7 +196,8 @@ static gboolean on_client_response(ApiTalk *talk, const guint8 *bytes, GError **
            wire_fail(error, WIRE_ERROR_AUTH, "the password is not the one that vncproxy gave");
 }
 
-/* The guest's come first, so that a client is asked nothing for a screen that is not there. */
+/* The guest's handshake comes first, so that a client is not prompted for a screen that is
+ * unavailable. */
 static const struct {
     gboolean of_guest;
     size_t length;

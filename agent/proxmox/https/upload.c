@@ -64,12 +64,12 @@ static gboolean ends_well(const ApiUpload *upload)
     return io_read_all(upload->body, found, strlen(tail)) && strcmp(found, tail) == 0;
 }
 
-/* The node says first how much of the file it has already. */
+/* The node first reports how much of the file it already has. */
 static gboolean pass_on(const ApiUpload *upload, int stream)
 {
     g_autofree char *line = io_read_line(stream, WIRE_MESSAGE_MAX),
                     *mark = g_strconcat("\r\n--", upload->boundary, NULL);
-    size_t overlap = strlen(mark); /* another part's boundary may lie across two pieces */
+    size_t overlap = strlen(mark); /* a boundary may span two pieces */
     g_autofree char *window = g_malloc0(overlap + PIECE);
     char *piece = window + overlap;
     guint64 skip = 0, size = upload->file.size;
@@ -80,7 +80,8 @@ static gboolean pass_on(const ApiUpload *upload, int stream)
             memmem(window, overlap + length, mark, overlap) ||
             (done + length == size && !ends_well(upload)))
             return FALSE;
-        /* Clients read no answer before they have sent all. */
+        /* Keep reading after a failure: clients read no reply until they have sent
+         * everything. */
         taken = taken && (done < skip || io_send_all(stream, piece, length));
         memmove(window, window + length, overlap);
     }
@@ -102,7 +103,7 @@ static gboolean send_file(const ProxmoxFile *file, const char *node, const char 
     return whole;
 }
 
-/* Byte by byte, so that nothing of the file is read. */
+/* Reads byte by byte, so as not to consume any of the file's content. */
 gboolean api_upload_begin(ApiUpload *upload, guint64 length, json_t *params, GError **error)
 {
     g_autoptr(GString) text = g_string_new(NULL);

@@ -13,7 +13,7 @@ enum {
     PF_SIGNALED = 0x400 /* the kernel's include/linux/sched.h */
 };
 
-/* A line of /proc/THREAD/status, to be freed; "" without it. */
+/* Returns a field of /proc/THREAD/status, or "" if it is missing. The caller frees it. */
 static char *status_of(pid_t thread, const char *name)
 {
     g_autofree char *path = g_strdup_printf("/proc/%d/status", (int)thread);
@@ -38,8 +38,8 @@ gboolean pvefs_caller_is(pid_t thread, const char *program)
 
 gboolean pvefs_caller_is_killed(pid_t thread)
 {
-    /* Who ends has given up its memory before its files. The stat of anybody else is not read:
-     * it waits for execve(), which may be waiting for this very close(). */
+    /* An exiting process releases its memory before its files. The stat of any other process is
+     * not read: that waits for execve(), which may be waiting for this very close(). */
     g_autofree char *memory = status_of(thread, "\nVmSize");
     if (*memory)
         return FALSE;
@@ -51,8 +51,9 @@ gboolean pvefs_caller_is_killed(pid_t thread)
            g_ascii_strtoull(words[FLAGS_WORD], NULL, 10) & PF_SIGNALED;
 }
 
-/* A regular file is left alone: its owner's next write would go over the message, and it may
- * be one of this file system. The O_PATH descriptor keeps it from becoming one meanwhile. */
+/* Opens the caller's stderr unless it is a regular file: its owner's next write would overwrite
+ * the message, and the file may be on this file system. The O_PATH descriptor prevents it from
+ * being swapped for one meanwhile. */
 static int open_standard_error(pid_t thread)
 {
     g_autofree char *path = g_strdup_printf("/proc/%d/fd/2", (int)thread);

@@ -11,9 +11,9 @@
 
 #include <string.h>
 
-/* ---- asking ---- */
+/* ---- requests ---- */
 
-/* The way to the agents, with an end: Proxmox's API waits hours for a task. */
+/* An agent connection with a deadline, since Proxmox's API waits hours for a task. */
 typedef struct {
     ApiAgents *agents;
     ProxmoxAgents way;
@@ -25,7 +25,7 @@ static void ask_in_time(ProxmoxQuestion *questions, guint count, gpointer agents
         api_agents_way(agents)->ask(questions, count, agents);
         return;
     }
-    /* Not WIRE_ERROR_TIMEOUT, after which a task is waited for again. */
+    /* Not WIRE_ERROR_TIMEOUT, after which the caller would wait for the task again. */
     for (guint i = 0; i < count; i++)
         wire_error_set(&questions[i].error, WIRE_ERROR_CANCELLED,
                        "it has not ended within %d seconds, and may still succeed: see "
@@ -47,7 +47,7 @@ static void visit_clear(Visit *visit)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Visit, visit_clear)
 
-/* One of Gantry's methods; node NULL: this one. Steals params. */
+/* Calls a Gantry method; node NULL means the local node. Takes ownership of params. */
 static json_t *ask(const Visit *visit, const char *node, const char *method, json_t *params,
                    GError **error)
 {
@@ -60,7 +60,7 @@ static json_t *ask(const Visit *visit, const char *node, const char *method, jso
     return result;
 }
 
-/* A call of Proxmox's API; its answer may be JSON's null. */
+/* Calls Proxmox's API. The result may be JSON null. */
 static json_t *call(const Visit *visit, const char *verb, const char *path,
                     const json_t *params, GError **error)
 {
@@ -113,7 +113,8 @@ static gint by_number(gconstpointer a, gconstpointer b)
     return ((const PvefsGuest *)a)->number - ((const PvefsGuest *)b)->number;
 }
 
-/* Of PvefsGuest. The store may not have heard yet what the script's last line did here. */
+/* Returns an array of PvefsGuest. Local guests are listed directly, since the store may not yet
+ * reflect a script's last command. */
 static GArray *list_guests(const char *socket, GError **error)
 {
     g_auto(Visit) visit = visit_begin(socket);
@@ -154,8 +155,8 @@ GStrv pvefs_guests(const char *socket, const char *node, GuestKind kind, GError 
 
 /* ---- the cluster's files ---- */
 
-/* Scripts cut the two JSON files with grep, so they have the original's lines. Its counters of
- * changes ("version") are left out. Names of nodes and clusters need no quoting. */
+/* Scripts parse the two JSON files with grep, so their line layout matches Proxmox's. Its
+ * change counters ("version") are omitted. Node and cluster names need no quoting. */
 char *pvefs_vmlist(const char *socket, GError **error)
 {
     g_autoptr(GArray) guests = list_guests(socket, error);
@@ -223,8 +224,8 @@ static void append_setting(GString *text, const json_t *storage, const char *nam
                                json_integer_value(value));
 }
 
-/* Where a storage is, which scripts look up for lvs, zfs or rbd. A storage of gantryd.yaml has
- * no such settings. */
+/* Adds a storage's location, which scripts look up for lvs, zfs or rbd. A storage from
+ * gantryd.yaml has no such settings. */
 static void add_place(const Visit *visit, json_t *storage)
 {
     static const char *const names[][2] = {
@@ -265,11 +266,11 @@ char *pvefs_storages(const char *socket, GError **error)
 
 #define SUFFIX ".fw"
 
-/* The agent sorts a file's sections, and a script's next line belongs under the heading that it
- * has written last. So a file reads as it was written here, until somebody else changes it. */
+/* The agent sorts a file's sections, but a script's next line belongs under the heading that it
+ * wrote last. So a file reads back as it was written here, until somebody else changes it. */
 static GMutex spelling;
-static json_t *spellings; /* by target: the text as it is stored, and as it was written */
-static GMutex writing;    /* held from the look at the rules to the note of their spelling */
+static json_t *spellings; /* by target: the text as stored, and as written */
+static GMutex writing;    /* held from reading the rules until note_spelling() */
 
 static char *rules_target(const PvefsGuest *file)
 {
@@ -278,7 +279,7 @@ static char *rules_target(const PvefsGuest *file)
                          : g_strdup("cluster");
 }
 
-/* Has text and digest. */
+/* Returns an object with text and digest. */
 static json_t *rules_read(const Visit *visit, const PvefsGuest *file, GError **error)
 {
     g_autofree char *target = rules_target(file);
@@ -312,7 +313,7 @@ static void note_spelling(const PvefsGuest *file, const char *text)
         json_pack("{s:o,s:o}", "stored", wire_string(stored), "text", wire_string(text)));
 }
 
-/* before NULL: the text is appended. text NULL: all rules go. */
+/* If before is NULL, text is appended. If text is NULL, all rules are removed. */
 static gboolean rules_change(const char *socket, const PvefsGuest *file, const char *before,
                              const char *text, GError **error)
 {
@@ -407,7 +408,8 @@ static json_t *call_config(const Visit *visit, const char *verb, const PvefsGues
     return call(visit, verb, path, params, error);
 }
 
-/* The API has failed, and its status does not tell a missing guest from a silent node. */
+/* Falls back to guest.spec after an API failure, whose status does not distinguish a missing
+ * guest from an unreachable node. */
 static char *read_otherwise(const Visit *visit, const PvefsGuest *guest, GError **failure,
                             GError **error)
 {
@@ -448,7 +450,7 @@ char *pvefs_guest_read(const char *socket, const PvefsGuest *guest, GError **err
     return read_otherwise(&visit, guest, &failure, error);
 }
 
-/* As in Proxmox VE, the files are read-only without it. */
+/* As in Proxmox VE, the files are read-only without quorum. */
 static gboolean has_quorum(const Visit *visit, GError **error)
 {
     g_autoptr(json_t) status = call(visit, "GET", "/cluster/status", NULL, error);
@@ -458,7 +460,7 @@ static gboolean has_quorum(const Visit *visit, GError **error)
                       "this node has no quorum: see 'gantry cluster status'"));
 }
 
-/* now: the present file, whose configuration has that digest. */
+/* now: the current file; digest: that of its configuration. */
 static gboolean apply(const Visit *visit, const PvefsGuest *guest, const char *before,
                       const char *after, const char *now, const char *digest, GError **error)
 {
@@ -473,8 +475,8 @@ static gboolean apply(const Visit *visit, const PvefsGuest *guest, const char *b
     return done != NULL;
 }
 
-/* before NULL: the text is appended. It begins anew when somebody else has changed the guest
- * between the look and the request. */
+/* If before is NULL, text is appended. Retries if somebody else changed the guest between the
+ * read and the request. */
 static gboolean change(const char *socket, const PvefsGuest *guest, const char *before,
                        const char *text, GError **error)
 {

@@ -1,4 +1,4 @@
-/* gantry-pvefs: mounts /etc/pve (pvefs.h), and goes into the background when it is there. */
+/* gantry-pvefs: mounts /etc/pve (pvefs.h), and daemonizes once it is mounted. */
 #include "agent/proxmox/pvefs/pvefs.h"
 #include "backend/base/mounts.h"
 #include "conf/agent.h"
@@ -14,7 +14,7 @@
 
 enum {
     USAGE = 2,
-    NOT_HERE = 3, /* no failure for gantry-pvefs.service: nothing needs the mount */
+    NOT_HERE = 3, /* not a failure for gantry-pvefs.service: nothing needs the mount */
     STOP_SECONDS = 1,
     THREADS = 256 /* each change that waits for its guest holds one */
 };
@@ -28,7 +28,7 @@ static int complain(int status, const char *what, const char *why)
     return status;
 }
 
-/* The type of what is mounted there, to be freed; NULL: nothing is. */
+/* Returns the type of the file system mounted at PVEFS_PATH, or NULL. The caller frees it. */
 static char *mounted_type(void)
 {
     const char *type = NULL;
@@ -45,8 +45,8 @@ static gboolean is_ours(void)
     return g_strcmp0(type, "fuse." NAME) == 0;
 }
 
-/* The directory goes too, since scripts take it for a sign of Proxmox VE. rmdir() leaves one
- * that holds anything or is somebody's mount. */
+/* Removes the directory too, since scripts detect Proxmox VE by it. rmdir() leaves one that is
+ * not empty or is another mount point. */
 static int unmount(void)
 {
     if (is_ours() && umount2(PVEFS_PATH, MNT_DETACH | UMOUNT_NOFOLLOW) != 0)
@@ -56,12 +56,12 @@ static int unmount(void)
     return 0;
 }
 
-/* Why the place is not free; NULL: it is. */
+/* Returns why the mount point cannot be used, or NULL. */
 static const char *obstacle(void)
 {
     struct statfs unused;
     if (is_ours() && statfs(PVEFS_PATH, &unused) != 0 && errno == ENOTCONN)
-        (void)unmount(); /* what a crash has left */
+        (void)unmount(); /* stale after a crash */
     g_autofree char *type = mounted_type();
     if (type)
         return "something is mounted there already";
@@ -79,7 +79,8 @@ static const char *obstacle(void)
 
 static struct fuse_session *session;
 
-/* The loop ends with its last request, and one may wait minutes for an agent. */
+/* The loop exits only after its last request, which may wait minutes for an agent; hence the
+ * alarm. */
 static void on_stop(int number)
 {
     fuse_session_exit(session);
@@ -106,7 +107,7 @@ static int serve(struct fuse *fuse)
         struct fuse_loop_config *config = fuse_loop_cfg_create();
         fuse_loop_cfg_set_max_threads(config, THREADS);
         fuse_loop_cfg_set_idle_threads(config, 2);
-        result = fuse_loop_mt(fuse, config); /* or the signal that has ended it */
+        result = fuse_loop_mt(fuse, config); /* or the signal that ended the loop */
         (void)signal(SIGTERM, SIG_IGN);
         (void)alarm(0);
         fuse_loop_cfg_destroy(config);
@@ -133,7 +134,7 @@ int main(int argc, char **argv)
         return complain(NOT_HERE, "mount", why);
     g_autofree char *spare = g_build_filename(config->state, "pvefs", NULL);
     PvefsSettings settings = {.socket = config->socket, .spare = spare};
-    /* Everybody may see that the directory is there; its mode keeps all but root out. */
+    /* Everybody may see that the directory exists; its mode admits only root. */
     char options[] = "-oallow_other,default_permissions,noexec,fsname=" NAME ",subtype=" NAME;
     struct fuse_args arguments = FUSE_ARGS_INIT(2, ((char *[]){argv[0], options, NULL}));
     struct fuse *fuse =

@@ -5,7 +5,8 @@
 
 #include <fcntl.h>
 
-/* Proxmox VE acts on these names at the top. As plain files they would seem to be in force. */
+/* Top-level names that Proxmox VE acts on. As plain files they would wrongly appear to have an
+ * effect. */
 #define RESERVED                                                                               \
     "^(priv|ha|sdn|mapping|virtual-guest|openvz|ceph|\\.(clusterlog|debug|rrd)|"               \
     "(datacenter|domains|jobs|notifications|replication|status|user)\\.cfg|"                   \
@@ -21,13 +22,13 @@ static char *corosync_text(const char *socket, GError **error)
                 : wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "this node is not in a cluster");
 }
 
-/* etckeeper leaves it all out, so apt does not depend on the agent. */
+/* Makes etckeeper ignore the whole tree, so that apt does not depend on the agent. */
 static char *gitignore_text(const char *socket, GError **error)
 {
     return g_strdup("*\n");
 }
 
-/* Scripts know Proxmox VE by it. The original has counters of changes too. */
+/* Scripts detect Proxmox VE by this file. The original also has change counters. */
 static char *version_text(const char *socket, GError **error)
 {
     return g_strdup_printf("{\n\"starttime\": %" G_GINT64_FORMAT "\n}\n",
@@ -50,7 +51,7 @@ static gboolean fits(const char *pattern, const char *name)
     return g_regex_match_simple(pattern, name, G_REGEX_RAW | G_REGEX_DOLLAR_ENDONLY, 0);
 }
 
-/* Another NAME.fw would seem to be in force as a plain file. */
+/* Any other NAME.fw is refused: as a plain file it would wrongly appear to have an effect. */
 static Place in_firewall(const char *name)
 {
     if (!fits("^(cluster|[1-9][0-9]{2,8})\\.fw$", name))
@@ -59,7 +60,7 @@ static Place in_firewall(const char *name)
                    .guest = {.number = (int)g_ascii_strtoll(name, NULL, 10), .rules = TRUE}};
 }
 
-/* Beside host.fw there is room only for what sed and editors make while they change it. */
+/* Besides host.fw, only the temporary files that sed and editors create for it are allowed. */
 static Place in_node(const char *node, const char *name)
 {
     Place place = {GUEST, .guest.rules = TRUE};

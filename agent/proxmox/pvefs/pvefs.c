@@ -61,9 +61,9 @@ static int or_errno(ssize_t result)
     return result < 0 ? -errno : (int)result;
 }
 
-/* ---- places ---- */
+/* ---- paths ---- */
 
-/* Of a TOP_FILE or a GUEST. */
+/* Returns the content of a TOP_FILE or a GUEST. */
 static char *text_of(const Place *place, GError **error)
 {
     if (place->kind == TOP_FILE)
@@ -78,13 +78,14 @@ static char *spare_path(const char *path)
     return g_strconcat(settings()->spare, path, NULL);
 }
 
-/* The same, for a file that is about to be made. */
+/* Like spare_path(), for a file that is about to be created. */
 static char *new_spare_path(const char *path)
 {
     char *spare = spare_path(path);
     g_autofree char *folder = g_path_get_dirname(spare);
     (void)g_mkdir_with_parents(folder, 0700);
-    /* Who puts a file at the top may count on finding it on the other nodes. */
+    /* Warn that a new top-level file is not replicated, since its creator may expect it on the
+     * other nodes. */
     if (!strchr(path + 1, '/') && access(COROSYNC_CONF, F_OK) == 0 &&
         access(spare, F_OK) != 0) {
         g_autofree char *note = g_strdup_printf(PVEFS_PATH "%s is only on this node", path);
@@ -93,12 +94,12 @@ static char *new_spare_path(const char *path)
     return spare;
 }
 
-/* ---- the little that is remembered ---- */
+/* ---- in-memory state ---- */
 
 static GMutex remembering;
 
-/* When a file was first seen with its present text. tar and editors need a time that stands
- * still, and rsync one that moves with each change. */
+/* When a file was first seen with its current text. tar and editors need a stable mtime, and
+ * rsync needs one that changes with the content. */
 typedef struct {
     guint hash;
     struct timespec time;
@@ -120,8 +121,8 @@ static struct timespec stamp_of(const char *path, const char *text)
     return stamp->time;
 }
 
-/* mv from another file system unlinks its target, and then creates it with O_EXCL. In between
- * the guest's file is missing for that process alone. */
+/* mv from another file system unlinks its target, and then creates it with O_EXCL. In between,
+ * the guest's file appears missing to that process only. */
 typedef struct {
     pid_t mover;
     PvefsGuest guest;
@@ -137,7 +138,7 @@ static void move_begin(const PvefsGuest *guest)
         caller(), *guest, g_get_monotonic_time() + (gint64)MOVE_SECONDS * G_USEC_PER_SEC};
 }
 
-/* Whether the caller has unlinked it; with `ends`, for the last time. */
+/* Returns whether the caller has unlinked the guest's file. `ends` clears that state. */
 static gboolean is_moving(const PvefsGuest *guest, gboolean ends)
 {
     g_autoptr(GMutexLocker) held = g_mutex_locker_new(&remembering);
@@ -156,22 +157,22 @@ typedef struct {
     Place place;
     char *path;     /* as it was opened */
     int descriptor; /* of the plain file, or of a copy in memory */
-    /* The rest is about a guest's file. */
+    /* The remaining fields are for a guest's file. */
     GMutex lock;
     pid_t opener;
     gboolean appends; /* and has never been truncated */
-    char *settled;    /* the start of the copy that was read or has been applied */
-    gboolean changed; /* since the last try to apply it */
-    int refusal;      /* of that try, or 0 */
-    gboolean broken;  /* a write was refused; what follows may depend on it, so it is too */
+    char *settled;    /* the prefix of the copy that was read or has been applied */
+    gboolean changed; /* since the last attempt to apply it */
+    int refusal;      /* error of that attempt, or 0 */
+    gboolean broken;  /* a write failed; later ones may depend on it, so they fail too */
 } Handle;
 
-/* sed -i and perl -i make the new file while they read the old one. Their edit is the
- * difference to what they have read: to the present text, it would undo what others have done
- * meanwhile. Any other file that is renamed onto a guest's, such as a backup, is meant as a
- * whole. */
-static GSList *readers; /* the Handles that only read a guest's file */
-static GSList *writers; /* and the others of a guest's file */
+/* sed -i and perl -i create the new file while they read the old one. Their edit is diffed
+ * against the text that they read: a diff against the current text would undo concurrent
+ * changes. Any other file that is renamed onto a guest's, such as a backup, replaces it
+ * entirely. */
+static GSList *readers; /* read-only Handles of guests' files */
+static GSList *writers; /* the other Handles of guests' files */
 typedef struct {
     pid_t maker;
     PvefsGuest guest;
@@ -197,7 +198,7 @@ static void origin_note(const char *path)
     }
 }
 
-/* Forgets it. To be freed; NULL: it has none. */
+/* Removes and returns the path's Origin, or NULL. The caller frees it. */
 static Origin *origin_take(const char *path)
 {
     g_autoptr(GMutexLocker) held = g_mutex_locker_new(&remembering);
@@ -207,7 +208,7 @@ static Origin *origin_take(const char *path)
     return origin;
 }
 
-/* As in Proxmox VE, there is no file without rules; but one that is being written is there. */
+/* As in Proxmox VE, a file without rules does not exist, unless it is open for writing. */
 static gboolean is_absent(const PvefsGuest *guest, const char *text)
 {
     g_autoptr(GMutexLocker) held = g_mutex_locker_new(&remembering);
@@ -222,7 +223,7 @@ static Handle *handle_of(const struct fuse_file_info *info)
     return (Handle *)(uintptr_t)info->fh; /* NOLINT(performance-no-int-to-ptr): FUSE's way */
 }
 
-/* What a file holds, to be freed; NULL with the error. */
+/* Returns the file's content, or NULL with error set. The caller frees it. */
 static char *read_text(int descriptor, GError **error)
 {
     g_autoptr(GString) text =
@@ -388,8 +389,8 @@ static int on_truncate(const char *path, off_t size, struct fuse_file_info *info
     return or_errno(ftruncate(handle->descriptor, size));
 }
 
-/* It comes with each close() of a duplicate. A shell closes one before it writes anything, so
- * an empty file is complained about only when the last has gone. */
+/* Called on every close() of a duplicate descriptor. A shell closes one before it writes
+ * anything, so an empty file is reported only when the last one is closed. */
 static int on_flush(const char *path, struct fuse_file_info *info)
 {
     Handle *handle = handle_of(info);
@@ -414,7 +415,7 @@ static int on_fsync(const char *path, int only_data, struct fuse_file_info *info
                                        : on_flush(path, info);
 }
 
-/* Nobody waits for this one, and the kernel names no caller. */
+/* No process waits for a release, and the kernel supplies no caller pid. */
 static int on_release(const char *path, struct fuse_file_info *info)
 {
     Handle *handle = handle_of(info);
@@ -510,8 +511,9 @@ static int on_readlink(const char *path, char *target, size_t size)
     return 0;
 }
 
-/* Without the agent it is empty, as Proxmox's is without its daemon: backups of /etc go on.
- * etckeeper walks /etc many times for one commit, so only the first walk waits long. */
+/* Without the agent the root is empty, like Proxmox's without its daemon, so backups of /etc
+ * still work. etckeeper walks /etc many times per commit, so only the first walk waits for the
+ * full timeout. */
 static GStrv list_root(void)
 {
     static gint was_silent;
@@ -550,7 +552,7 @@ static GStrv list(const Place *place, GError **error)
     }
 }
 
-/* With the type in the listing, find and git need not ask the cluster about each guest. */
+/* With the file type in the listing, find and git need not query the cluster for each guest. */
 static mode_t type_of(const char *folder, const char *name)
 {
     g_autofree char *path = g_build_filename(folder, name, NULL);
@@ -620,8 +622,8 @@ static int rename_onto_guest(const char *from, const char *to, const Place *targ
     return 0;
 }
 
-/* Editors and sed -i.bak make their backup so, and then write the file anew. The guest stays.
- */
+/* Editors and sed -i.bak make their backup by renaming, and then rewrite the file. The guest is
+ * kept. */
 static int rename_from_guest(const char *from, const Place *source, const char *to)
 {
     g_autoptr(GError) error = NULL;
@@ -634,7 +636,7 @@ static int rename_from_guest(const char *from, const Place *source, const char *
                : refuse("write", to, EIO, error->message);
 }
 
-/* The kernel has seen to RENAME_NOREPLACE. */
+/* The kernel has already enforced RENAME_NOREPLACE. */
 static int on_rename(const char *from, const char *to, unsigned flags)
 {
     const Place source = place_of(from), target = place_of(to);
@@ -659,7 +661,7 @@ static int on_rename(const char *from, const char *to, unsigned flags)
     return or_errno(rename(old, new));
 }
 
-/* `mkdir -p` of a folder that is there does not come here. */
+/* Not called for `mkdir -p` of an existing directory. */
 static int on_mkdir(const char *path, mode_t mode)
 {
     if (place_of(path).kind != SPARE)
@@ -675,7 +677,7 @@ static int on_rmdir(const char *path)
                                         : refuse("remove", path, EROFS, READ_ONLY);
 }
 
-/* Modes, owners and times are fixed, but cp -p, mv and sed -i must not fail for that. */
+/* Modes, owners and times are fixed, but cp -p, mv and sed -i must not fail because of that. */
 static int on_chmod(const char *path, mode_t mode, struct fuse_file_info *info)
 {
     return 0;
@@ -696,7 +698,7 @@ static int on_utimens(const char *path, const struct timespec times[2],
 
 static void *on_init(struct fuse_conn_info *connection, struct fuse_config *config)
 {
-    /* Each use of a path looks it up anew, and that renews its attributes. */
+    /* Every use of a path repeats the lookup, which refreshes its attributes. */
     config->entry_timeout = config->negative_timeout = 0;
     config->attr_timeout = 1;
     config->direct_io = 1;

@@ -1,6 +1,6 @@
-/* What Gantry does not have, or not yet, and clients ask for all the same: an error would cost
- * them everything, and an honest answer is that there is none. Whoever builds one of these
- * moves its row to the file of its noun. */
+/* Features that Gantry lacks, or lacks so far, but that clients query anyway. An error would
+ * make them fail entirely, and an empty result is accurate. When one is implemented, move its
+ * row to the file for that resource. */
 #include "agent/proxmox/routes/row.h"
 
 static json_t *none(const ProxmoxCall *call, GError **error)
@@ -44,8 +44,8 @@ const char *proxmox_absence(const char *path)
     static const struct {
         const char *pattern, *why;
     } absences[] = {
-        /* The agent gives nobody a shell on its node: the console's is the person's own SSH
-         * session. A ticket for one would make each admin's token a key to root. */
+        /* The agent gives nobody a shell on its node: the console uses the user's own SSH
+         * session. A shell ticket would turn every admin token into root access. */
         {"^/?nodes/[^/]+/(termproxy|vncshell|spiceshell|vncwebsocket)/?$",
          "no role or token of Gantry gives a shell on a node; log in with SSH, or press S on "
          "the "

@@ -1,9 +1,9 @@
-/* People and what they may: /access. */
+/* Users and their permissions: /access. */
 #include "agent/proxmox/routes/row.h"
 #include "agent/proxmox/routes/upid.h"
 
-/* The privileges of Proxmox that a role of Gantry has, each includes those before it. Old
- * releases had VM.Monitor, and clients of that time ask for it. */
+/* The Proxmox privileges of each Gantry role; each role includes those before it. Old Proxmox
+ * releases had VM.Monitor, and clients from that time check for it. */
 static const char *const privileges[] = {
     [WIRE_ROLE_NONE] = "",
     [WIRE_ROLE_VIEWER] =
@@ -37,7 +37,7 @@ static json_t *privileges_of(WireRole role)
 static const char *const paths[] = {"/",    "/access",  "/nodes", "/pool",
                                     "/sdn", "/storage", "/vms",   "/mapping"};
 
-/* Gantry's roles hold for everything, so all paths have the same. */
+/* Gantry's roles apply globally, so all paths have the same privileges. */
 static json_t *permissions(const ProxmoxCall *call, GError **error)
 {
     const char *wanted = wire_get_string(call->params, "path", NULL);

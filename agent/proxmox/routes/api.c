@@ -8,7 +8,7 @@
 
 enum { FINISH_SECONDS = 6 * 3600, KIB_IN_MIB = 1024 };
 
-/* Whatever is not here is 500, also what was not found. */
+/* Any other error is status 500, including "not found". */
 static const struct {
     WireErrorCode code;
     guint status;
@@ -25,7 +25,7 @@ static guint status_of(WireErrorCode code)
     return 500;
 }
 
-/* ---- asking ---- */
+/* ---- requests to agents ---- */
 
 void proxmox_question_clear(ProxmoxQuestion *question)
 {
@@ -232,7 +232,7 @@ static void name_guest(ProxmoxCall *call)
         call->guest = g_strdup_printf("%s/%d", guest_kind_name(call->kind), call->number);
 }
 
-/* Clients look for Proxmox's own words in the text of some failures. */
+/* Clients match Proxmox's exact wording in some error messages. */
 static char *message_of(const ProxmoxCall *call, const GError *error)
 {
     const char *what = call->kind == GUEST_KIND_CT ? "CT" : "VM";
@@ -275,8 +275,8 @@ static void fail(ProxmoxAnswer *answer, const ProxmoxCall *call, const GError *e
                         wire_string(error->message));
 }
 
-/* A call that finds its guest busy begins anew, since what it has read may be outdated by then.
- * Rows change their parameters, so each try has a copy. */
+/* Retries a call whose guest is busy from the start, since the data it read may be outdated by
+ * then. Handlers modify their parameters, so each attempt gets a copy. */
 static json_t *try_row(const ProxmoxCall *call, GError **error)
 {
     gint64 deadline =

@@ -1,4 +1,4 @@
-/* Backups: vzdump and the jobs that call it. What a backup is called stands in storage.c. */
+/* Backups: vzdump and the jobs that call it. Backup naming is in storage.c. */
 #include "agent/proxmox/routes/objects.h"
 
 #include <string.h>
@@ -7,7 +7,7 @@
 
 enum { KIB_IN_MIB = 1024, MINUTE = 60 };
 
-/* "keep-last=3,keep-daily=7" as {keep_last: 3, keep_daily: 7}. */
+/* Converts "keep-last=3,keep-daily=7" to {keep_last: 3, keep_daily: 7}. */
 static gboolean add_retention(json_t *params, const char *text, GError **error)
 {
     g_auto(GStrv) parts = g_strsplit(text ? text : "", ",", 16);
@@ -39,7 +39,7 @@ static gboolean add_hook(json_t *params, const char *script, GError **error)
     return TRUE;
 }
 
-/* Names the storage whose dump/ is the directory that the parameter has given. */
+/* Sets `storage` to the storage whose dump/ is the given directory. */
 static gboolean add_storage_of(json_t *params, const ProxmoxCall *call, const char *parameter,
                                const char *given, GError **error)
 {
@@ -70,7 +70,7 @@ static gboolean add_directory(json_t *params, const ProxmoxCall *call, GError **
     return !given || add_storage_of(params, call, "dumpdir", given, error);
 }
 
-/* What a single run and a job say alike. NULL: error is set. */
+/* Returns the parameters that a single run and a job share, or NULL with error set. */
 static json_t *choice(const ProxmoxCall *call, GError **error)
 {
     json_t *params = json_object();
@@ -105,7 +105,7 @@ static json_t *choice(const ProxmoxCall *call, GError **error)
     return NULL;
 }
 
-/* Clients name guests of the whole cluster, and each node saves its own. */
+/* Clients name guests of the whole cluster, and each node backs up its own. */
 static gboolean has_one(const ProxmoxCall *call, const json_t *wanted, GError **error)
 {
     g_autoptr(json_t) guests = proxmox_ask_list(call, "guest.list", NULL, "guests", error);
@@ -179,7 +179,7 @@ static char *retention_of(const json_t *params)
     return g_string_free(text, FALSE);
 }
 
-/* [vm/100, 101] as "100,101". */
+/* Converts [vm/100, 101] to "100,101". */
 static char *numbers_of(const json_t *guests)
 {
     GString *text = g_string_new(NULL);
@@ -252,8 +252,9 @@ static json_t *job(const ProxmoxCall *call, GError **error)
     return json_incref(wire_array_find(all, "id", wanted));
 }
 
-/* Clients delete what they do not set. dumpdir and maxfiles are kept as a storage and as
- * keep_last, so to delete them must not touch what `storage` and `prune-backups` have set. */
+/* Clients delete every option that they do not set. dumpdir and maxfiles are stored as a
+ * storage and as keep_last, so deleting them must not reset what `storage` and `prune-backups`
+ * have set. */
 static gboolean spare_others(json_t *resets, const ProxmoxCall *call, GError **error)
 {
     if (!proxmox_deletes(call, "dumpdir") && !proxmox_deletes(call, "maxfiles"))
@@ -271,7 +272,8 @@ static gboolean spare_others(json_t *resets, const ProxmoxCall *call, GError **e
     return all != NULL;
 }
 
-/* What `delete` names, and what a new selection or retention replaces, is set to nothing. */
+/* Resets the options that `delete` names, and those that a new selection or retention
+ * replaces. */
 static gboolean add_resets(json_t *params, const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) resets = json_pack(
@@ -366,8 +368,8 @@ static json_t *make_mark(const char *storage, const json_t *backup)
     return made;
 }
 
-/* GET only shows what DELETE does. Without a rule Proxmox would use the storage's: there is
- * none. */
+/* GET previews what DELETE does. Without a rule Proxmox would use the storage's, but Gantry's
+ * storages have none. */
 static json_t *prune(const ProxmoxCall *call, GError **error)
 {
     gboolean shows = g_str_equal(call->row->verb, "GET");
@@ -391,8 +393,8 @@ static json_t *prune(const ProxmoxCall *call, GError **error)
 
 #define IDLE(name) PROXMOX_ONE(name, PROXMOX_STRING, .max = 1024, .idle = TRUE)
 
-/* Chunks are packed by zstd whatever `compress` says, as in Proxmox Backup Server. What only
- * tunes vzdump's own way of working changes nothing in a backup. */
+/* Chunks are compressed with zstd regardless of `compress`, as in Proxmox Backup Server.
+ * Options that only tune vzdump's own operation have no effect on a backup. */
 #define CHOICE                                                                                 \
     {"vmid", PROXMOX_LIST}, {"all", PROXMOX_BOOLEAN}, {"pool", PROXMOX_LIST},                  \
         {"exclude", PROXMOX_LIST}, {"storage", PROXMOX_STRING, .min = 1, .max = 256},          \
@@ -421,7 +423,7 @@ static const ProxmoxParameter vzdump_parameters[] = {
     {"stdout", PROXMOX_BOOLEAN, .refused = TRUE},
     PROXMOX_END};
 
-/* A run that was missed is always made up for. */
+/* A missed run is always repeated. */
 #define JOB(is_new)                                                                            \
     CHOICE, {"id", PROXMOX_STRING, .min = 1, .max = 64},                                       \
         {"schedule", PROXMOX_STRING, is_new, .min = 1, .max = 256},                            \

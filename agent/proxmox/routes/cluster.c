@@ -13,7 +13,7 @@ static gboolean is_wanted(const ProxmoxCall *call, const char *type)
     return !wanted || strcmp(wanted, type) == 0;
 }
 
-/* An identifier, as qemu/100, storage/n1/local. */
+/* Takes ownership of id, such as qemu/100 or storage/n1/local. */
 static void append(json_t *list, json_t *made, const char *type, char *id, const char *node)
 {
     json_object_set_new(made, "type", json_string(type));
@@ -88,8 +88,8 @@ static void append_zones(const ProxmoxCall *call, json_t *list, const char *name
     }
 }
 
-/* Fills in the hastate that append_guests() has left null. Clusters without high availability
- * are spared the question. */
+/* Fills in the hastate that append_guests() left null. Clusters without high availability skip
+ * the request. */
 static void add_ha_states(const ProxmoxCall *call, json_t *list)
 {
     g_autoptr(json_t) ha = NULL;
@@ -123,7 +123,7 @@ static json_t *resources(const ProxmoxCall *call, GError **error)
     static const char *const methods[] = {"node.list", "guest.list", "storage.list",
                                           "guest.sizes", NULL};
     g_auto(ProxmoxMembers) all = {0};
-    g_autoptr(json_t) stored = NULL; /* guests of nodes that are silent */
+    g_autoptr(json_t) stored = NULL; /* guests of nodes that do not answer */
     proxmox_members_ask(call, methods, &all);
     json_t *list = json_array();
     for (guint i = 0; i < all.members->len; i++) {
@@ -142,7 +142,7 @@ static json_t *resources(const ProxmoxCall *call, GError **error)
                    node ? proxmox_node_make(node)
                         : proxmox_node_make_silent(member->name, member->seen),
                    "node", g_strdup_printf("node/%s", member->name), member->name);
-        /* Only when they are named: dashboards ask for everything every second. */
+        /* Only if requested by type: dashboards poll the full list every second. */
         if (node && g_str_equal(wire_get_string(call->params, "type", ""), "sdn"))
             append_zones(call, list, member->name);
         if (is_wanted(call, "storage"))
@@ -170,7 +170,7 @@ static json_t *status_of_node(const json_t *node)
     return made;
 }
 
-/* A node that is alone has no entry of a cluster. */
+/* A standalone node has no cluster entry. */
 static json_t *status(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) found = proxmox_ask(call, "cluster.status", NULL, error);
@@ -197,7 +197,7 @@ static json_t *status(const ProxmoxCall *call, GError **error)
     return list;
 }
 
-/* In the words of corosync-qdevice-tool; empty without a device. */
+/* Uses the field names of corosync-qdevice-tool; empty without a device. */
 static json_t *quorum_device(const ProxmoxCall *call, GError **error)
 {
     static const ProxmoxField fields[] = {

@@ -9,7 +9,7 @@
 static const struct {
     GuestKind kind;
     const char *key, *value;
-    const char *option; /* the value is one of this option, in a key that is given without it */
+    const char *option; /* if set, value is this option's default within a given key */
 } defaults[] = {
     {GUEST_KIND_VM, "memory", "2048"},
     {GUEST_KIND_VM, "ostype", "l26"},
@@ -121,7 +121,7 @@ void proxmox_compat_add_keys(const GuestSpec *spec, json_t *config)
     static const char shown[] = "name|ostype|memory|swap|sockets|cores|machine|scsihw|vga|boot";
     if (!compat_keeps(COMPAT_CONFIG_KEYS))
         return;
-    /* A guest that was never configured by keys shows these, too. */
+    /* Show these keys as for a guest that was never configured through Proxmox keys. */
     GuestSpec native = *spec;
     native.remembered = NULL;
     g_autoptr(json_t) all = proxmox_config_write(&native);

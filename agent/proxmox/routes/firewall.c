@@ -1,8 +1,9 @@
 /* The firewall: /cluster/firewall, and the same below a node and a guest. Its rules, options
  * and log are here; its aliases, IP sets and groups in firewall_names.c.
  *
- * A program cannot confirm a change over a new connection, so each change names the client, and
- * is refused if it would shut that or a person out (agent/firewall/ways.h). */
+ *  An API client cannot confirm a change over a new connection, so each change names the
+ * client, and is refused if it would lock out that client or a user (agent/firewall/ways.h).
+ */
 #include "agent/proxmox/routes/firewall.h"
 
 #include <string.h>
@@ -81,8 +82,7 @@ static json_t *find_rule(const ProxmoxCall *call, GError **error)
                : wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "no rule at position %s", text);
 }
 
-/* Here Proxmox has the position as it stands in the path, and bpg's provider takes no number.
- */
+/* Here Proxmox returns pos as a string, as in the path, and bpg's provider rejects a number. */
 static json_t *show_rule(const ProxmoxCall *call, GError **error)
 {
     json_t *rule = find_rule(call, error);
@@ -92,7 +92,7 @@ static json_t *show_rule(const ProxmoxCall *call, GError **error)
     return rule;
 }
 
-/* NULL for what is not given, as "" and "-" say too. */
+/* Returns NULL if the field is absent, "" or "-". */
 static const char *word_of(const json_t *fields, const char *name)
 {
     const char *text = wire_get_string(fields, name, "");
@@ -134,7 +134,7 @@ static json_t *add_rule(const ProxmoxCall *call, GError **error)
                 : NULL;
 }
 
-/* moveto is the position of the rule that it is put in front of. */
+/* moveto is the position of the rule before which this one is inserted. */
 static json_t *change_rule(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) rule = find_rule(call, error), fields = json_copy(rule);
@@ -219,7 +219,7 @@ static json_t *list_macros(const ProxmoxCall *call, GError **error)
     return list;
 }
 
-/* As pvefw-logger begins its lines: guest, level, chain, time. */
+/* Lines begin like pvefw-logger's: guest, level, chain, time. */
 static json_t *log_line(const json_t *drop)
 {
     const char *target = wire_get_string(drop, "target", "-");

@@ -1,10 +1,11 @@
 /* The names that the firewall's rules use: aliases, IP sets and security groups. Gantry's
- * methods create or change alike; these calls are one or the other, so they look first. */
+ * methods create or update alike; these calls do only one or the other, so they check for
+ * existence first. */
 #include "agent/proxmox/routes/firewall.h"
 
 #include <string.h>
 
-/* One kind of them. key: the parameter with its name. */
+/* One kind of named object. key: the parameter that holds its name. */
 typedef struct {
     const char *member, *key, *noun;
     const ProxmoxField *fields;
@@ -31,7 +32,7 @@ static const char *given(const ProxmoxCall *call, const char *name)
     return wire_get_string(call->params, name, NULL);
 }
 
-/* Proxmox keeps a single address without its prefix length. */
+/* Proxmox stores a single address without its prefix length. */
 static char *plain(const char *text)
 {
     const char *whole = strchr(text, ':') ? "/128" : "/32";
@@ -50,7 +51,7 @@ static json_t *find(const json_t *holder, const Kind *kind, const char *name)
     return NULL;
 }
 
-/* holder may be NULL, when its error is set already. */
+/* holder may be NULL if error is already set. */
 static json_t *require(const json_t *holder, const Kind *kind, const char *name, GError **error)
 {
     json_t *one = find(holder, kind, name);
@@ -92,7 +93,7 @@ static json_t *list_all(const ProxmoxCall *call, const Kind *kind, GError **erro
     return list_of(listed, kind, listed);
 }
 
-/* With `rename`, that one gets the name, or just its comment. */
+/* With `rename`, the object that it names is renamed, or only gets a new comment. */
 static json_t *put_section(const ProxmoxCall *call, const Kind *kind, const char *method,
                            GError **error)
 {

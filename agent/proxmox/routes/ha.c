@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-/* vm/100 is vm:100. */
+/* Converts vm/100 to vm:100. */
 static json_t *sid_of(const json_t *guest)
 {
     g_autofree char *id = g_strdup(wire_get_string(guest, "id", ""));
@@ -28,9 +28,9 @@ static json_t *make(const json_t *guest, const json_t *rules)
     return made;
 }
 
-/* These have the default 1. Terraform's provider fails when one resource has a value that it
- * has not sent, or lacks one that it has. Version 0.1.0 always answered the first two, and
- * refused `type` and `delete`: so they are left out only for who has used one of these. */
+/* These default to 1. Terraform's provider fails if a resource has a value that it did not
+ * send, or lacks one that it sent. Version 0.1.0 always returned the first two, and rejected
+ * `type` and `delete`: so they are omitted only after a client has used one of those. */
 static const char *const optional[] = {"max_restart", "max_relocate", "failback"};
 
 static gboolean is_stated(const json_t *guest, const char *name)
@@ -100,7 +100,7 @@ static json_t *show(const ProxmoxCall *call, GError **error)
     return guest ? make_as_stated(guest, rules) : NULL;
 }
 
-/* Calls a method about that guest of a list, at its node if `there`. Steals params. */
+/* Calls a method for a listed guest, on its own node if `there`. Takes ownership of params. */
 static json_t *act_on(const ProxmoxCall *call, const char *method, const json_t *guest,
                       gboolean there, json_t *params, GError **error)
 {
@@ -111,7 +111,8 @@ static json_t *act_on(const ProxmoxCall *call, const char *method, const json_t 
     return proxmox_start(&at, method, params, id, error);
 }
 
-/* Only what changes is sent, since a node of an earlier release knows neither. */
+/* Sends `stated` and `comment` only if they change, since a node of an earlier release knows
+ * neither. */
 static void add_words(json_t *params, const ProxmoxCall *call, const json_t *guest)
 {
     const char *had = wire_get_string(guest, "comment", "");
@@ -149,7 +150,7 @@ static json_t *settings(const ProxmoxCall *call, const json_t *guest)
     return params;
 }
 
-/* NULL: the call names none. */
+/* Returns the requested state, or NULL if the call has none. */
 static const char *state_of(const ProxmoxCall *call)
 {
     const char *state = wire_get_string(call->params, "state",
@@ -157,7 +158,7 @@ static const char *state_of(const ProxmoxCall *call)
     return !state ? NULL : proxmox_is_one_of(state, "stopped|disabled") ? "stopped" : "started";
 }
 
-/* What only has a place in rules here is taken with its default. */
+/* Settings that Gantry has only in rules are accepted only with their default value. */
 static gboolean check_settings(const ProxmoxCall *call, GError **error)
 {
     if (!wire_get_boolean(call->params, "failback", TRUE))
@@ -174,7 +175,7 @@ static gboolean put_group(const ProxmoxCall *call, const json_t *guest, GError *
     return !group || proxmox_ha_group_put(call, wire_get_string(guest, "id", ""), group, error);
 }
 
-/* The node that has the guest is asked: the others do not know it. */
+/* Asks the guest's own node, since the others do not know the guest. */
 static json_t *add(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) guest =
@@ -217,7 +218,7 @@ gboolean proxmox_ha_has(const ProxmoxCall *call)
     return wire_array_find(guests, "id", call->guest) != NULL;
 }
 
-/* The guest's own node is asked, so that it knows when the deletion comes. */
+/* Asks the guest's own node, so that it knows of the removal before the deletion arrives. */
 gboolean proxmox_ha_purge(const ProxmoxCall *call, GError **error)
 {
     if (proxmox_ha_has(call) && proxmox_ha_group_put(call, call->guest, "", error))
@@ -225,12 +226,12 @@ gboolean proxmox_ha_purge(const ProxmoxCall *call, GError **error)
     return !*error;
 }
 
-/* To relocate is to stop it here and start it there. Proxmox too answers before it has moved.
- */
+/* Relocating stops the guest here and starts it on the target. Like Proxmox, returns before it
+ * has moved. */
 static json_t *move(const ProxmoxCall *call, GError **error)
 {
     ProxmoxCall here = *call;
-    here.node = NULL; /* the parameter of that name is the target */
+    here.node = NULL; /* `node` is the target here */
     g_autoptr(json_t) guest = find(&here, error);
     gboolean restarts = g_str_has_suffix(call->row->path, "relocate") &&
                         wire_get_boolean(guest, "wanted", TRUE);

@@ -37,7 +37,7 @@ static char *name_of(const ProxmoxCall *call)
                : g_strdup(wire_get_string(call->params, "rule", ""));
 }
 
-/* NULL: the rule is none. */
+/* Returns the group's name, or NULL if the rule is not a group. */
 static const char *group_name(const json_t *rule)
 {
     const char *name = wire_get_string(rule, "name", "");
@@ -46,7 +46,7 @@ static const char *group_name(const json_t *rule)
                : NULL;
 }
 
-/* With commas between, and vm/100 as vm:100. */
+/* Joins the items with commas, converting vm/100 to vm:100. */
 static json_t *join(const json_t *array)
 {
     g_auto(GStrv) items = wire_strings_dup(wire_strings(array));
@@ -133,7 +133,7 @@ static const char *choose_kind(const ProxmoxCall *call, const json_t *before, GE
     const char *affinity = wire_get_string(call->params, "affinity", kinds[old].affinity);
     gboolean strict =
         wire_get_boolean(call->params, flag, kinds[old].strict && !proxmox_deletes(call, flag));
-    /* Newer clients say of nodes too that they are wanted. */
+    /* Newer clients send affinity=positive for node affinity too. */
     if (g_str_equal(type, kinds[0].type) && g_strcmp0(affinity, "positive") == 0)
         affinity = NULL;
     for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++)
@@ -213,7 +213,7 @@ static gboolean change_group(const ProxmoxCall *call, const char *group, const c
     return done != NULL;
 }
 
-/* It leaves first, since two groups may contradict each other. */
+/* Leaves the old group first, since two groups may contradict each other. */
 gboolean proxmox_ha_group_put(const ProxmoxCall *call, const char *guest, const char *group,
                               GError **error)
 {

@@ -1,10 +1,10 @@
-/* Figures of the past: rrddata. */
+/* Historical metrics: rrddata. */
 #include "agent/proxmox/routes/row.h"
 
 #include <string.h>
 
-/* How far back, in Gantry's words, and the seconds of each point as in Proxmox. Nothing is kept
- * for a year: the answer is what there is. */
+/* Each timeframe with Gantry's span, and the seconds per point as in Proxmox. No data is kept
+ * for a year, so those timeframes return what exists. */
 static const struct {
     const char *timeframe, *span;
     int step;
@@ -37,7 +37,7 @@ static const Series guest_series[] = {
     {"netout", "net_out", 1}, {"diskread", "disk_read", 1}, {"diskwrite", "disk_write", 1},
     {NULL, NULL, 0}};
 
-/* What does not change in the time that is shown, as it is now. */
+/* Returns the current values of the fields that are treated as constant over the timeframe. */
 static json_t *constants(const ProxmoxCall *call, GError **error)
 {
     static const ProxmoxField of_node[] = {
@@ -55,7 +55,7 @@ static json_t *constants(const ProxmoxCall *call, GError **error)
 static json_t *point(const ProxmoxCall *call, const json_t *all, size_t index,
                      const json_t *known)
 {
-    /* A guest's processors are all of its own. */
+    /* A guest's CPU usage is relative to its own CPUs. */
     double share = call->guest ? MAX(wire_get_number(known, "maxcpu", 1), 1) : 1;
     json_t *made = json_copy((json_t *)(gintptr)known);
     for (const Series *one = call->guest ? guest_series : node_series; one->theirs; one++) {
@@ -68,7 +68,8 @@ static json_t *point(const ProxmoxCall *call, const json_t *all, size_t index,
     return made;
 }
 
-/* Joins the points of each step into one that has their highest values. Steals points. */
+/* Merges the points of each step into one with their maximum values. Takes ownership of
+ * points. */
 static json_t *keep_peaks(json_t *points, int step)
 {
     json_t *made = json_array(), *peak = NULL;

@@ -1,4 +1,4 @@
-/* Images, CDs and templates that come into a storage: upload, download-url, aplinfo. */
+/* Adding disk images, ISOs and templates to a storage: upload, download-url, aplinfo. */
 #include "agent/proxmox/routes/objects.h"
 #include "backend/wire/compat.h"
 #include "backend/wire/values/image_name.h"
@@ -14,21 +14,21 @@ static const char *content_of(const char *name)
     return g_str_has_suffix(name, ".img") ? "iso" : contents[image_name_kind(name, NULL)];
 }
 
-/* Besides content_of(): what version 0.1.0 took for import. */
+/* Names that version 0.1.0 accepted as import content, in addition to content_of(). */
 static gboolean passes_as_import(const char *name)
 {
     return !g_str_has_suffix(name, ".iso") && !strstr(name, ".tar.");
 }
 
-/* What a node of an earlier release would refuse is sent only when it matters. */
+/* Sends a flag only if it is set, since a node of an earlier release would reject it. */
 static void add_switch(json_t *params, const char *name, gboolean on)
 {
     if (on)
         json_object_set_new(params, name, json_true());
 }
 
-/* Clients compute the volume's name as Proxmox does. Gantry sorts files by their endings, and
- * the client will look for this one by its content. */
+/* Clients compute the volume's name as Proxmox does. Gantry classifies files by extension,
+ * which must agree with the content type under which the client will look for the file. */
 static json_t *read_image(const ProxmoxCall *call, GError **error)
 {
     g_autofree char *name = g_path_get_basename(wire_get_string(call->params, "filename", ""));
@@ -55,8 +55,9 @@ static json_t *read_image(const ProxmoxCall *call, GError **error)
     return params;
 }
 
-/* Proxmox overwrites on an upload and keeps a download that has the sum, and builders send the
- * same file at each run. */
+/* Returns whether an existing file is to be replaced or reused. Proxmox overwrites on upload
+ * and keeps a download with the right checksum, and image builders send the same file on every
+ * run. */
 static gboolean takes_present(const ProxmoxCall *call, const json_t *params)
 {
     if (compat_keeps(COMPAT_UPLOAD_EXISTS))
@@ -77,8 +78,8 @@ static void add_trust(json_t *params, const ProxmoxCall *call)
                !wire_get_boolean(call->params, "verify-certificates", TRUE));
 }
 
-/* The file goes straight into its storage. The task is the wait for its sum and its disk, and
- * tells why the node has not taken it. */
+/* The file is streamed straight into its storage. The task waits for the checksum and the write
+ * to disk, and reports why the node rejected the file. */
 static json_t *upload(const ProxmoxCall *call, GError **error)
 {
     if (!call->file)
@@ -106,7 +107,7 @@ static json_t *download(const ProxmoxCall *call, GError **error)
     if (!params)
         return NULL;
     proxmox_pass(params, "url", call, "url");
-    add_switch(params, "unchecked", TRUE); /* Proxmox demands no sum, and takes weak ones */
+    add_switch(params, "unchecked", TRUE); /* Proxmox allows no or weak checksums */
     add_switch(params, "unpack", json_object_get(call->params, "compression") != NULL);
     add_switch(params, "reuse", takes_present(call, params));
     add_trust(params, call);
@@ -126,8 +127,8 @@ static json_t *probe(const ProxmoxCall *call, GError **error)
     return proxmox_object(found, fields);
 }
 
-/* go-proxmox names a VM's cloud-init CD after its number, and deletes it before the VM, or
- * without waiting for the drive to be empty. Any other CD that is in use stays. */
+/* go-proxmox names a VM's cloud-init CD after its VMID, and deletes it before the VM, or
+ * without waiting for the drive to be empty. Any other CD that is in use is left alone. */
 gboolean proxmox_image_eject(const ProxmoxCall *call, const char *id, GError **error)
 {
     g_auto(GStrv) parts = g_regex_split_simple(":iso/user-data-([0-9]{3,9})\\.iso$", id, 0, 0);
@@ -152,7 +153,7 @@ gboolean proxmox_image_eject(const ProxmoxCall *call, const char *id, GError **e
                      parts[1], changed.message);
 }
 
-/* A template is known by the name of its file in a storage. */
+/* A template is identified by its file name in a storage. */
 static json_t *templates(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) found = proxmox_ask(call, "image.list", NULL, error);

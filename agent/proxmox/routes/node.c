@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-/* Hexadecimal digits, which clients want to see: "gantry". */
+/* Clients expect a hexadecimal id; this one spells "gantry". */
 #define REPOSITORY "67616e747279"
 
 static const ProxmoxField fields[] = {{"node", "id", PROXMOX_COPY},
@@ -44,7 +44,8 @@ static json_t *list(const ProxmoxCall *call, GError **error)
         g_autofree char *id = g_strdup_printf("node/%s", member->name);
         json_object_set_new(one, "type", json_string("node"));
         json_object_set_new(one, "id", wire_string(id));
-        /* Terraform's provider fails without one, so it is empty where no server tells it. */
+        /* Terraform's provider fails without one, so it is empty if no API server reports
+         * it. */
         const char *print =
             json_string_value(proxmox_members_list(&all, member, 1, "fingerprint"));
         json_object_set_new(one, "ssl_fingerprint", json_string(print ? print : ""));
@@ -72,7 +73,7 @@ static json_t *processors(const json_t *node)
     return made;
 }
 
-/* Three strings. */
+/* Returns the load averages as three strings. */
 static json_t *loads(const json_t *node)
 {
     json_t *made = json_array();
@@ -111,7 +112,7 @@ static json_t *status(const ProxmoxCall *call, GError **error)
     const char *kernel = wire_get_string(node, "kernel", "");
     json_object_set_new(made, "current-kernel",
                         json_pack("{s:s,s:s}", "sysname", "Linux", "release", kernel));
-    json_t *memory = json_object_get(made, "memory"); /* what is not available counts as used */
+    json_t *memory = json_object_get(made, "memory"); /* unavailable memory counts as used */
     json_object_set(memory, "available", json_object_get(memory, "free"));
     return made;
 }
@@ -141,7 +142,7 @@ static json_t *version(const ProxmoxCall *call, GError **error)
 
 /* ---- network ---- */
 
-/* The first address of a family, as address, netmask length and both. */
+/* Adds the first address of each family, as address, prefix length and CIDR. */
 static void add_addresses(json_t *made, const json_t *addresses)
 {
     static const struct {
@@ -160,7 +161,7 @@ static void add_addresses(json_t *made, const json_t *addresses)
     }
 }
 
-/* stanza: of /etc/network/interfaces; six: it is one for IPv6. */
+/* stanza: of /etc/network/interfaces; six: it is an inet6 stanza. */
 static void add_options(json_t *made, const json_t *stanza, gboolean six)
 {
     static const struct {
@@ -180,7 +181,7 @@ static void add_options(json_t *made, const json_t *stanza, gboolean six)
 }
 
 /* Terraform's provider logs in at the address that has a gateway, else at the first by
- * priority. That is the place in the file, so that lxcbr0 or docker0 come last. */
+ * priority. Priority is the position in the file, so that lxcbr0 or docker0 come last. */
 static void add_settings(json_t *made, const json_t *stanzas, const char *name)
 {
     for (size_t i = json_array_size(stanzas); i-- > 0;) {

@@ -31,7 +31,7 @@ static const char *health_of(const json_t *disk)
                                             : "PASSED";
 }
 
-/* NULL: it is unused. */
+/* Returns NULL if the disk is unused. */
 static const char *use_of(const json_t *disk)
 {
     const char *content = text_of(disk, "content");
@@ -61,7 +61,7 @@ static json_t *make_disk(const json_t *disk)
         json_object_set_new(made, "parent", json_sprintf("/dev/%s", text_of(disk, "parent")));
         return made;
     }
-    /* Theirs is the life that is left. */
+    /* Proxmox's wearout is the remaining life. */
     gint64 wear = wire_get_integer(disk, "wear", -1);
     json_object_set_new(made, "wearout",
                         wear < 0 ? json_string("N/A") : json_integer(100 - MIN(wear, 100)));
@@ -69,7 +69,7 @@ static json_t *make_disk(const json_t *disk)
     return made;
 }
 
-/* As initgpt leaves it. */
+/* Returns whether the disk has only an empty GPT, as initgpt leaves it. */
 static gboolean has_only_table(const json_t *disk, const json_t *rows)
 {
     return g_str_equal(text_of(disk, "table"), "gpt") && !json_object_get(disk, "refusal") &&
@@ -153,7 +153,7 @@ static json_t *init_gpt(const ProxmoxCall *call, GError **error)
     return proxmox_start(call, "disk.init_gpt", params, name, error);
 }
 
-/* ---- what is made of them ---- */
+/* ---- storages created on disks ---- */
 
 /* A thin pool is named within its group. */
 static json_t *take_down(const ProxmoxCall *call, GError **error)
@@ -224,7 +224,7 @@ static json_t *list_groups(const ProxmoxCall *call, GError **error)
     return all ? json_pack("{s:i,s:O}", "leaf", 0, "children", groups) : NULL;
 }
 
-/* Those that are storages. */
+/* Lists only the thin pools that are storages. */
 static json_t *list_thin_pools(const ProxmoxCall *call, GError **error)
 {
     static const ProxmoxField fields[] = {

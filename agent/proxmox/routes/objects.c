@@ -22,7 +22,8 @@ static guint find_members(const json_t *greeting, guint methods, GArray *members
     guint questions = 0;
     JSON_EACH (peer, json_object_get(greeting, "peers")) {
         const char *name = wire_get_string(peer, "name", "");
-        /* The one that answers is there, also while it is finding the others. */
+        /* The answering node counts as present, even while it is still discovering the
+         * others. */
         const ProxmoxMember member = {.name = name,
                                       .seen = wire_get_boolean(peer, "member", FALSE) ||
                                               strcmp(name, own) == 0,

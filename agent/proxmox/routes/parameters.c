@@ -1,4 +1,4 @@
-/* Whether the parameters of a request fit its row, and their types. */
+/* Validates a request's parameters against its row, and converts them to their types. */
 #include "agent/proxmox/routes/row.h"
 #include "backend/formats/pveconf/property.h"
 
@@ -6,7 +6,7 @@
 
 enum { STRING_MAX = 65536, LIST_MAX = 1024 };
 
-/* What stands between braces in paths. */
+/* The parameters that appear in braces in paths. */
 static const ProxmoxParameter of_paths[] = {{"id", PROXMOX_STRING, .min = 1, .max = 64},
                                             {"kind", PROXMOX_STRING, .choices = "qemu|lxc"},
                                             {"node", PROXMOX_STRING, .min = 1, .max = 63},
@@ -29,7 +29,8 @@ const ProxmoxParameter *proxmox_parameter_find(const ProxmoxParameter *parameter
     return NULL;
 }
 
-/* The whole name of the only parameter that begins so; else the name as it is. */
+/* Expands an unambiguous prefix to the parameter's full name; otherwise returns name
+ * unchanged. */
 static const char *complete(const ProxmoxParameter *parameters, const char *name)
 {
     const char *found = NULL;
@@ -126,7 +127,7 @@ static json_t *read_string(const json_t *value, const ProxmoxParameter *paramete
     return json_string(text);
 }
 
-/* A list is one of tags. */
+/* Reads a configuration key as a string. Only tags may be a list. */
 static json_t *read_key(const json_t *value, const ProxmoxParameter *parameter)
 {
     if (json_is_boolean(value))
@@ -201,13 +202,13 @@ static void refuse(json_t *errors, const char *name, char *why)
     g_free(why);
 }
 
-/* Nothing that somebody asks for is dropped in silence. */
+/* A parameter without an effect is refused, never silently ignored. */
 static gboolean has_effect(const ProxmoxRow *row, const ProxmoxParameter *parameter)
 {
     return !parameter->refused && (!row->method || parameter->gives || parameter->idle);
 }
 
-/* Clients send these for what their users have not set. */
+/* Clients send false or "" for options that their users have not set. */
 static gboolean asks_nothing(const json_t *value)
 {
     return json_is_false(value) || g_strcmp0(json_string_value(value), "") == 0;

@@ -1,4 +1,4 @@
-/* Which row a path means, and what is below one. */
+/* Routing: finds the row for a path, and lists a path's children. */
 #include "agent/proxmox/routes/row.h"
 #include "backend/formats/pveconf/property.h"
 
@@ -44,8 +44,8 @@ const ProxmoxRow *proxmox_row_after(const ProxmoxRow *row, size_t *table)
     return row->verb ? row : NULL;
 }
 
-/* The words of a path, decoded after they were cut; empty ones are passed over. NULL: too many,
- * or no UTF-8. */
+/* Splits a path into segments and then decodes them, skipping empty ones. Returns NULL if there
+ * are too many, or one is not UTF-8. */
 static GStrv path_words(const char *path)
 {
     g_auto(GStrv) parts = g_strsplit(path, "/", -1);
@@ -64,7 +64,7 @@ static GStrv path_words(const char *path)
     return (GStrv)g_ptr_array_free(g_steal_pointer(&words), FALSE);
 }
 
-/* {kind} is either kind of guests, {qemu} and {lxc} are one. */
+/* {kind} matches either guest kind; {qemu} and {lxc} match only their own. */
 static gboolean is_kind(const char *name, const char *word)
 {
     return (g_str_equal(word, "qemu") && !g_str_equal(name, "lxc")) ||
@@ -76,7 +76,8 @@ static gboolean names_kind(const char *name)
     return g_str_equal(name, "kind") || g_str_equal(name, "qemu") || g_str_equal(name, "lxc");
 }
 
-/* "{node}" and "{volume*}": the name without its braces. NULL: a plain word. */
+/* Returns the name in "{node}" or "{volume*}" without its braces, or NULL for a literal
+ * segment. */
 static char *variable_name(const char *pattern, gboolean *rest)
 {
     size_t length = strlen(pattern);
@@ -126,9 +127,10 @@ const ProxmoxRow *proxmox_row_find(const char *verb, const char *path, json_t *p
     return NULL;
 }
 
-/* ---- for people ---- */
+/* ---- listings and usage ---- */
 
-/* The word of a row's path behind those that are given; NULL: it is not below them. */
+/* Returns the segment of the row's path that follows words, or NULL if the row is not below
+ * them. */
 static char *next_word(const ProxmoxRow *row, char *const *words)
 {
     g_auto(GStrv) parts = g_strsplit(row->path + 1, "/", -1);
@@ -161,7 +163,7 @@ json_t *proxmox_children(const ProxmoxCall *call, GError **error)
 {
     g_auto(GStrv) words = proxmox_api_children(call->path);
     json_t *made = json_array();
-    /* Proxmox's directories do not agree on the name of the member. */
+    /* Proxmox's directory listings differ in the member's name. */
     for (char **word = words; word && *word; word++)
         json_array_append_new(made, call->guest ? json_pack("{s:s}", "subdir", *word)
                                                 : json_pack("{s:s,s:s,s:s}", "name", *word,

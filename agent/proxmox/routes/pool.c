@@ -49,7 +49,7 @@ static json_t *show(const ProxmoxCall *call, GError **error)
     return json_incref(json_array_get(found, 0));
 }
 
-/* pool.add would take one that is there, and replace its comment. */
+/* Checks first, since pool.add would accept an existing pool and replace its comment. */
 static json_t *add(const ProxmoxCall *call, GError **error)
 {
     const char *name = wire_get_string(call->params, "poolid", "");

@@ -1,8 +1,9 @@
 /* Replication: /cluster/replication, and /nodes/{node}/replication.
  *
- * Their job, 100-0, is our replica of guest 100 that has the number 0. A replica that was added
- * without a number gets the lowest free one here. Replicas are made at intervals, so of their
- * schedules only those are taken that are one. */
+ *  Proxmox's job 100-0 is Gantry's replica number 0 of guest 100. A replica that was added
+ *  without a number gets the lowest free one here. Replicas run at fixed intervals, so only
+ *  schedules that express an interval are accepted.
+ */
 #include "agent/proxmox/routes/row.h"
 
 #include "backend/base/wait.h"
@@ -17,7 +18,8 @@ enum {
     LOOK_US = 100000
 };
 
-/* A schedule is a number between two texts. The first that fits is the one that is written. */
+/* A schedule is a number between a prefix and a suffix. Output uses the first form that
+ * fits. */
 static const struct {
     const char *before, *after;
     gint64 unit, most; /* seconds; units */
@@ -35,7 +37,7 @@ static json_t *schedule_of(gint64 every)
                         schedules[i].after);
 }
 
-/* In seconds; 0: error is set. */
+/* Returns the interval in seconds, or 0 with error set. */
 static gint64 interval_of(const char *schedule, GError **error)
 {
     if (g_str_equal(schedule, "hourly"))
@@ -122,7 +124,7 @@ static void add_state(const json_t *replica, json_t *made)
                             json_real(wire_get_number(replica, "ms", 0) / 1000));
 }
 
-/* Below a node a job has its state too. */
+/* Under /nodes/{node} a job also includes its state. */
 static json_t *make(const ProxmoxCall *call, const json_t *replica)
 {
     static const ProxmoxField fields[] = {
@@ -163,7 +165,8 @@ static json_t *show(const ProxmoxCall *call, GError **error)
 
 /* ---- changes ---- */
 
-/* What adding and changing have in common. every: where no schedule is given, or 0. */
+/* Adds the settings common to creating and changing a job. every: the default interval, or
+ * 0. */
 static gboolean add_settings(const ProxmoxCall *call, gint64 every, json_t *params,
                              GError **error)
 {
@@ -186,7 +189,8 @@ static gboolean add_settings(const ProxmoxCall *call, gint64 every, json_t *para
     return TRUE;
 }
 
-/* The job is there for clients when the answer comes, while its first run may take hours. */
+/* Waits until the job is listed, as clients expect, but not for its first run, which may take
+ * hours. */
 static void await_noted(const ProxmoxCall *call, const json_t *started, GError **error)
 {
     g_auto(TaskWatch) watch =
@@ -280,7 +284,7 @@ static json_t *log_lines(const ProxmoxCall *call, GError **error)
                                         (int)wire_get_integer(replica, "ms", 0)));
 }
 
-/* The source is where the guest is, whatever is said. */
+/* `source` is ignored: the source is always the guest's node. */
 #define SETTINGS                                                                               \
     {"schedule", PROXMOX_STRING, .max = 128}, {"rate", PROXMOX_STRING, .max = 32},             \
         {"comment", PROXMOX_STRING, .max = 1024}, {"source", PROXMOX_STRING, .idle = TRUE},    \

@@ -1,8 +1,10 @@
 /* Software-defined networks: /cluster/sdn.
  *
- * Their zone has the kind, the parent and the MTU; ours hands these down to its networks. Their
- * subnets are members of our network, one of each family. A change holds at once, so nothing is
- * ever pending, and "apply" only checks that all nodes have it. */
+ *  A Proxmox zone has the kind, the parent and the MTU; a Gantry zone passes these on to its
+ *  networks. Proxmox's subnets are fields of a Gantry network, one per address family. Changes
+ *  take effect at once, so nothing is pending, and "apply" only checks that all nodes have
+ * them.
+ */
 #include "agent/proxmox/routes/objects.h"
 #include "backend/formats/pveconf/property.h"
 
@@ -21,7 +23,7 @@ static json_t *find(const json_t *rows, const char *key, const char *name, GErro
     return found;
 }
 
-/* Their answer to a change is null. Steals params. */
+/* Proxmox answers a change with null. Takes ownership of params. */
 static json_t *change(const ProxmoxCall *call, const char *method, json_t *params,
                       GError **error)
 {
@@ -29,7 +31,7 @@ static json_t *change(const ProxmoxCall *call, const char *method, json_t *param
     return NULL;
 }
 
-/* Steals empty, which is what removes the setting. */
+/* Takes ownership of empty, the value that removes the setting. */
 static void pass(json_t *params, const char *ours, const ProxmoxCall *call, const char *theirs,
                  json_t *empty)
 {
@@ -60,7 +62,7 @@ static json_t *find_peers(const ProxmoxCall *call)
     return wire_string(peers->str);
 }
 
-/* A zone that came with a network is of that one's kind. */
+/* A zone that was created implicitly with a network has that network's kind. */
 static json_t *make_zone(const ProxmoxCall *call, const json_t *zone, const json_t *vnets)
 {
     static const ProxmoxField fields[] = {{"bridge", "parent", PROXMOX_COPY},
@@ -209,7 +211,7 @@ static json_t *show_vnet(const ProxmoxCall *call, GError **error)
     return vnet ? make_vnet(vnet) : NULL;
 }
 
-/* Their zone must be there, and says the kind. */
+/* The zone must exist, and determines the network's kind. */
 static json_t *put_vnet(const ProxmoxCall *call, GError **error)
 {
     gboolean is_new = g_str_equal(call->row->verb, "POST");
@@ -232,7 +234,8 @@ static const struct {
     const char *subnet, *gateway;
 } families[] = {{"subnet", "gateway"}, {"subnet6", "gateway6"}};
 
-/* Its identifier is "zone-10.9.0.0-24". NULL: the network has none of that family. */
+/* Its id has the form "zone-10.9.0.0-24". Returns NULL if the network has no subnet of that
+ * family. */
 static json_t *make_subnet(const json_t *vnet, size_t family)
 {
     const char *cidr = wire_get_string(vnet, families[family].subnet, NULL);
@@ -299,7 +302,7 @@ static json_t *set_subnet(const ProxmoxCall *call, GError **error)
     return subnet ? put_subnet(call, NULL, error) : NULL;
 }
 
-/* NAT goes with the last subnet. */
+/* Removing the last subnet also disables NAT. */
 static json_t *remove_subnet(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) subnets = list_subnets(call, error);
@@ -309,7 +312,7 @@ static json_t *remove_subnet(const ProxmoxCall *call, GError **error)
     return subnet ? put_subnet(call, "", error) : NULL;
 }
 
-/* ---- what a node has of them ---- */
+/* ---- per-node status ---- */
 
 static const char *status_at(const json_t *vnet, const char *node)
 {
@@ -319,7 +322,7 @@ static const char *status_at(const json_t *vnet, const char *node)
                                           : "pending";
 }
 
-/* A zone is as its first network that is not available. */
+/* A zone has the status of its first network that is not available. */
 static const char *zone_status_at(const json_t *vnets, const char *zone, const char *node)
 {
     JSON_EACH (vnet, vnets)
@@ -409,7 +412,7 @@ static json_t *list_addresses(const ProxmoxCall *call, GError **error)
 #define VNET_SETTINGS                                                                          \
     PROXMOX_ONE("tag", PROXMOX_INTEGER, FALSE, 1, 16777215), STRING("alias", FALSE),           \
         REFUSED("vlanaware"), REFUSED("isolate-ports"), LOCK
-/* All of a subnet is handed out, to known NICs only, so a range has nothing to say. */
+/* dhcp-range is ignored: the whole subnet is leased, and only to known NICs. */
 #define SUBNET_SETTINGS                                                                        \
     STRING("gateway", FALSE), PROXMOX_ONE("snat", PROXMOX_BOOLEAN),                            \
         IDLE("dhcp-range", PROXMOX_TEXTS), LACKING("dhcp-dns-server"),                         \

@@ -6,7 +6,7 @@
 
 enum { SYSLOG_LIMIT = 50, LINES_MAX = 5000 };
 
-/* Their daemons, and ours that do the same work. */
+/* Maps a Proxmox daemon to the service that does its work in Gantry. */
 static const char *our_name(const char *name)
 {
     static const char *const names[][2] = {
@@ -70,7 +70,7 @@ static void pass_seconds(json_t *params, const ProxmoxCall *call, const char *na
             json_sprintf("@%" G_GINT64_FORMAT, wire_get_integer(call->params, name, 0)));
 }
 
-/* Lines, between the cursors of the first entry and of the last. */
+/* Returns the journal's lines, framed by the cursors of the first and the last entry. */
 static json_t *journal(const ProxmoxCall *call, GError **error)
 {
     json_t *params = json_pack("{s:i}", "lines", LINES_MAX);

@@ -1,5 +1,5 @@
-/* Calls that are several methods, as a clone to another node. Clients follow one task, so the
- * node runs them as one: task.sequence. */
+/* Calls that need several methods, such as a clone to another node. Clients follow a single
+ * task, so the node runs the methods as one: task.sequence. */
 #include "agent/proxmox/routes/row.h"
 #include "backend/wire/method.h"
 #include "backend/wire/params/task.h"
@@ -18,8 +18,8 @@ static const WireMethod *method_of(const json_t *step)
     return wire_method_find(wire_get_string(step, "method", ""));
 }
 
-/* The first task begins at once, so that the client hears why it is refused, and a new guest's
- * number is taken when the answer comes. */
+/* Starts the first task at once, so that the client sees why it is refused, and a new guest's
+ * VMID is reserved when the call returns. */
 json_t *proxmox_steps_start(const ProxmoxCall *call, const json_t *steps, const char *as,
                             GError **error)
 {
@@ -29,7 +29,7 @@ json_t *proxmox_steps_start(const ProxmoxCall *call, const json_t *steps, const 
     JSON_EACH (step, steps) {
         if (!wire_method_check(method_of(step), json_object_get(step, "params"), error))
             return NULL;
-        /* Who may do the first step only shall do none: the sequence refuses all at once. */
+        /* A caller allowed only the first step must run none: the sequence refuses them all. */
         at_once = at_once && wire_role_permits(method_of(first)->role, method_of(step)->role);
     }
     if (at_once) {

@@ -9,7 +9,7 @@
 
 #define BACKUPS "backup/"
 
-/* What Proxmox calls a kind of storage, and what it may have. */
+/* Proxmox's name for each kind of storage, and its allowed content. */
 #define KIND(name, words, theirs, content) {#name, theirs, content},
 static const struct {
     const char *type, *theirs, *content;
@@ -80,7 +80,7 @@ static json_t *list(const ProxmoxCall *call, GError **error)
     return made;
 }
 
-/* That member of each object, borrowed. */
+/* Returns the given member of each object; the strings are borrowed. */
 static GPtrArray *texts_of(const json_t *objects, const char *member)
 {
     GPtrArray *texts = g_ptr_array_new();
@@ -89,7 +89,7 @@ static GPtrArray *texts_of(const json_t *objects, const char *member)
     return texts;
 }
 
-/* The path's storage in a list of them, which may be NULL: a new reference. */
+/* Returns a new reference to the path's storage in the list `all`, which may be NULL. */
 static json_t *named_storage(const ProxmoxCall *call, const json_t *all, GError **error)
 {
     const char *name = wire_get_string(call->params, "storage", "");
@@ -118,8 +118,8 @@ static void add_owner(json_t *made, const char *guest)
         json_object_set_new(made, "vmid", json_integer(number));
 }
 
-/* A backup is one of Proxmox Backup Server's: local:backup/vm/100/2026-01-31T12:00:00Z. Or it
- * is an archive of vzdump's, by the name of its file. */
+/* A backup is named as in Proxmox Backup Server: local:backup/vm/100/2026-01-31T12:00:00Z. A
+ * vzdump archive is named by its file. */
 static json_t *backup_make(const ProxmoxCall *call, const json_t *backup)
 {
     static const ProxmoxField fields[] = {{"size", "size", PROXMOX_COPY},
@@ -143,7 +143,7 @@ static json_t *backup_make(const ProxmoxCall *call, const json_t *backup)
     return made;
 }
 
-/* Only some kinds of storages have any. */
+/* Errors are ignored, since only some kinds of storage hold backups. */
 static json_t *find_backups(const ProxmoxCall *call)
 {
     g_autoptr(json_t) found = proxmox_ask(
@@ -156,7 +156,7 @@ static json_t *find_backups(const ProxmoxCall *call)
     return made;
 }
 
-/* Proxmox has a disk image that ends in .img among its CDs, and Gantry among its imports. */
+/* Proxmox lists a disk image ending in .img as iso content, Gantry as import. */
 static char *their_name(const char *ours, const char **content)
 {
     if (!g_str_has_prefix(ours, "import/") || !g_str_has_suffix(ours, ".img") ||
@@ -166,8 +166,8 @@ static char *their_name(const char *ours, const char **content)
     return g_strconcat("iso", strchr(ours, '/'), NULL);
 }
 
-/* shown: what storage.show says, or NULL. Two files can have one name of Proxmox's, which then
- * means neither; Gantry's names tell them apart. */
+/* shown: the result of storage.show, or NULL. Two files can share one Proxmox name, which then
+ * selects neither; Gantry's names distinguish them. */
 static char *our_name(const json_t *shown, const char *theirs, GError **error)
 {
     const char *unused;
@@ -194,7 +194,8 @@ char *proxmox_volume_find(const ProxmoxCall *call, const char *id, GError **erro
     return ours ? g_strconcat(halves[0], ":", ours, NULL) : NULL;
 }
 
-/* Proxmox tells a CD, a template and a snippet by what they are for. NULL: by its content. */
+/* Proxmox derives the format of a CD, a template or a snippet from its content type. Returns
+ * NULL to keep the detected format. */
 static const char *their_format(const char *name, const char *content, const char *found)
 {
     static const char *const archives[][2] = {{".tar.gz", "tgz"},
@@ -206,7 +207,7 @@ static const char *their_format(const char *name, const char *content, const cha
         if (g_str_has_suffix(name, archives[i][0]))
             return archives[i][1];
     if (g_str_equal(content, "images") && g_str_equal(found, "iso"))
-        return "raw"; /* a disk may have the content of a CD */
+        return "raw"; /* a disk may contain an ISO image */
     return g_str_equal(content, "iso")        ? "iso"
            : g_str_equal(content, "snippets") ? "snippet"
                                               : NULL;
@@ -270,7 +271,7 @@ static json_t *content(const ProxmoxCall *call, GError **error)
     return made;
 }
 
-/* {volume} is "local:a.qcow2", or without the storage: what stands behind that. */
+/* Returns {volume}, such as "local:a.qcow2", without its optional storage prefix. */
 static const char *name_of(const ProxmoxCall *call)
 {
     const char *id = wire_get_string(call->params, "volume", "");
@@ -279,7 +280,7 @@ static const char *name_of(const ProxmoxCall *call)
     return g_str_has_prefix(id, storage) && id[length] == ':' ? id + length + 1 : id;
 }
 
-/* Where a program finds the volume: a new string, or NULL. Only an admin learns a device's. */
+/* Returns the volume's path as a new string, or NULL. Only an admin gets a device's path. */
 static json_t *path_of(const ProxmoxCall *call, const json_t *storage, const char *name,
                        const char *format)
 {
@@ -329,7 +330,7 @@ static json_t *volume(const ProxmoxCall *call, GError **error)
     return one;
 }
 
-/* A backup goes at once; a volume that somebody needs stays. */
+/* A backup is deleted at once; a volume that is in use is not deleted. */
 static json_t *delete_volume(const ProxmoxCall *call, GError **error)
 {
     const char *name = name_of(call);
@@ -348,8 +349,8 @@ static json_t *delete_volume(const ProxmoxCall *call, GError **error)
     g_autoptr(json_t) started =
         proxmox_ask(call, "volume.delete",
                     json_pack("{s:s,s:s}", "volume", volume, "confirm", volume), error);
-    /* Terraform's provider writes a file of the same name as soon as it has the answer, and
-     * does not look at the task. */
+    /* Terraform's provider writes a file of the same name as soon as the call returns, without
+     * waiting for the task. */
     if (started && g_regex_match_simple("^(iso|vztmpl|import|snippets)/", name, 0, 0))
         json_decref(proxmox_await(call, started, error));
     return *error ? NULL : proxmox_task_name(call, "volume.delete", name, started);

@@ -8,10 +8,10 @@
 #define KIND(name, words, theirs, content) {theirs, #name},
 static const char *const kinds[][2] = {WIRE_STORAGE_KINDS(KIND)};
 
-/* Snippets need no permission of their own. They count as files that guests are made from. */
+/* Snippets need no content type of their own; they count as import. */
 static const char *const contents[][2] = {{"vztmpl", "template"}, {"snippets", "import"}};
 
-/* A backup server is logged in to with a token. */
+/* A backup server uses a token to log in. */
 static const char *const of_backup_server[][2] = {{"user", "token"}, {"password", "secret"}};
 
 static const char *translate(const char *const (*pairs)[2], size_t count, const char *word)
@@ -23,7 +23,7 @@ static const char *translate(const char *const (*pairs)[2], size_t count, const 
 }
 #define TRANSLATE(pairs, word) translate(pairs, G_N_ELEMENTS(pairs), word)
 
-/* A parameter's value as storage.add takes it: a new reference. */
+/* Converts a parameter's value for storage.add. Returns a new reference. */
 static json_t *turn(const char *ours, json_t *value)
 {
     if (g_str_equal(ours, "key")) {
@@ -49,7 +49,7 @@ static const char *our_name(const json_t *settings, const ProxmoxParameter *para
                : parameter->gives;
 }
 
-/* Changes the settings, which have a kind, by the call's parameters, and stores them. */
+/* Applies the call's parameters to settings, which must have a kind, and stores them. */
 static json_t *define(const ProxmoxCall *call, json_t *settings, GError **error)
 {
     const char *rules = wire_get_string(call->params, "prune-backups", "keep-all=1");
@@ -77,7 +77,7 @@ static json_t *define(const ProxmoxCall *call, json_t *settings, GError **error)
         else
             json_object_set_new(settings, our_name(settings, p), turn(p->gives, value));
     }
-    /* Some kinds are shared by their nature, and scripts say so all the same. */
+    /* Some kinds are inherently shared, but scripts pass `shared` anyway. */
     if (proxmox_is_one_of(wire_get_string(settings, "kind", ""), "nfs|cifs|iscsi|rbd|pbs"))
         (void)json_object_del(settings, "shared");
     proxmox_pass(settings, "storage", call, "storage");
@@ -129,7 +129,7 @@ static json_t *remove_storage(const ProxmoxCall *call, GError **error)
 #define SAME(name)         TEXT(name, name)
 #define LIST(theirs, ours) {theirs, PROXMOX_LIST, .gives = (ours)},
 #define FLAG(theirs, ours) {theirs, PROXMOX_BOOLEAN, .gives = (ours)},
-/* Folders are made when they are needed, and volumes are sparse wherever they can be. */
+/* Ignored: directories are created on demand, and volumes are sparse wherever possible. */
 #define IDLE(name)    {name, PROXMOX_BOOLEAN, .idle = TRUE},
 #define REFUSED(name) {name, PROXMOX_BOOLEAN, .refused = TRUE},
 #define LACKING(name) {name, PROXMOX_STRING, .refused = TRUE},

@@ -21,8 +21,8 @@ static const char *exit_status(const json_t *task)
                                                                  : "unexpected status");
 }
 
-/* What a UPID says, which several answers repeat. NULL: the task has no identifier that
- * can be turned. */
+/* Returns the fields of the task's UPID, which several replies repeat, or NULL if its id cannot
+ * be converted to a UPID. */
 static json_t *describe(const json_t *task)
 {
     g_auto(ProxmoxTask) parts = {0};
@@ -53,7 +53,8 @@ static json_t *status(const ProxmoxCall *call, GError **error)
     json_t *made = task ? describe(task) : NULL;
     if (!made)
         return NULL;
-    /* As the client got it, whatever Gantry would write today. */
+    /* Return the UPID that the client sent, even if Gantry would now generate a different
+     * one. */
     json_object_set(made, "upid", json_object_get(call->params, "upid"));
     json_object_set_new(made, "status", json_string(has_ended(task) ? "stopped" : "running"));
     if (has_ended(task))

@@ -1,11 +1,11 @@
-/* A node's packages and its power: /nodes/{node}/apt, and POST /nodes/{node}/status. */
+/* A node's packages, reboot and shutdown: /nodes/{node}/apt, and POST /nodes/{node}/status. */
 #include "agent/proxmox/routes/row.h"
 
 #include <string.h>
 
 enum { REFUSAL_SECONDS = 20 };
 
-/* Their API answers null at once, and no task: so only an early failure is the answer. */
+/* Proxmox returns null at once instead of a task, so only an early failure is reported. */
 static json_t *power(const ProxmoxCall *call, GError **error)
 {
     gboolean reboots = g_str_equal(wire_get_string(call->params, "command", ""), "reboot");

@@ -7,7 +7,7 @@
 
 enum { PARTS = 9, STAMP = 22 /* 20261123T101500.123456 */ };
 
-/* What Proxmox calls a task of a VM, and of a container. */
+/* Proxmox's task type for each method, for a VM and for a container. */
 static const struct {
     const char *method, *vm, *ct;
 } types[] = {
@@ -96,7 +96,7 @@ char *proxmox_upid_make(const char *task, const char *method, const char *object
     const char *known = type_of(method, kind);
     g_autofree char *type = g_strdup(known ? known : method);
     g_autofree char *user = proxmox_user_id(owner);
-    /* These three end a part, or break a path. */
+    /* These three characters would end a UPID field or break a path. */
     g_strdelimit(id, ":/ ", '-');
     g_strdelimit(type, ":/ ", '-');
     g_strdelimit(user, ":/ ", '-');

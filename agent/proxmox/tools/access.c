@@ -1,5 +1,5 @@
-/* pveum: pools, and the tokens and roles of the nodes' Unix users. What would need a realm or a
- * role of one's own is refused, since the nearest role would give more than was asked for. */
+/* pveum: pools, and the tokens and roles of the nodes' Unix users. Anything that needs a custom
+ * realm or role is refused, since the nearest role would grant more than was requested. */
 #include "agent/proxmox/tools/tool.h"
 
 #include <string.h>
@@ -9,11 +9,11 @@
 
 enum { DAY = 86400 };
 
-/* The user of ANNA@pam, which the caller frees. NULL: it is of another realm, and that is said.
- */
+/* Returns the user in ANNA@pam; the caller frees it. For another realm, prints an error and
+ * returns NULL. */
 static char *user_of(const char *id)
 {
-    if (g_str_has_suffix(id, REALM) && *id != '@') /* which would be a group */
+    if (g_str_has_suffix(id, REALM) && *id != '@') /* @NAME would be a group */
         return g_strndup(id, strlen(id) - strlen(REALM));
     (void)tool_fail("no such user ('%s'): the users are those of the nodes' system, NAME" REALM,
                     id);
@@ -22,7 +22,7 @@ static char *user_of(const char *id)
 
 /* ---- tokens ---- */
 
-/* With the original's borders, by which scripts cut the secret out. */
+/* Prints Proxmox's table borders, which scripts use to extract the secret. */
 static void print_token(const char *id, const char *secret)
 {
     int width = (int)MAX(strlen(id), strlen(secret));
@@ -30,7 +30,8 @@ static void print_token(const char *id, const char *secret)
                  width, "value", width, id, width, secret);
 }
 
-/* Without separate privileges a token has its user's role. With them it begins as a viewer. */
+/* Without privilege separation a token has its user's role; with it, the token starts as a
+ * viewer. */
 static int add_token(Tool *tool)
 {
     g_autofree char *user = user_of(tool_option(tool, "userid", ""));
@@ -88,8 +89,8 @@ static int remove_token(Tool *tool)
 
 /* ---- roles ---- */
 
-/* Adds to grants an object with user, and for a token with name, for each item of the option. A
- * token's name that a shell has swallowed must not leave the role to its user. */
+/* Adds to grants an object with user, and for a token with name, for each item of the option.
+ * If a shell swallowed a token's name, the role must not go to its user instead. */
 static int read_grantees(const Tool *tool, const char *option, json_t *grants)
 {
     g_auto(GStrv) all = g_strsplit_set(tool_option(tool, option, ""), ",; ", -1);
@@ -109,7 +110,7 @@ static int read_grantees(const Tool *tool, const char *option, json_t *grants)
     return 0;
 }
 
-/* The role that the store has for that user or token. Borrowed from the list; "": none. */
+/* Returns the stored role of the user or token, borrowed from list, or "" if there is none. */
 static const char *role_in(const json_t *list, const char *user, const char *token,
                            const char *pool)
 {
@@ -121,8 +122,8 @@ static const char *role_in(const json_t *list, const char *user, const char *tok
     return "";
 }
 
-/* In Proxmox roles add up, so none takes a higher one's place. pool NULL: in the whole cluster.
- */
+/* In Proxmox roles are additive, so a role never replaces a higher one. pool NULL:
+ * cluster-wide. */
 static int give_role(Tool *tool, const json_t *grant, const char *role, const char *pool)
 {
     const char *user = wire_get_string(grant, "user", ""),
@@ -149,7 +150,7 @@ static int give_role(Tool *tool, const json_t *grant, const char *role, const ch
     return done ? 0 : TOOL_FAILED;
 }
 
-/* NULL: there is none for one of them. */
+/* Returns the highest of the roles, or NULL if one has no equivalent in Gantry. */
 static const char *highest_role(const char *theirs)
 {
     g_auto(GStrv) names = g_strsplit_set(theirs, ",; ", -1);
@@ -164,7 +165,7 @@ static const char *highest_role(const char *theirs)
     return role;
 }
 
-/* Nothing is granted before all of the command line has been read. */
+/* Validates the whole command line before granting anything. */
 static int modify_rights(Tool *tool)
 {
     const char *path = tool_option(tool, "path", ""), *theirs = tool_option(tool, "roles", "");

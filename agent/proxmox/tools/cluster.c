@@ -5,7 +5,7 @@
 
 /* ---- pvecm ---- */
 
-/* The cluster's own entry of /cluster/status: a new reference, or NULL. */
+/* Returns a new reference to the cluster entry of /cluster/status, or NULL. */
 static json_t *find_cluster(Tool *tool)
 {
     g_autoptr(json_t) entries = tool_call(tool, "GET", "/cluster/status", NULL);
@@ -16,7 +16,7 @@ static json_t *find_cluster(Tool *tool)
     return json_incref(cluster);
 }
 
-/* The original runs corosync's own tool too, and has its exit status. */
+/* Proxmox's pvecm also runs corosync-quorumtool, and returns its exit status. */
 static int ask_corosync(const char *options)
 {
     return tool_spawn(json_pack("[s,s]", "/usr/sbin/corosync-quorumtool", options),

@@ -13,13 +13,13 @@
 
 enum {
     FAILED = 2,
-    WAIT_SECONDS = 1 /* between two looks at a task's log */,
+    WAIT_SECONDS = 1 /* between polls of a task's log */,
     PATIENCE_SECONDS = 30 /* for an agent that restarts */
 };
 
 void api_command_init(ApiCommand *command, const char *program)
 {
-    /* Who may not read the configuration can only mean the default place. */
+    /* A user who cannot read the configuration gets the default socket. */
     g_autoptr(AgentConfig) config = conf_agent_load(NULL, NULL);
     *command = (ApiCommand){
         .agents = api_agents_new(config ? config->socket : "/run/gantry.sock", program, NULL)};
@@ -33,7 +33,7 @@ void api_command_clear(ApiCommand *command)
 
 /* ---- options ---- */
 
-/* The switches that are about the command and not about the call. */
+/* Switches that control the command itself and are not passed to the call. */
 #define OWN_SWITCHES "quiet|nooutput|noborder|noheader|noproxy|human-readable"
 /* Options whose value may look like an option. */
 #define FREE_TEXTS "args|description|comment|notes-template"
@@ -126,7 +126,8 @@ gboolean api_command_options(ApiCommand *command, char **argv, json_t *params,
 
 /* ---- calls ---- */
 
-/* Clients take the code from the first line that begins with one; other failures are 500. */
+/* Clients take the status code from the first line that begins with one; other failures are
+ * 500. */
 void api_command_complain(const ProxmoxAnswer *answer)
 {
     if (answer->status == 500)
@@ -140,7 +141,7 @@ void api_command_complain(const ProxmoxAnswer *answer)
 gboolean api_command_call(ApiCommand *command, const char *verb, const char *path,
                           const json_t *params, ProxmoxAnswer *answer)
 {
-    /* sshd says the client's address and port, and its own. */
+    /* SSH_CONNECTION has the client's address and port, then the server's. */
     g_auto(GStrv) ssh =
         g_strsplit(g_getenv("SSH_CONNECTION") ? g_getenv("SSH_CONNECTION") : "", " ", 4);
     g_autofree char *client =
@@ -153,7 +154,7 @@ gboolean api_command_call(ApiCommand *command, const char *verb, const char *pat
 
 /* ---- tasks ---- */
 
-/* Prints what the task has said from offset on; returns where that ends. */
+/* Prints the task's log from offset on; returns the new offset. */
 static gint64 print_log(const TaskWatch *watch, gint64 offset, gboolean terse)
 {
     const TaskLogParams params = {.task = watch->id, .offset = offset};
@@ -161,7 +162,7 @@ static gint64 print_log(const TaskWatch *watch, gint64 offset, gboolean terse)
         watch->call(watch, "task.log", task_log_params_json(&params), NULL);
     g_auto(GStrv) lines = g_strsplit(wire_get_string(piece, "text", ""), "\n", -1);
     for (char **line = lines; *line; line++) {
-        const char *words = *line + strcspn(*line, " "); /* behind the time */
+        const char *words = *line + strcspn(*line, " "); /* after the timestamp */
         if (!terse)
             (void)printf("%s%s", *line, line[1] ? "\n" : "");
         else if (g_str_has_prefix(words, " warning: "))

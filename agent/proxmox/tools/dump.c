@@ -1,5 +1,6 @@
-/* vzdump. Tasks write archives only into storages, and only with zstd. Another directory,
- * another compressor and standard output are served from there, a guest at a time. */
+/* vzdump. Tasks write archives only into storages, and only with zstd. For another directory,
+ * another compressor or standard output, each guest's archive is delivered from the storage in
+ * turn. */
 #include "agent/proxmox/routes/upid.h"
 #include "agent/proxmox/tools/tool.h"
 
@@ -13,9 +14,9 @@
 #define STAYS_ZSTD "WARN: --compress has had no effect: the backup is packed by zstd\n"
 
 typedef struct {
-    const char *names;   /* of --compress, with | between */
+    const char *names;   /* values of --compress, separated by | */
     const char *ending;  /* of the archive */
-    const char *program; /* that packs its input; NULL: it stays as the task wrote it */
+    const char *program; /* the compressor; NULL: keep the task's zstd file */
 } Packer;
 
 static const Packer packers[] = {
@@ -24,9 +25,9 @@ static const Packer packers[] = {
 typedef struct {
     Tool *tool;
     const Packer *packer;
-    char *directory; /* where archives go that stay in no storage */
+    char *directory; /* target directory outside any storage */
     gboolean piped;  /* or to standard output */
-    guint64 keep;    /* of each guest in that directory; 0: all */
+    guint64 keep;    /* archives per guest in that directory; 0: all */
 } Dump;
 
 static void dump_clear(Dump *dump)
@@ -37,7 +38,7 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Dump, dump_clear)
 
 /* ---- options ---- */
 
-/* The options that are read here get their whole names. */
+/* Expands the abbreviations of the options that this file reads. */
 static void complete_options(Tool *tool)
 {
     static const char *const names[][2] = {
@@ -53,7 +54,7 @@ static void complete_options(Tool *tool)
             }
 }
 
-/* The words of a list, which is an option or several operands: a new array. */
+/* Returns a new array of the items of a list, given as an option or as several operands. */
 static json_t *split_list(const Tool *tool, const char *name)
 {
     const json_t *value = json_object_get(tool->options, name);
@@ -111,7 +112,7 @@ static int read_options(Dump *dump)
         return tool_fail("dumpdir '%s' does not exist", directory);
     if (access(directory, W_OK) != 0)
         return tool_fail("dumpdir '%s': %s", directory, g_strerror(errno));
-    /* One that unmounts the directory at job-end would do so before the archive is there. */
+    /* A hook that unmounts the directory at job-end would do so before the archive arrives. */
     if (tool_option(tool, "script", NULL))
         return tool_fail("script: a hook runs only for a storage: add one with 'pvesm add dir "
                          "NAME --path PATH --content backup'");
@@ -119,7 +120,7 @@ static int read_options(Dump *dump)
     return read_retention(dump);
 }
 
-/* The numbers of this node's guests that the options choose: a new array, or NULL. */
+/* Returns a new array of the VMIDs on this node that the options select, or NULL. */
 static json_t *choose_guests(Tool *tool, const char *node)
 {
     g_autoptr(json_t) named = split_list(tool, "vmid"), except = split_list(tool, "exclude");
@@ -174,7 +175,8 @@ static int write_packed(const Packer *packer, const char *archive, int output)
                       TOOL_NO_INPUT, output);
 }
 
-/* A rename lasts only once its directory is written. Some file systems cannot be asked. */
+/* A rename is durable only once its directory is synced. Some file systems do not support
+ * that. */
 static gboolean sync_folder(const char *file)
 {
     g_autofree char *folder = g_path_get_dirname(file);
@@ -185,8 +187,8 @@ static gboolean sync_folder(const char *file)
     return good;
 }
 
-/* The new file gets its name, and the old one goes, only when it is whole and on the disk: a
- * part would count as a backup, and push a good one out. */
+/* Renames the copy and removes the original only when the copy is complete and synced: a
+ * partial file would count as a backup, and cause a good one to be pruned. */
 static int copy_packed(const Packer *packer, const char *archive, const char *target)
 {
     g_autofree char *folder = g_path_get_dirname(target);
@@ -238,7 +240,7 @@ static gint newest_first(gconstpointer one, gconstpointer other)
     return strcmp(*(char *const *)other, *(char *const *)one);
 }
 
-/* The guest's archives in the directory that are older than the new one, and not protected. */
+/* Prunes the guest's unprotected archives in the directory that are older than the new one. */
 static int prune(const Dump *dump, const char *fresh)
 {
     const char *name = strrchr(fresh, '/') + 1;
@@ -267,7 +269,8 @@ static int prune(const Dump *dump, const char *fresh)
     return status;
 }
 
-/* Takes a new archive to where it was asked for. Scripts find its path in these lines. */
+/* Moves a new archive to the requested destination. Scripts parse its path from the printed
+ * lines. */
 static int deliver(const Dump *dump, const char *archive, const char *vmid)
 {
     if (dump->piped) {
@@ -291,8 +294,8 @@ static int deliver(const Dump *dump, const char *archive, const char *vmid)
     if (!dump->tool->command.quiet)
         (void)printf("INFO: creating vzdump archive '%s'\nINFO: Finished Backup of VM %s\n",
                      target, vmid);
-    /* A name has the second of the backup, and the storage no longer knows that this one is
-     * taken. */
+    /* Wait for the next second: a name contains the backup's second, and the storage no longer
+     * knows that this one is taken. */
     if (!g_str_equal(archive, target))
         g_usleep((gulong)(G_USEC_PER_SEC - g_get_real_time() % G_USEC_PER_SEC));
     return dump->keep ? prune(dump, target) : 0;
@@ -300,7 +303,7 @@ static int deliver(const Dump *dump, const char *archive, const char *vmid)
 
 /* ---- the backups ---- */
 
-/* The path of this node's archive of that name, which the caller frees; or NULL. */
+/* Returns the path of the named archive on this node, or NULL. The caller frees it. */
 static char *find_archive(Tool *tool, const char *archive)
 {
     g_autoptr(json_t) storages = tool_peek(tool, "/storage");
@@ -334,8 +337,8 @@ static char *read_log(Tool *tool, const char *task)
     }
 }
 
-/* The names of the archives that this task has had made: a new array. A job may save the same
- * guest into the same storage meanwhile, so what is new there tells nothing. */
+/* Returns a new array of the names of the archives that this task created. New files in the
+ * storage prove nothing, since a job may back up the same guest there meanwhile. */
 static json_t *archives_of(Tool *tool, const char *upid)
 {
     g_auto(ProxmoxTask) all = {0};
@@ -356,7 +359,7 @@ static json_t *archives_of(Tool *tool, const char *upid)
     return names;
 }
 
-/* Saves what the options say, and delivers the archives, also if some guests have failed. */
+/* Backs up the selected guests and delivers the archives, even if some guests failed. */
 static int save(const Dump *dump)
 {
     Tool *tool = dump->tool;
@@ -384,7 +387,7 @@ static int save(const Dump *dump)
     return status;
 }
 
-/* The storage local needs room for one archive only. */
+/* Backs up one guest at a time, so that the storage local needs space for only one archive. */
 static int save_each(const Dump *dump, const json_t *guests)
 {
     static const char *const spent[] = {"dumpdir", "all",      "pool",
@@ -410,7 +413,7 @@ static int back_up(Tool *tool)
     complete_options(tool);
     if (!node || read_options(&dump))
         return TOOL_FAILED;
-    /* The same line stands in the crontab of each node. */
+    /* The same line may be in every node's crontab. */
     if (!g_str_equal(tool_option(tool, "node", node), "localhost") &&
         !g_str_equal(tool_option(tool, "node", node), node))
         return 0;
@@ -427,7 +430,7 @@ static int back_up(Tool *tool)
         tool_option(tool, "storage", NULL) ? tool_peek(tool, "/storage/{storage}") : NULL;
     if (!guests)
         return TOOL_FAILED;
-    /* Scripts go on with the archive's file, which only a backup server does not have. */
+    /* Scripts expect an archive file afterwards, except on a backup server, which has none. */
     if (!g_str_equal(wire_get_string(storage, "type", ""), "pbs"))
         (void)json_object_update_missing_new(tool->options,
                                              json_pack("{s:s}", "format", "vzdump"));

@@ -7,7 +7,7 @@
 
 enum {
     SNAPSHOT_COLUMN = 30, /* where a snapshot's time begins */
-    STATIC_SECONDS = 10,  /* for a system to set the address that it was given */
+    STATIC_SECONDS = 10,  /* for the guest to configure a static address */
     DHCP_SECONDS = 2      /* there may be no server */
 };
 
@@ -59,8 +59,8 @@ static int show_status(Tool *tool)
     return 0;
 }
 
-/* The snapshots that stand on parent, or with NULL on none. The list is in the order of time.
- */
+/* Prints the children of parent, or the root snapshots if it is NULL. The list is in
+ * chronological order. */
 static void print_branch(const json_t *all, const char *parent, int indent)
 {
     JSON_EACH (snapshot, all) {
@@ -76,7 +76,7 @@ static void print_branch(const json_t *all, const char *parent, int indent)
         (void)printf("%*s`-> %-*s %-23s %.*s\n", indent, "",
                      MAX(0, SNAPSHOT_COLUMN - indent - (int)strlen("`->")), name, when,
                      (int)strcspn(description, "\n"), description);
-        /* The present has no time, and a snapshot may have its name. */
+        /* The "current" entry has no time, and a real snapshot may have the same name. */
         if (seconds)
             print_branch(all, name, indent + 1);
     }
@@ -100,9 +100,9 @@ static int open_console(Tool *tool)
                                -1, -1);
 }
 
-/* A guest that ran runs again, which scripts of 0.1.0 count on. With --start 0 it stays off as
- * in Proxmox, unless the snapshot has its memory or high availability wants it to run. It is
- * not stopped for a rollback that is going to be refused. */
+/* By default a running guest runs again after a rollback, which scripts for 0.1.0 rely on. With
+ * --start 0 it stays off as in Proxmox, unless the snapshot includes memory or high
+ * availability wants it running. It is not stopped for a rollback that will be refused. */
 static int stop_for_rollback(Tool *tool)
 {
     g_autoptr(json_t) snapshot = tool_call(tool, "GET", SNAPSHOT "/{snapname}/config", NULL);
@@ -144,7 +144,7 @@ static gboolean runs_since_rollback(Tool *tool)
     return g_str_has_suffix(wire_get_string(json_array_get(last, 0), "type", ""), "rollback");
 }
 
-/* How long after the start the addresses that are still missing are waited for. */
+/* Returns how many seconds after the start to wait for addresses that are still missing. */
 static int seconds_for_addresses(const json_t *config, const json_t *interfaces)
 {
     int seconds = 0;
@@ -184,7 +184,7 @@ static int bring_up(Tool *tool, const char *path)
     return status;
 }
 
-/* Scripts for Proxmox start a guest after its rollback, where it runs again already. */
+/* Scripts for Proxmox start a guest after a rollback, but here it is already running. */
 static int start(Tool *tool)
 {
     return runs_since_rollback(tool) ? 0 : bring_up(tool, TOOL_GUEST "/status/start");
@@ -204,7 +204,8 @@ static int resume(Tool *tool)
                : tool_do(tool, "POST", TOOL_GUEST "/status/resume", json_copy(tool->options));
 }
 
-/* Sizes are always read from the storages, so only volumes without a key are left to find. */
+/* Sizes are always read from the storages, so a rescan only has to find unreferenced
+ * volumes. */
 static int rescan_guest(Tool *tool, const char *vmid)
 {
     g_autoptr(json_t) found = tool_ask(

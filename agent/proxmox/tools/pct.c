@@ -1,4 +1,5 @@
-/* The subcommands that only pct has. Streams are the client's work, so gantry runs for them. */
+/* The subcommands that only pct has. Streams are implemented by the client, so those commands
+ * run gantry. */
 #include "agent/proxmox/tools/tool.h"
 #include "backend/wire/compat.h"
 
@@ -11,7 +12,7 @@
 #include <unistd.h>
 
 #define MOUNTS "/var/lib/lxc" /* VMID/rootfs is where scripts look for a container's files */
-#define MARK   "mounted"      /* beside that rootfs, if it is pct's own mount */
+#define MARK   "mounted"      /* next to rootfs, if pct mounted it */
 #define PATH   "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 static int fail_on(const char *file)
@@ -53,9 +54,10 @@ static int run_inside(const Tool *tool, json_t *argv, int input, int output)
     return tool_spawn(whole, input, output);
 }
 
-/* Scripts export variables for the program, and call it in loops that read standard input. So
- * root's gets the caller's own environment and descriptors, which a stream cannot give; but not
- * its PATH, which under cron has no sbin. Nothing runs before the agent has been told of it. */
+/* Runs the program with lxc-attach. Scripts export variables for it, and call it in loops that
+ * read standard input. So for root it inherits the caller's environment and descriptors, which
+ * a stream cannot provide; but not PATH, which under cron lacks sbin. The agent is notified
+ * before anything runs. */
 static int run_attached(Tool *tool, const json_t *argv)
 {
     g_autoptr(json_t) found =
@@ -74,7 +76,7 @@ static int run_attached(Tool *tool, const json_t *argv)
     return tool_spawn(whole, -1, -1);
 }
 
-/* 0.1.0 took what gantry takes: also a guest's name, and a guest of another node. */
+/* Like gantry, 0.1.0 also accepted a guest's name, and a guest on another node. */
 static gboolean is_for_gantry(Tool *tool)
 {
     const char *asked = tool_option(tool, "vmid", "");
@@ -122,7 +124,7 @@ static int enter(Tool *tool)
 
 /* ---- files ---- */
 
-/* --user, --group and --perms, of a file in the container or on the node. */
+/* Applies --user, --group and --perms to a file in the container or on the node. */
 static int set_attributes(const Tool *tool, const char *file, gboolean inside)
 {
     static const char *const programs[][2] = {
@@ -137,7 +139,7 @@ static int set_attributes(const Tool *tool, const char *file, gboolean inside)
     return 0;
 }
 
-/* With --perms nobody else can read the file before it has them. */
+/* With --perms the file is private until its permissions are set. */
 static int push(Tool *tool)
 {
     const char *file = tool_option(tool, "file", "");
@@ -168,7 +170,8 @@ static int read_out(const Tool *tool, int output)
                : 0;
 }
 
-/* A file is replaced only by a whole copy. /dev/stdout and the like are written to. */
+/* A regular file is replaced only by a complete copy. /dev/stdout and the like are written in
+ * place. */
 static int pull(Tool *tool)
 {
     const char *destination = tool_option(tool, "destination", "");
@@ -197,10 +200,10 @@ static int pull(Tool *tool)
     return status;
 }
 
-/* ---- volumes, which are directories of the node ---- */
+/* ---- volumes, which are directories on the node ---- */
 
-/* Objects with key, volume, path (inside), where (on the node) and ro, the root first: a new
- * array, or NULL. */
+/* Returns a new array of objects with key, volume, path (in the container), where (on the node)
+ * and ro, the root first; or NULL. */
 static json_t *find_volumes(Tool *tool)
 {
     g_autoptr(json_t) config = tool_call(tool, "GET", TOOL_GUEST "/config", NULL);
@@ -275,7 +278,8 @@ static char *mount_file(const Tool *tool, const char *name)
     return g_build_filename(MOUNTS, tool_option(tool, "vmid", ""), name, NULL);
 }
 
-/* A reboot leaves the mark, and an empty directory. */
+/* A reboot leaves the marker file and an empty directory, so the mount itself is checked
+ * too. */
 int tool_check_unmounted(const Tool *tool)
 {
     g_autofree char *mark = mount_file(tool, MARK), *path = mount_file(tool, "rootfs");
@@ -299,8 +303,8 @@ static int release_mounts(const Tool *tool)
     return unlink(mark) == 0 ? 0 : fail_on(mark);
 }
 
-/* A directory below top, made for the owner of its parent where it is missing; or -1. No link
- * is followed: the container's could lead anywhere on the node. */
+/* Opens a directory below top, creating missing ones with their parent's owner. Returns -1 on
+ * error. Symlinks are not followed: a container's could point anywhere on the node. */
 static int open_below(const char *top, const char *path)
 {
     g_autofree char *plain = g_canonicalize_filename(path, "/");
@@ -332,7 +336,7 @@ static gboolean mount_below(const char *top, const char *path, const char *sourc
     return result == 0;
 }
 
-/* Each mount is made private at once, or the next would appear in the volume itself too. */
+/* Each mount is made private at once, or the next would propagate into the volume itself. */
 static int mount_volumes(const char *top, const json_t *volumes)
 {
     g_autoptr(json_t) sorted = tool_sorted(volumes, "path");
@@ -362,8 +366,8 @@ static int mount_tree(const Tool *tool, const char *path, const json_t *volumes)
     return status;
 }
 
-/* The files are always there. Without mount points a link leads to them, which keeps no storage
- * busy if a script forgets it. */
+/* A container's files are always accessible. Without mount points a symlink suffices, which
+ * keeps no storage busy if a script forgets to unmount. */
 static int mount_root(Tool *tool)
 {
     g_autoptr(json_t) volumes = find_volumes(tool);
@@ -392,7 +396,7 @@ static int mount_root(Tool *tool)
     return 0;
 }
 
-/* Mounts are released also when their container has gone. */
+/* Releases the mounts even if their container no longer exists. */
 static int unmount_root(Tool *tool)
 {
     const char *vmid = tool_option(tool, "vmid", "");
@@ -420,7 +424,7 @@ static int trim(Tool *tool)
     return status;
 }
 
-/* Proxmox plugs a NIC in at once, so a script has no reason to look for pending ones. */
+/* Warns of pending NIC changes: Proxmox hotplugs NICs, so scripts do not check for them. */
 static int set_keys(Tool *tool)
 {
     int status = tool_do(tool, "PUT", TOOL_GUEST "/config", json_copy(tool->options));

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { POLL_MICROSECONDS = 250000, INPUT_MAX = 1 << 16 /* bytes for a program in a VM */ };
+enum { POLL_MICROSECONDS = 250000, INPUT_MAX = 1 << 16 /* bytes of stdin for guest exec */ };
 
 #define CLOUD_CONFIG "#cloud-config\n"
 #define AGENT        TOOL_GUEST "/agent/"
@@ -31,7 +31,8 @@ static void print_list(const json_t *data)
                      (int)wire_get_integer(vm, "pid", 0));
 }
 
-/* Gantry writes a seed's files as JSON, which is YAML too. But recipes append lines to this. */
+/* Gantry writes a seed's files as JSON, which is valid YAML. But scripts append lines to this
+ * output, so it is printed as block YAML. */
 static void print_seed(const json_t *data)
 {
     const char *text = json_is_string(data) ? json_string_value(data) : "";
@@ -42,7 +43,7 @@ static void print_seed(const json_t *data)
                  g_str_has_prefix(yaml, "---\n") ? yaml + strlen("---\n") : text + head);
 }
 
-/* What the guest agent has returned; nothing if that is empty. */
+/* Prints the guest agent's result, unless it is empty. */
 static void print_result(const json_t *data)
 {
     const json_t *result = json_object_get(data, "result");
@@ -105,7 +106,7 @@ static int add_input(json_t *params)
                                                                                   : 0;
 }
 
-/* A program that outlasts the timeout goes on, and its pid is printed. */
+/* A program that exceeds the timeout keeps running, and its pid is printed. */
 static int exec(Tool *tool)
 {
     g_autoptr(json_t) params =
@@ -152,7 +153,7 @@ static int set_password(Tool *tool)
     return tool_do(tool, "POST", AGENT "set-user-password", json_copy(tool->options));
 }
 
-/* ---- QEMU itself, for those whom libvirt lets in ---- */
+/* ---- direct access to QEMU, for users whom libvirt authorizes ---- */
 
 #define VIRSH "virsh", "--quiet", "--connect", "qemu:///system"
 
@@ -166,7 +167,8 @@ static int show_command(Tool *tool)
     const char *argv[] = {VIRSH, "domxml-to-native", "qemu-argv", "--domain", uuid, NULL};
     if (!program_run(argv, VIRSH_SECONDS, &line, &error))
         return tool_fail("%s", error->message);
-    /* A word ends at a blank outside of quotes. The environment stands before the program. */
+    /* A word ends at an unquoted space. Environment variables precede the program, and are
+     * skipped. */
     g_autoptr(GRegex) word = g_regex_new("(?:'[^']*+'|\\\\.|[^\\s'])++", G_REGEX_RAW, 0, NULL);
     g_autoptr(GMatchInfo) match = NULL;
     const char *gap = tool_switch(tool, "pretty", FALSE) ? " \\\n  " : " ";
@@ -209,8 +211,9 @@ static int monitor(Tool *tool)
 
 /* ---- imports ---- */
 
-/* Recipes count on raw, which decides the volume's name, and ask for qcow2 whatever the
- * storage: one of block devices takes the disk all the same. NULL: the storage is not there. */
+/* Scripts rely on raw as the default, which determines the volume's name, and request qcow2 on
+ * any storage: block storage then takes the disk as raw. Returns NULL if the storage does not
+ * exist. */
 static const char *choose_format(Tool *tool)
 {
     g_autoptr(json_t) storage = tool_call(tool, "GET", "/storage/{storage}", NULL);
@@ -241,9 +244,9 @@ static int count_states(const Tool *tool, const json_t *config)
     return count;
 }
 
-/* Recipes compute the number in the new volume's name. In Proxmox efidisk0 and tpmstate0 take
- * one each, and so does a volume of another format; here they do not. So small volumes hold
- * those numbers during the import: a new array of them. */
+/* Scripts compute the number in the new volume's name. In Proxmox efidisk0 and tpmstate0 use
+ * one number each, and so does a volume of another format; here they do not. So small
+ * placeholder volumes reserve those numbers during the import. Returns a new array of them. */
 static json_t *hold_numbers(Tool *tool, const json_t *config, const char *format)
 {
     g_autoptr(json_t) volumes = tool_peek(tool, CONTENT);
@@ -302,8 +305,8 @@ static int import_disk(Tool *tool)
     return status || after ? status : TOOL_FAILED;
 }
 
-/* As with the original the VM has no network cards, for recipes add their own; and its disks
- * have the format, if one was asked for. */
+/* As in Proxmox, the VM gets no NICs, since scripts add their own; and its disks get the
+ * requested format, if any. */
 static int adjust_imported(Tool *tool, const char *format)
 {
     g_autoptr(json_t) config = tool_call(tool, "GET", TOOL_GUEST "/config", NULL);
@@ -314,7 +317,7 @@ static int adjust_imported(Tool *tool, const char *format)
         if (!status && proxmox_name_fits("net[n]", key)) {
             status =
                 tool_do(tool, "POST", TOOL_GUEST "/config", json_pack("{s:s}", "delete", key));
-            if (!status) /* the plan that was printed has the card */
+            if (!status) /* the printed plan lists the NIC */
                 (void)printf("%s is left out, as in Proxmox VE: add it with 'qm set %s --%s'\n",
                              key, tool_option(tool, "vmid", ""), key);
         } else if (!status && format && g_strv_length(ending) > 1 &&

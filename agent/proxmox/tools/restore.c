@@ -13,7 +13,8 @@ static gboolean is_vm(const Tool *tool)
     return g_str_equal(tool->program, "qmrestore");
 }
 
-/* Whether the operand is a file, and no volume. Its folder becomes the real one then. */
+/* Returns whether the operand is a file rather than a volume. If so, resolves its directory to
+ * the real path. */
 static gboolean is_file(const Tool *tool, const char *operand)
 {
     const char *name = tool_option(tool, operand, "");
@@ -25,7 +26,8 @@ static gboolean is_file(const Tool *tool, const char *operand)
     return json_object_set_new(tool->options, operand, wire_string(path)) == 0;
 }
 
-/* Whether the operand's file is a backup in a storage. It gets the storage's path then. */
+/* Returns whether the operand's file is a backup in a storage. If so, rewrites it to the
+ * storage's path. */
 static gboolean is_in_storage(Tool *tool, const char *operand)
 {
     const char *file = tool_option(tool, operand, "");
@@ -36,9 +38,9 @@ static gboolean is_in_storage(Tool *tool, const char *operand)
     return path != NULL;
 }
 
-/* The API restores only what a storage has. So the file, or with "-" standard input, is in the
- * storage local meanwhile. Its first bytes tell how it is packed, whatever the name says; and
- * as the oldest backup it pushes no other out of a retention. */
+/* The API restores only from a storage, so the file, or standard input for "-", is staged in
+ * the storage local. Its compression is detected from its first bytes, whatever the name; and
+ * dated as the oldest backup, it causes no other to be pruned. */
 static int restore_through_local(Tool *tool, const char *operand)
 {
     g_autofree char *file = g_strdup(tool_option(tool, operand, ""));
@@ -70,8 +72,8 @@ static int restore_through_local(Tool *tool, const char *operand)
     return status;
 }
 
-/* An import needs no copy of the archive, but takes few options. Of the others only these two
- * ask for nothing when they are off. */
+/* An import needs no copy of the archive, but supports few options. Of the others, only force
+ * and unique are no-ops when off. */
 static gboolean can_import(const Tool *tool, const char *operand)
 {
     JSON_MEMBERS (name, value, tool->options)
@@ -101,8 +103,8 @@ static int restore(Tool *tool)
     "ignore-unpack-errors|unprivileged"
 #define FOR_CREATION "password|ssh-public-keys"
 
-/* The whole name of an option of pct restore, which may be cut short. NULL: there is none, or
- * several. The caller frees it. */
+/* Expands an abbreviated option of pct restore. Returns NULL if it is unknown or ambiguous. The
+ * caller frees the result. */
 static char *complete_option(const char *word)
 {
     g_auto(GStrv) own = g_strsplit(FOR_RESTORE "|" FOR_CREATION "|start|restore", "|", -1);
@@ -124,7 +126,7 @@ static char *complete_option(const char *word)
     return g_hash_table_size(found) == 1 && !strchr(last, '[') ? g_strdup(last) : NULL;
 }
 
-/* Proxmox would unpack the backup's files into it. Here it would hide them. */
+/* Proxmox would unpack the backup's files into a new mount point. Here it would hide them. */
 static gboolean is_new_mount_point(const char *name, const json_t *value)
 {
     g_autoptr(json_t) parts =
@@ -135,8 +137,9 @@ static gboolean is_new_mount_point(const char *name, const json_t *value)
     return parts && proxmox_volume_is_new(wire_get_string(parts, "volume", ""), &gib);
 }
 
-/* Leaves the options of the restore itself, and moves the others to later. What would fail
- * afterwards is refused now, while the container that --force replaces is as it was. */
+/* Keeps the options of the restore itself, and moves the others to `later`. Options that would
+ * fail afterwards are refused now, while the container that --force replaces is still
+ * intact. */
 static int sort_options(Tool *tool, json_t *later)
 {
     g_autoptr(json_t) given = json_copy(tool->options);
@@ -158,7 +161,7 @@ static int sort_options(Tool *tool, json_t *later)
     return 0;
 }
 
-/* --rootfs STORAGE:GIB says where the root goes, and how large it is to be. */
+/* --rootfs STORAGE:GIB gives the root's storage and size. */
 static int resize_root(Tool *tool, const char *root)
 {
     const char *size = strchr(root, ':') ? strchr(root, ':') + 1 : root;
@@ -166,7 +169,7 @@ static int resize_root(Tool *tool, const char *root)
                    json_pack("{s:s,s:o}", "disk", "rootfs", "size", json_sprintf("%sG", size)));
 }
 
-/* A backup comes back as it was, so the options that are settings are applied afterwards. */
+/* A backup is restored unchanged, so configuration options are applied afterwards. */
 static int restore_container(Tool *tool)
 {
     g_autoptr(json_t) keys = json_object();
@@ -181,8 +184,8 @@ static int restore_container(Tool *tool)
         return tool_fail("rootfs: for a restore it is STORAGE:GIB, not '%s'", root);
     (void)json_object_del(keys, "rootfs");
     (void)json_object_del(keys, "start");
-    /* An archive that is imported gives the guest that name, but not the system in it. And a
-     * guest that is replaced keeps its name until then. */
+    /* Set the hostname afterwards too: an import names the guest, but not the system inside it,
+     * and a replaced guest keeps its name until then. */
     wire_set_text(keys, "hostname", tool_option(tool, "hostname", NULL));
     g_autoptr(json_t) there = tool_peek(tool, TOOL_GUEST "/status/current");
     if (there)
@@ -200,7 +203,7 @@ static int restore_container(Tool *tool)
     return start ? tool_do(tool, "POST", TOOL_GUEST "/status/start", NULL) : 0;
 }
 
-/* In bytes; 0: there is no such volume. */
+/* Returns the volume's size in bytes, or 0 if it does not exist. */
 static gint64 size_of(Tool *tool, const char *volume)
 {
     const char *name = strrchr(volume, strchr(volume, '/') ? '/' : ':') + 1;
@@ -212,7 +215,7 @@ static gint64 size_of(Tool *tool, const char *volume)
 }
 
 /* Older scripts allocate and format a disk for the root. Here a root is a directory, so it is
- * made beside that disk, which stays. */
+ * created next to that disk, which is left in place. */
 static void replace_root_disk(Tool *tool)
 {
     g_autoptr(json_t) parts =
@@ -237,7 +240,7 @@ static void replace_root_disk(Tool *tool)
 }
 
 /* Proxmox writes this default into the configuration, where scripts read it. The option may
- * have been cut short. */
+ * have been abbreviated. */
 static void add_default(Tool *tool, const char *name, const char *value)
 {
     JSON_MEMBERS (given, unused, tool->options)

@@ -41,7 +41,7 @@ static void print_storages(const json_t *data)
                      wire_get_number(storage, "used_fraction", 0) * 100);
 }
 
-/* Those of guests come first. */
+/* Volumes that belong to guests come first. */
 static void print_volumes(const json_t *data)
 {
     g_autoptr(json_t) sorted = tool_sorted(data, "volid");
@@ -60,7 +60,7 @@ static void print_volumes(const json_t *data)
         }
 }
 
-/* Without a name the volume gets the guest's next one. */
+/* Without a name the volume gets the guest's next free disk name. */
 static int allocate(Tool *tool)
 {
     g_autoptr(json_t) volumes =
@@ -78,8 +78,8 @@ static int allocate(Tool *tool)
     return made ? 0 : TOOL_FAILED;
 }
 
-/* Scripts for LVM name a volume without folder and ending, also where the storage of that name
- * is a directory. It is taken if it can mean only one. */
+/* Scripts for LVM name a volume without folder and extension, even if the storage of that name
+ * is a directory. Such a name is accepted if it is unambiguous. */
 static void complete_volume(Tool *tool)
 {
     const char *name = strchr(tool_option(tool, "volume", ""), ':');
@@ -92,7 +92,7 @@ static void complete_volume(Tool *tool)
         wire_set_text(tool->options, "volume", raw ? raw : qcow2);
 }
 
-/* It is STORAGE:NAME, or NAME beside the option storage. */
+/* A volume is STORAGE:NAME, or NAME together with the option storage. */
 static int check_volume(const Tool *tool)
 {
     const char *volume = tool_option(tool, "volume", ""), *colon = strchr(volume, ':');
@@ -108,7 +108,7 @@ static void print_text(const json_t *text)
     (void)fputs(json_is_string(text) ? json_string_value(text) : "", stdout);
 }
 
-/* Also of a file that is yet to be written there. */
+/* Prints a volume's path, even if the file does not exist yet. */
 static int show_path(Tool *tool)
 {
     if (check_volume(tool) != 0)
@@ -170,7 +170,8 @@ static gboolean is_for_this_node(Tool *tool)
     return !*nodes || (node && g_strv_contains((const char *const *)nodes, node));
 }
 
-/* A node lists a storage once it has measured it, and scripts look for it at once. */
+/* Waits for the storage to appear: a node lists it only after measuring it, and scripts look
+ * for it at once. */
 static int add_storage(Tool *tool)
 {
     int status = define_storage(tool, "POST", "/storage");
@@ -200,7 +201,7 @@ static int prune_backups(Tool *tool)
                              tool_option(tool, "storage", ""),
                              tool_switch(tool, "dry-run", FALSE) ? "--preview" : "--yes");
     g_autoptr(json_t) storage = tool_peek(tool, "/storage/{storage}");
-    /* Those that vzdump makes there. */
+    /* Prune the archives that vzdump creates there. */
     if (!g_str_equal(wire_get_string(storage, "type", ""), "pbs"))
         json_array_append_new(argv, json_string("--format=vzdump"));
     JSON_MEMBERS (name, value, tool->options)
@@ -211,7 +212,8 @@ static int prune_backups(Tool *tool)
     return tool_spawn(argv, -1, -1) ? TOOL_FAILED : 0;
 }
 
-/* One of the lists that storage.scan offers, a name a line. Steals params. */
+/* Prints one of the lists that storage.scan returns, one name per line. Takes ownership of
+ * params. */
 static int scan(Tool *tool, const char *list, json_t *params)
 {
     g_autoptr(json_t) found = tool_ask(tool, "storage.scan", params);
@@ -253,8 +255,9 @@ static int print_api_version(Tool *tool)
 
 /* ---- pveam ---- */
 
-/* Gantry's images for containers, each with a member `template`: its file's name if that is
- * one of Proxmox's, NAME_VERSION_amd64.tar.*, and else such a name. A new array, or NULL. */
+/* Returns a new array of Gantry's container images, or NULL. Each gets a member `template`: its
+ * file name if that has Proxmox's form, NAME_VERSION_amd64.tar.*, else a generated name of that
+ * form. */
 static json_t *find_templates(Tool *tool)
 {
     g_autoptr(json_t) found = tool_ask(tool, "image.list", NULL);
@@ -273,7 +276,7 @@ static json_t *find_templates(Tool *tool)
                 : json_sprintf("%.*s-standard_latest_amd64%s", length, name, ending));
         (void)json_array_append(templates, image);
     }
-    /* Scripts take the last of a release's names, and expect Proxmox's own there. */
+    /* Scripts pick the last name of a release, and expect Proxmox's own there. */
     json_t *sorted = found ? tool_sorted(templates, "template") : NULL;
     for (size_t i = json_array_size(sorted); i-- > 1;) {
         const char *name = wire_get_string(json_array_get(sorted, i), "template", "");
@@ -285,7 +288,7 @@ static json_t *find_templates(Tool *tool)
     return sorted;
 }
 
-/* The list comes with Gantry. */
+/* The list ships with Gantry, so there is nothing to fetch. */
 static int update_templates(Tool *tool)
 {
     g_autoptr(json_t) templates = find_templates(tool);
@@ -305,8 +308,8 @@ static int list_available(Tool *tool)
     return templates ? 0 : TOOL_FAILED;
 }
 
-/* Recipes name the build of their day, which servers drop. The listed build of the same
- * release, NAME_*, takes its place. Borrowed, or NULL. */
+/* Scripts name the build that was current when they were written, which servers later drop.
+ * Returns the listed build of the same release, NAME_*, instead (borrowed), or NULL. */
 static const json_t *find_other_build(const json_t *templates, const char *name)
 {
     size_t length = strcspn(name, "_");
@@ -321,7 +324,7 @@ static const json_t *find_other_build(const json_t *templates, const char *name)
     return NULL;
 }
 
-/* The file gets the name that was asked for, since the script goes on with that. */
+/* The file gets the requested name, since the script continues to use that. */
 static int download_template(Tool *tool)
 {
     const char *name = tool_option(tool, "template", "");

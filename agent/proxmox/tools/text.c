@@ -128,7 +128,7 @@ static void emit(yaml_emitter_t *emitter, const json_t *value)
     } else {
         char *text = json_is_string(value) ? NULL : json_dumps(value, JSON_ENCODE_ANY);
         const char *word = text ? text : json_string_value(value);
-        /* A string that looks like a number, a time or a switch stays a string. */
+        /* Quote a string that looks like a number, a time or a boolean. */
         gboolean quoted =
             !text && g_regex_match_simple(
                          "^(|[-+]?[0-9.][0-9a-fox_.:+-]*|~|null|true|false|yes|no|on|off)$",

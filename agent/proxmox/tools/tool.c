@@ -8,7 +8,7 @@
 #include <string.h>
 #include <sys/wait.h>
 
-enum { SIGNALLED = 128 /* and the signal's number, as shells say it */ };
+enum { SIGNALLED = 128 /* plus the signal's number, as in shells */ };
 
 const char *tool_option(const Tool *tool, const char *name, const char *fallback)
 {
@@ -33,7 +33,8 @@ int tool_fail(const char *format, ...)
 
 /* ---- calls ---- */
 
-/* The path with the options that it names filled in. They are taken out of rest. */
+/* Returns the path with its placeholders filled in from the options, which are removed from
+ * rest. */
 static char *make_path(const Tool *tool, const char *pattern, json_t *rest)
 {
     GString *path = g_string_new(*pattern == '/' ? "" : "/nodes/localhost/");
@@ -132,7 +133,7 @@ int tool_spawn(json_t *argv, int input, int output)
         strings[i] = json_string_value(json_array_get(words, i));
     if (!strings[0])
         return tool_fail("an argument is not UTF-8");
-    /* A caller that ignores the signal has passed that on, and the status would be lost. */
+    /* An ignored SIGCHLD is inherited from the caller, and the exit status would be lost. */
     (void)signal(SIGCHLD, SIG_DFL);
     if (input < 0)
         input = input == TOOL_NO_INPUT ? SUBPROCESS_NULL : SUBPROCESS_INHERIT;
@@ -240,8 +241,8 @@ const char *tool_find_volume(const json_t *volumes, const char *name, const char
     return NULL;
 }
 
-/* Only a disk that was attached can become an unused one. On SATA a running VM does not notice
- * that, since it has no hotplug. */
+/* Only an attached disk can become an unused one, so it is attached and detached. A running VM
+ * does not notice that on SATA, which has no hotplug. */
 int tool_add_disk(Tool *tool, const char *key, const char *value)
 {
     static const char *const spare[] = {"sata5", "sata4", "sata3", "sata2", "sata1", "sata0"};
@@ -262,7 +263,7 @@ int tool_add_disk(Tool *tool, const char *key, const char *value)
                          json_pack("{s:o}", place, wire_string(value)));
     if (status || key)
         return status;
-    /* That the volume is kept is no news. */
+    /* Suppress the notice that the volume is kept. */
     gboolean quiet = tool->command.quiet;
     tool->command.quiet = TRUE;
     status = tool_do(tool, "POST", TOOL_GUEST "/config", json_pack("{s:s}", "delete", place));
@@ -281,7 +282,7 @@ static int run_import(const Tool *tool, const char *file, const char *name)
     return tool_spawn(argv, TOOL_NO_INPUT, -1) ? TOOL_FAILED : 0;
 }
 
-/* A guest that is here already is imported once more only under another name. */
+/* A guest that was already imported is imported again only under another name. */
 int tool_import(Tool *tool, const char *file)
 {
     const char *vmid = tool_option(tool, "vmid", "");

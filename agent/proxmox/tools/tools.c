@@ -1,7 +1,7 @@
-/* From the command line of qm, pct and the others to a row of tool.h.
+/* Maps the command line of qm, pct and the other tools to a row of tool.h.
  *
- * As with the originals, subcommands and options may be cut short while they stay unique, an
- * option has one dash or two, and of one that is repeated the last holds unless it is a list.
+ *  As in Proxmox, subcommands and options may be abbreviated while they stay unique, an option
+ *  has one dash or two, and the last of a repeated option wins unless it is a list.
  */
 #include "agent/proxmox/tools/programs.h"
 #include "agent/proxmox/tools/tool.h"
@@ -9,12 +9,12 @@
 
 #include <string.h>
 
-/* Options whose values add up, and those that the API takes as an array. */
+/* Options whose repeated values accumulate, and those that the API takes as an array. */
 #define LISTS                                                                                  \
     "delete|revert|idlist|tags|nameserver|vmid|exclude|mailto|content|nodes|"                  \
     "vms|resources|users|tokens|roles"
 #define ARRAYS "exclude-path"
-/* Options of rows with a function that are 1 or 0, and seconds. */
+/* Boolean options, and options in seconds, of the rows that have their own function. */
 #define SWITCHES                                                                               \
     "verbose|start|dryrun|dry-run|synchronous|pass-stdin|keep-env|ignore-mountpoints|pretty|"  \
     "privsep|propagate"
@@ -36,7 +36,7 @@ static GPtrArray *rows_of(const char *program)
     return rows;
 }
 
-/* How many of the arguments are this name, word by word; -1: they are not. */
+/* Returns how many arguments match the words of name, or -1 if they do not match. */
 static int count_words(const char *name, char *const *argv, gboolean shortened)
 {
     g_auto(GStrv) words = g_strsplit(name, " ", -1);
@@ -49,7 +49,7 @@ static int count_words(const char *name, char *const *argv, gboolean shortened)
     return count;
 }
 
-/* NULL: none, or several. Aliases are not shortened. */
+/* Returns NULL if no row or several match. Aliases cannot be abbreviated. */
 static const Subcommand *find_row(const GPtrArray *rows, char *const *argv, int *length)
 {
     const Subcommand *found = NULL;
@@ -92,7 +92,7 @@ static void print_all(FILE *stream, const char *program, const GPtrArray *rows)
             print_usage(stream, program, rows->pdata[i]);
 }
 
-/* The second word is named too if the first is that of a group, like disk. */
+/* The error includes the second word if the first names a group, like disk. */
 static int refuse_command(const char *program, const GPtrArray *rows, char *const *argv)
 {
     g_autofree char *group = g_strconcat(argv[0], " ", NULL);
@@ -110,7 +110,8 @@ static int refuse_command(const char *program, const GPtrArray *rows, char *cons
 
 /* ---- its arguments ---- */
 
-/* The option of those with | between that begins so, if it is the only one. Caller frees. */
+/* Returns the only one of the |-separated choices that begins with name, or NULL. The caller
+ * frees it. */
 static char *complete(const char *choices, const char *name)
 {
     g_auto(GStrv) all = g_strsplit(choices, "|", -1);
@@ -127,7 +128,7 @@ static char *complete(const char *choices, const char *name)
     return count == 1 ? g_strdup(found) : NULL;
 }
 
-/* One value of an option that may have been repeated: a new reference. */
+/* Reduces a possibly repeated option to one value. Returns a new reference. */
 static json_t *fold(const char *name, json_t *value)
 {
     if (!json_is_array(value) || proxmox_is_one_of(name, ARRAYS))
@@ -182,7 +183,7 @@ static gboolean take_options(Tool *tool, const Subcommand *row, const json_t *gi
     return TRUE;
 }
 
-/* An operand that was given as an option is not missed. */
+/* An operand may also be given as an option. */
 static gboolean take_operands(Tool *tool, const Subcommand *row, const GPtrArray *operands,
                               GError **error)
 {
@@ -193,7 +194,7 @@ static gboolean take_operands(Tool *tool, const Subcommand *row, const GPtrArray
         g_autofree char *name = g_strndup(start, strcspn(start, ".]"));
         if (next == operands->len && (**each == '[' || json_object_get(tool->options, name)))
             continue;
-        /* An empty word would fall out of a path, which then is that of another call. */
+        /* An empty word would vanish from the path, which would then match another call. */
         if (next == operands->len ||
             (!*(char *)operands->pdata[next] && !g_str_equal(name, "filename")))
             return wire_fail_field(error, WIRE_ERROR_PARAMS, name, "this argument is missing");

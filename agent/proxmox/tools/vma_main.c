@@ -1,5 +1,5 @@
-/* vma: lists, checks and unpacks an archive of vzdump, with the words and file names of Proxmox
- * VE's program. It needs no agent. */
+/* vma: lists, verifies and extracts a vzdump archive, with the same output and file names as
+ * Proxmox VE's program. It needs no agent. */
 #include "agent/proxmox/terminal.h"
 #include "backend/backup/name.h"
 #include "backend/base/error.h"
@@ -48,7 +48,7 @@ static gssize read_file(gpointer input, void *data, size_t length, GError **erro
     return import_input_read(input, data, length, error);
 }
 
-/* The names become those of files, and are printed. */
+/* Validates the names, since they become file names and are printed. */
 static GStrv config_names(const Work *work, GError **error)
 {
     g_auto(GStrv) names = vma_reader_config_names(work->reader);
@@ -92,7 +92,8 @@ static gboolean show_config(const Work *work, GError **error)
     return TRUE;
 }
 
-/* To the archive's end. disks: a descriptor for each device; NULL: the data is only checked. */
+/* Reads to the end of the archive. disks: a descriptor for each device, or NULL to only verify
+ * the data. */
 static gboolean read_data(const Work *work, const int *disks, GError **error)
 {
     g_autofree VmaExtent *extent = g_new0(VmaExtent, 1);
@@ -135,7 +136,8 @@ static gboolean finish_disk(const Work *work, const VmaDevice *device, int disk,
     return (fsync(disk) == 0 && rename(from, to) == 0) || failed("write", to, error);
 }
 
-/* A disk gets its name when it is whole. After a failure, tmp-disk-* has what could be read. */
+/* A disk gets its final name when it is complete. After a failure, tmp-disk-* has what could be
+ * read. */
 static gboolean extract(const Work *work, GError **error)
 {
     const VmaDevice *devices = vma_reader_devices(work->reader);

@@ -1,5 +1,5 @@
-/* The backups of a datastore: a directory each, finished by its manifest, which is written last
- * and removed first. */
+/* The backups of a datastore, one directory each. A backup is complete once it has a manifest,
+ * which is written last and removed first. */
 #include "backend/backup/backup.h"
 #include "backend/backup/blob.h"
 #include "backend/backup/datastore/private.h"
@@ -23,7 +23,7 @@ typedef struct {
     BackupSession base;
     const Job *job;
     int directory, lock; /* -1: none yet */
-    gboolean unfinished; /* it writes, and has not come to its end */
+    gboolean unfinished; /* a writer that has not finished yet */
 } Session;
 
 static gboolean refuse(GError **error, const char *what, const char *name)
@@ -50,7 +50,7 @@ static int open_backup(const BackupStore *store, const char *name, GError **erro
 
 /* ---- the list ---- */
 
-/* space: "" or "ns/a/". */
+/* space is the namespace prefix: "" or "ns/a/". */
 static gboolean find_groups(const Datastore *store, const char *space, guint depth,
                             GPtrArray *groups, GError **error)
 {
@@ -86,7 +86,7 @@ static GBytes *read_manifest(int directory, GError **error)
     return datastore_file_read(directory, BACKUP_MANIFEST, blob_bound(BACKUP_FILE_MAX), error);
 }
 
-/* In doubt it is. */
+/* A backup counts as protected if the check fails. */
 static gboolean is_protected(int directory)
 {
     return faccessat(directory, PROTECTED, F_OK, AT_SYMLINK_NOFOLLOW) == 0 || errno != ENOENT;
@@ -130,8 +130,8 @@ gboolean datastore_list(BackupStore *store, const char *group, GPtrArray *backup
 
 /* ---- changing ---- */
 
-/* One change at a time, or a manifest could be written into a backup that is being removed.
- * Where directories can't be locked, it goes on without. */
+/* Opens and locks a backup's directory, so that a manifest cannot be written into a backup that
+ * is being removed. Proceeds without the lock if directories cannot be locked. */
 static int open_to_change(const BackupStore *store, const char *name, GError **error)
 {
     int directory = open_backup(store, name, error);
@@ -242,7 +242,8 @@ BackupSession *datastore_open_reader(BackupStore *store, const char *name, const
     return &session->base;
 }
 
-/* Only an index leads to chunks, so whoever reads none does not wait for a clean-up. */
+/* Takes the lock only for an index: without one no chunks are read, so there is no need to wait
+ * for garbage collection. */
 GBytes *datastore_get_file(BackupSession *base, const char *file, size_t max, GError **error)
 {
     Session *session = (Session *)base;
@@ -253,7 +254,8 @@ GBytes *datastore_get_file(BackupSession *base, const char *file, size_t max, GE
     return datastore_file_read(session->directory, file, max, error);
 }
 
-/* Proxmox's server skips a group that names no owner. */
+/* Creates the group and its owner file: Proxmox Backup Server skips a group without an
+ * owner. */
 static gboolean make_group(const Datastore *store, const char *group, GError **error)
 {
     for (const char *end = group; *end;) {
@@ -292,7 +294,7 @@ static gboolean make_backup(Session *session, const char *group, gint64 earliest
     return session->directory >= 0;
 }
 
-/* The directory's lock tells a copy that is under way from one that was killed. */
+/* The lock on the directory distinguishes a copy in progress from one that was killed. */
 static gboolean take_backup(Session *session, GError **error)
 {
     const Datastore *store = datastore_of(session->base.store);
@@ -312,7 +314,7 @@ static gboolean take_backup(Session *session, GError **error)
     return TRUE;
 }
 
-/* name NULL: the first that is free from `earliest` on. */
+/* If name is NULL, uses the first free timestamp from `earliest` on. */
 static BackupSession *begin(BackupStore *base, const char *group, const char *name,
                             gint64 earliest, const Job *job, GError **error)
 {
@@ -341,7 +343,7 @@ BackupSession *datastore_open_copy(BackupStore *store, const char *name, const J
     return begin(store, group, name, 0, job, error);
 }
 
-/* The mode is given, since under a default ACL the umask does not count. */
+/* The mode is explicit, as a default ACL overrides the umask. */
 gboolean datastore_put_blob(BackupSession *session, const char *file, GBytes *blob,
                             gboolean secret, GError **error)
 {

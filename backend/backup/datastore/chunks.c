@@ -20,7 +20,7 @@ static void chunk_path(const ChunkDigest *digest, char path[CHUNK_PATH_MAX])
     g_snprintf(path, CHUNK_PATH_MAX, "%.4s/%s", text, text);
 }
 
-/* The time of the last access is what a clean-up by Proxmox's server goes by. */
+/* Updates the atime, which Proxmox Backup Server's garbage collection relies on. */
 static void mark_as_used(const Datastore *store, const char *path)
 {
     const struct timespec times[] = {{.tv_nsec = UTIME_NOW}, {.tv_nsec = UTIME_OMIT}};
@@ -40,9 +40,9 @@ gboolean datastore_has_chunk(BackupSession *session, const ChunkDigest *digest)
     return TRUE;
 }
 
-/* Whole blocks go past the page cache where the file system allows it: that spares a copy, and
- * a backup does not push the guests' files out of memory. A blob that is not aligned to
- * BLOCK is refused, and written the usual way. */
+/* Writes whole blocks with O_DIRECT if the file system allows it: that saves a copy, and a
+ * backup does not evict the guests' files from the page cache. If the blob is not aligned to
+ * BLOCK, the kernel rejects that, and the write is buffered instead. */
 static gboolean write_uncached(int file, const guint8 *blob, size_t length)
 {
     ssize_t direct =
@@ -77,7 +77,7 @@ static gboolean write_chunk(const Datastore *store, const char *path, const void
     return FALSE;
 }
 
-/* Whether the chunk is there in a shape that can be relied upon. */
+/* Returns whether the chunk exists and is intact. */
 static gboolean is_whole(const Datastore *store, const char *path, gboolean *present)
 {
     *present = faccessat(store->chunks, path, F_OK, AT_SYMLINK_NOFOLLOW) == 0;

@@ -1,16 +1,14 @@
-/* Giving back the space of chunks that no backup needs any more.
+/* Garbage collection: frees the chunks that no backup references.
  *
- * Under the exclusive lock nobody writes or reads, so what no index names is garbage at once,
- * and a backup without a manifest is what a crash has left.
+ * The exclusive lock keeps out all readers and writers, so a chunk that no index references is
+ * garbage at once, and a backup without a manifest is a leftover of a crash.
  *
- * All indexes are read first, wherever they lie, and each of their chunks sets a bit that is
- * chosen by a part of its digest, drawn anew for each run. Chunks whose bit is not set go. By
- * chance a few stay that could go; the next run, with other bits, finds them. So memory is the
- * same for stores of any size, and no clock is relied upon.
+ * Mark: all indexes in the datastore are read, and each of their chunks sets a bit chosen by a
+ * part of its digest; the part is picked at random for each run. Sweep: chunks whose bit is
+ * clear are deleted. A few unreferenced chunks survive by collision; the next run, with other
+ * bits, finds them. So memory use is constant for any store size, and no clock is relied on.
  *
- * An index that can't be read ends the run before anything is deleted: its chunks are not
- * known.
- */
+ * An unreadable index aborts the run before anything is deleted, as its chunks are unknown. */
 #include "backend/backup/backup.h"
 #include "backend/backup/datastore/private.h"
 #include "backend/base/error.h"
@@ -28,7 +26,7 @@ typedef struct {
     const Datastore *store;
     const Job *job;
     guint8 *bits;
-    guint place; /* of the part of a digest that chooses the bit */
+    guint place; /* offset of the digest bytes that choose the bit */
     CollectStats stats;
 } Collect;
 
@@ -45,7 +43,7 @@ static gboolean is_needed(const Collect *collect, const ChunkDigest *digest)
     return (collect->bits[bit / 8] >> bit % 8 & 1) != 0;
 }
 
-/* ---- what is needed ---- */
+/* ---- mark ---- */
 
 static gboolean mark_index(const Collect *collect, int directory, const char *name,
                            GError **error)
@@ -87,7 +85,7 @@ static gboolean mark_directory(const Collect *collect, const char *path, guint d
             continue;
         }
         g_autofree char *below = g_build_filename(path, name, NULL);
-        /* Backups may lie behind a link: it is not followed, and so ends the clean-up. */
+        /* A symlink may lead to backups. It is not followed, so it aborts the collection. */
         if (S_ISDIR(status.st_mode) || S_ISLNK(status.st_mode))
             good = mark_directory(collect, below, depth + 1, error);
         else if (g_str_has_suffix(name, ".fidx") || g_str_has_suffix(name, ".didx"))
@@ -107,7 +105,7 @@ static gboolean mark_directory(const Collect *collect, const char *path, guint d
     return good;
 }
 
-/* ---- what goes ---- */
+/* ---- sweep ---- */
 
 static gboolean parse_digest(const char *name, ChunkDigest *digest)
 {
@@ -121,7 +119,7 @@ static gboolean parse_digest(const char *name, ChunkDigest *digest)
     return TRUE;
 }
 
-/* Whether the file of a chunk, or what is named after one, is of no use. */
+/* Returns whether a chunk file, or a .tmp_ or .bad file named after a chunk, can be deleted. */
 static gboolean is_garbage(const Collect *collect, int folder, const char *name)
 {
     ChunkDigest digest;
@@ -132,7 +130,7 @@ static gboolean is_garbage(const Collect *collect, int folder, const char *name)
         return !is_needed(collect, &digest);
     if (g_str_has_prefix(rest, ".tmp_"))
         return TRUE;
-    /* A damaged one is of use to nobody once it was replaced. */
+    /* A damaged chunk can be deleted once it has been replaced. */
     g_autofree char *good = g_strndup(name, CHUNK_DIGEST_TEXT - 1);
     return g_str_has_suffix(rest, ".bad") &&
            (!is_needed(collect, &digest) || faccessat(folder, good, F_OK, 0) == 0);
@@ -190,8 +188,8 @@ static guint remove_unfinished(BackupStore *store)
     return removed;
 }
 
-/* Proxmox's server wants to see them all before it takes a datastore over. Gantry makes each
- * when it needs it, since they take their time. */
+/* Creates all chunk directories, which Proxmox Backup Server requires before it adopts a
+ * datastore. Gantry otherwise creates them on demand, as creating them all is slow. */
 static gboolean make_folders(const Datastore *store, GError **error)
 {
     char name[5];

@@ -21,7 +21,7 @@ static gboolean refuse(GError **error, const char *path, const char *what)
     return wire_fail(error, WIRE_ERROR_STORAGE, "%s %s: %s", what, path, g_strerror(errno));
 }
 
-/* Without root there is nothing to give away. */
+/* Returns whether new files need a chown to the datastore's owner; only root can do that. */
 static gboolean is_foreign(const Datastore *store)
 {
     return geteuid() == 0 && (store->user != 0 || store->group != 0);
@@ -29,7 +29,7 @@ static gboolean is_foreign(const Datastore *store)
 
 void datastore_adopt(const Datastore *store, int descriptor)
 {
-    /* Over NFS it may be refused: the file is as good as before. */
+    /* NFS may refuse the chown; the file is still usable. */
     if (is_foreign(store) && fchown(descriptor, store->user, store->group) != 0)
         return;
 }
@@ -137,7 +137,7 @@ WireErrorCode datastore_error_code(int reason)
     case ENXIO:
         return WIRE_ERROR_PARSE;
     case EIO:
-    case EBADMSG: /* these two: ext4 and XFS, of their own checksums and structures */
+    case EBADMSG: /* these two: bad checksum or metadata in ext4 and XFS */
     case EUCLEAN:
         return WIRE_ERROR_STORAGE;
     default:
@@ -185,7 +185,7 @@ static gboolean refuse_lock(const Datastore *store, GError **error)
                      g_strerror(errno));
 }
 
-/* A copy of a datastore may lack the empty file, or be read-only. */
+/* A copy of a datastore may lack the empty lock file, or be read-only. */
 static int open_lock(const Datastore *store)
 {
     if (faccessat(store->directory, ".lock", F_OK, AT_SYMLINK_NOFOLLOW) != 0 &&
@@ -197,9 +197,9 @@ static int open_lock(const Datastore *store)
     return file;
 }
 
-/* A record lock over the whole file, as Proxmox's server takes it, but one that belongs to
- * the descriptor: the kernel lets both kinds exclude each other, and this one is not lost
- * when something else in the process closes the file. */
+/* Takes a record lock on the whole file, as Proxmox Backup Server does, but as an OFD lock: the
+ * two kinds exclude each other, and an OFD lock is not lost when other code in the process
+ * closes the file. */
 static gboolean take_lock(const Datastore *store, int file, gboolean exclusive, gboolean wait,
                           const Job *job, GError **error)
 {
@@ -226,7 +226,7 @@ int datastore_lock(const Datastore *store, gboolean exclusive, gboolean wait, co
                    GError **error)
 {
     int file = open_lock(store);
-    /* Where the file can't be made, the copy is read without a lock. */
+    /* If the lock file cannot be created, a copy of a datastore is read without a lock. */
     gboolean without = file < 0 && !exclusive && (errno == EACCES || errno == EROFS);
     if (without)
         file = fcntl(store->directory, F_DUPFD_CLOEXEC, 0);
@@ -255,7 +255,8 @@ gboolean datastore_has_space(const Datastore *store, guint64 bytes, GError **err
 
 /* ---- small files ---- */
 
-/* By its size, in one read: io_read_file() would copy each chunk several times. */
+/* Reads the file in one call, sized by fstat(): io_read_file() would copy each chunk several
+ * times. */
 GBytes *datastore_file_read(int directory, const char *name, size_t max, GError **error)
 {
     struct stat status;

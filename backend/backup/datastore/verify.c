@@ -1,18 +1,17 @@
-/* Reading all that is stored, to find what has been damaged.
+/* Verification: reads all stored data to find corruption.
  *
- * First every chunk is read once. A damaged one is put aside (its name gets ".0.bad" at its
- * end), so that the next backup that has the same data stores it anew. Then each backup is
- * looked through for what it lacks. Memory grows only with the damage.
+ * First every chunk is read once. A damaged chunk is renamed with the suffix ".0.bad", so that
+ * the next backup with the same data stores it again. Then each backup is checked for missing
+ * chunks. Memory use grows only with the amount of damage.
  *
- * Only bytes that were read prove damage. A chunk that the disk does not give up (EIO: a bad
- * sector, a checksum of btrfs or ZFS, or a loose cable) stays where it is; its backups count as
- * hurt until a later run can read it. Any other failure says nothing about the file, and ends
- * the run.
+ * Only data that was read can prove damage. A chunk that cannot be read (EIO: a bad sector, a
+ * btrfs or ZFS checksum error, or a loose cable) stays in place; its backups count as damaged
+ * until a later run can read it. Any other error says nothing about the file, and aborts the
+ * run.
  *
- * A chunk does not say which key it needs, so an encrypted one is tried with each. If none fits
- * and its checksum is right, it is noted: it is damaged only if a backup names it whose key is
- * here.
- */
+ * A chunk does not record its key, so an encrypted chunk is tried with every key. If none fits
+ * but its checksum is correct, the chunk is remembered: it is damaged only if it is referenced
+ * by a backup whose key is available. */
 #include "backend/backup/backup.h"
 #include "backend/backup/blob.h"
 #include "backend/backup/datastore/private.h"
@@ -33,7 +32,7 @@ typedef struct {
     const Job *job;
     guint8 *data;
     GHashTable *unopened; /* names of the encrypted chunks that no key has decrypted */
-    GHashTable *unusable; /* names of the chunks that are in place and of no use */
+    GHashTable *unusable; /* names of unusable chunks that were left in place */
     VerifyStats stats;
 } Verify;
 
@@ -84,7 +83,7 @@ static void put_aside(Verify *verify, const char *name)
         if (renameat2(chunks, path, chunks, bad, RENAME_NOREPLACE) == 0)
             return;
     }
-    g_hash_table_add(verify->unusable, g_strdup(name)); /* a storage that is read-only */
+    g_hash_table_add(verify->unusable, g_strdup(name)); /* e.g. read-only storage */
 }
 
 static gboolean verify_chunk(Verify *verify, const char *name, GError **error)
@@ -174,7 +173,8 @@ static gboolean file_is_good(Verify *verify, const BackupReader *reader, const c
     return index && missing == 0;
 }
 
-/* As Proxmox's server notes it; it wants the name of a task of its own kind. */
+/* Builds the verify state in Proxmox Backup Server's format, which requires a task ID (UPID) of
+ * its own kind. */
 static json_t *state_json(const Verify *verify, const char *state)
 {
     g_autofree char *task = g_strdup_printf(
@@ -183,7 +183,8 @@ static json_t *state_json(const Verify *verify, const char *state)
     return json_pack("{s:s,s:s}", "upid", task, "state", state);
 }
 
-/* Takes the failure over. FALSE if it says nothing about the backup. */
+/* Takes ownership of failure. Returns FALSE, passing it on, if it does not indicate a damaged
+ * backup. */
 static gboolean add_damage(GPtrArray *damage, GError **failure, GError **error)
 {
     if (!backup_error_is_damage(*failure))
@@ -193,8 +194,8 @@ static gboolean add_damage(GPtrArray *damage, GError **failure, GError **error)
     return TRUE;
 }
 
-/* Adds a line for each file that is damaged. WIRE_ERROR_NOT_FOUND: it is unfinished, or has
- * been deleted. */
+/* Adds a line to damage for each damaged file. WIRE_ERROR_NOT_FOUND: the backup is unfinished
+ * or has been deleted. */
 static gboolean find_damage(Verify *verify, const char *name, GPtrArray *damage, GError **error)
 {
     g_autoptr(GError) failure = NULL;
@@ -222,7 +223,7 @@ static gboolean verify_backup(Verify *verify, const Backup *backup, GError **err
         !datastore_annotate(verify->store, backup->name, "verify_state",
                             state_json(verify, damage->len ? "failed" : "ok"), &failure)) {
         if (wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
-            return TRUE; /* it was deleted while it was read */
+            return TRUE; /* deleted during verification */
         job_log(verify->job, "%s", failure->message);
     }
     verify->stats.backups += backup->manifest != NULL;

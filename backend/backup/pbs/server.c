@@ -1,4 +1,4 @@
-/* Listing and changing the backups on a server, by its API. */
+/* Listing and modifying backups on a Proxmox Backup Server, through its API. */
 #include "backend/backup/backup.h"
 #include "backend/backup/blob.h"
 #include "backend/backup/name.h"
@@ -32,7 +32,8 @@ json_t *server_address_of(const BackupStore *store, const char *name, GError **e
                                                          : NULL;
 }
 
-/* "ns/b/" of the server's "a/b" in the store of "a". NULL: it lies outside. Caller frees. */
+/* Converts a server namespace to a name prefix: "a/b" becomes "ns/b/" in the store for "a".
+ * Returns NULL if it is outside the store. The caller frees it. */
 static char *prefix_of(const char *own, const char *space)
 {
     if (!g_str_has_prefix(space, own))
@@ -71,7 +72,7 @@ static gboolean add_groups(PbsClient *client, const char *space, GPtrArray *grou
     return rows != NULL;
 }
 
-/* Not WIRE_ERROR_NOT_FOUND, which would pass for a storage that has no backups yet. */
+/* Never fails with WIRE_ERROR_NOT_FOUND, which would look like a storage without backups. */
 static gboolean server_groups(BackupStore *store, GPtrArray *groups, GError **error)
 {
     PbsClient *client = client_of(store);
@@ -94,10 +95,10 @@ static gboolean server_groups(BackupStore *store, GPtrArray *groups, GError **er
 
 /* ---- manifests ---- */
 
-/* The server's list lacks most of a manifest, and each costs a request. So a process keeps
- * those that it has read, by their row in the list, which has the manifest's size, its last
- * verification and the first line of its notes. One with further lines is not kept: the result
- * of a boot test may change there and leave the row as it is. */
+/* The server's listing omits most of a manifest, and fetching each costs a request. So a
+ * process caches manifests, keyed by their row in the listing, which includes the manifest's
+ * size, its last verification and the first line of its notes. Manifests with multi-line notes
+ * are not cached: a boot test result may change there without changing the row. */
 G_LOCK_DEFINE_STATIC(cache);
 static struct {
     GHashTable *blobs;
@@ -172,7 +173,8 @@ static gboolean is_finished(const json_t *row)
     return wire_array_find(json_object_get(row, "files"), "filename", BACKUP_MANIFEST) != NULL;
 }
 
-/* A token may see a backup of another owner that it may not read: the row is all there is. */
+/* A token may list another owner's backup without being allowed to read it; only the row is
+ * available then. */
 static Backup *read_backup(BackupStore *store, const char *group, gint64 time, json_t *row,
                            GError **error)
 {
@@ -207,7 +209,7 @@ static gint newest_first(gconstpointer a, gconstpointer b)
     return (first < second) - (first > second);
 }
 
-/* A group that is not there has no backups. */
+/* A missing group yields an empty list. */
 static gboolean server_list(BackupStore *store, const char *group, GPtrArray *backups,
                             GError **error)
 {
@@ -224,7 +226,7 @@ static gboolean server_list(BackupStore *store, const char *group, GPtrArray *ba
     for (guint i = 0; i < sorted->len; i++) {
         const gint64 time = time_of(sorted->pdata[i]);
         backup_time_print(time, text);
-        /* A backup that is listed twice would push itself out of retention. */
+        /* Reject duplicates: a backup listed twice would push itself out of retention. */
         if (backup_time_parse(text) == 0 || (i > 0 && time == time_of(sorted->pdata[i - 1])))
             return pbs_client_refuse_answer(client_of(store), error);
         Backup *backup = read_backup(store, group, time, sorted->pdata[i], error);
@@ -235,7 +237,7 @@ static gboolean server_list(BackupStore *store, const char *group, GPtrArray *ba
     return TRUE;
 }
 
-/* more is taken over, and may be NULL. */
+/* Takes ownership of more, which may be NULL. */
 static gboolean change(BackupStore *store, const char *name, const char *method,
                        const char *path, json_t *more, GError **error)
 {

@@ -1,10 +1,9 @@
-/* Reading and writing one backup on a server.
+/* Reading and writing one backup on a Proxmox Backup Server.
  *
- * The server takes a chunk only for an index that is open, but then lets every index of the
- * session name it. Which file a chunk is for is not known when it is stored, and a container's
- * first pass is for none. So all chunks go up for one index of their own, UPLOAD, which in the
- * end names the first of them and is not in the manifest.
- */
+ * The server accepts a chunk only for an open index, but then lets every index of the session
+ * reference it. A chunk's file is not known when the chunk is stored, and a container's first
+ * pass has no file at all. So all chunks are uploaded for a dedicated index, UPLOAD, which ends
+ * up referencing only the first chunk and is not in the manifest. */
 #include "backend/backup/blob.h"
 #include "backend/backup/name.h"
 #include "backend/backup/pbs/server_private.h"
@@ -19,7 +18,7 @@
 #define UPLOAD "upload.didx"
 #define SPOOL  "/var/tmp/gantry-chunks-XXXXXX"
 
-/* The server reads 64 KiB of parameters, and has so many indexes in a session. */
+/* Server limits: 64 KiB of parameters per request, and FILES_MAX indexes per session. */
 enum { APPEND_MAX = 512, FILES_MAX = 256 };
 
 typedef struct {
@@ -31,12 +30,12 @@ typedef struct {
     BackupSession base;
     PbsHttp2 *connection; /* NULL after finish() */
     gboolean writes;
-    GMutex mutex;        /* over all below */
-    GHashTable *known;   /* digests that an index may name */
-    gint64 upload;       /* the server's number for UPLOAD; 0: it is not open */
-    BackupIndex *first;  /* what UPLOAD will be */
+    GMutex mutex;        /* protects the fields below */
+    GHashTable *known;   /* digests that an index may reference */
+    gint64 upload;       /* the server's ID for UPLOAD; 0: not open */
+    BackupIndex *first;  /* the content of UPLOAD */
     GHashTable *spooled; /* Spooled by digest: a writer cannot download */
-    int spool;           /* a file without a name; -1: none yet */
+    int spool;           /* an unlinked temporary file; -1: none yet */
 } Session;
 
 static GBytes *call(const Session *session, PbsSessionCall what, GError **error)
@@ -106,7 +105,8 @@ BackupSession *server_open_reader(BackupStore *store, const char *name, const Jo
     return wire_pass_null(error, &failure);
 }
 
-/* *content stays NULL when the server has no such file, or no last backup that it trusts. */
+/* Downloads a file of the previous backup. *content stays NULL if the server has no such file,
+ * or no previous backup that it trusts. */
 static gboolean get_previous(const Session *session, const char *file, size_t max,
                              GBytes **content, GError **error)
 {
@@ -131,7 +131,8 @@ static json_t *parse_manifest(GBytes *blob)
                : NULL;
 }
 
-/* Downloading an index of the last backup is what allows this one to name its chunks. */
+/* Downloads the previous backup's indexes, which allows this backup to reference their
+ * chunks. */
 static gboolean learn_previous(const Session *session, GError **error)
 {
     g_autoptr(GBytes) blob = NULL;
@@ -157,7 +158,7 @@ static gboolean learn_previous(const Session *session, GError **error)
     return TRUE;
 }
 
-/* Each level of the backup's namespace that lies below the store's. */
+/* Creates each level of the backup's namespace below the store's namespace. */
 static gboolean make_namespace(BackupStore *store, const char *name, GError **error)
 {
     g_auto(GStrv) words = g_strsplit(name, "/", -1);
@@ -240,7 +241,7 @@ GBytes *server_get_chunk(BackupSession *base, const ChunkDigest *digest, GError 
 
 /* ---- indexes ---- */
 
-/* The server's number for it; 0: it has failed. */
+/* Creates an index on the server. Returns its ID, or 0 on failure. */
 static gint64 create_index(const Session *session, const char *file, const BackupIndex *index,
                            GError **error)
 {
@@ -320,7 +321,7 @@ static gboolean spool(Session *session, const ChunkDigest *digest, GBytes *blob,
     return TRUE;
 }
 
-/* The number of UPLOAD; 0: it has failed. */
+/* Returns the ID of UPLOAD, creating the index on first use, or 0 on failure. */
 static gint64 open_upload(Session *session, const BackupChunk *chunk, GError **error)
 {
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&session->mutex);
@@ -360,9 +361,9 @@ gboolean server_put_chunk(BackupSession *base, const BackupChunk *chunk, ChunkPu
     return TRUE;
 }
 
-/* ---- the rest of a backup ---- */
+/* ---- blobs and finishing ---- */
 
-/* Who may read a file is for the server's permissions to say. */
+/* secret is ignored: the server's permissions control who may read a file. */
 gboolean server_put_blob(BackupSession *session, const char *file, GBytes *blob,
                          gboolean secret, GError **error)
 {
@@ -374,7 +375,7 @@ gboolean server_put_blob(BackupSession *session, const char *file, GBytes *blob,
                 error);
 }
 
-/* The connection ends at once: while it lasts, the server keeps the backup locked. */
+/* Closes the connection at once: the server keeps the backup locked while it is open. */
 gboolean server_finish(BackupSession *base, GBytes *manifest, GError **error)
 {
     Session *session = (Session *)base;

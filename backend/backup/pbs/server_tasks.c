@@ -1,4 +1,4 @@
-/* Cleaning up and verifying, which a server does by tasks of its own. */
+/* Garbage collection and verification, which the server runs as its own tasks. */
 #include "backend/backup/backup.h"
 #include "backend/backup/pbs/server_private.h"
 #include "backend/base/error.h"
@@ -6,8 +6,8 @@
 
 enum { POLL_FIRST_US = 100000, POLL_MAX_US = 2000000 };
 
-/* Starts a task and waits for its end. *outcome is "OK", "WARNINGS: N" or why it failed, and
- * *upid (optional) the task's ID; the caller frees both. params is taken over. */
+/* Starts a task and waits for it to end. *outcome is "OK", "WARNINGS: N" or why it failed, and
+ * *upid (optional) the task's ID; the caller frees both. Takes ownership of params. */
 static gboolean run_task(PbsClient *client, const char *path, json_t *params, const Job *job,
                          char **outcome, char **upid, GError **error)
 {
@@ -52,7 +52,8 @@ static guint64 count_of(const json_t *status, const char *name)
     return (guint64)MAX(wire_get_integer(status, name, 0), 0);
 }
 
-/* It takes hours and is about all who use the datastore, so only a person starts it. */
+/* Garbage collection takes hours and affects all users of the datastore, so it runs only on a
+ * user's request. */
 gboolean server_collect(BackupStore *store, CollectOptions options, const Job *job,
                         CollectStats *stats, GError **error)
 {
@@ -78,7 +79,7 @@ gboolean server_collect(BackupStore *store, CollectOptions options, const Job *j
     return TRUE;
 }
 
-/* The task fails when it finds damage, and notes in each manifest what it has found. */
+/* The server's task fails if it finds damage, and records the result in each manifest. */
 gboolean server_verify(BackupStore *store, const char *node, const Job *job, VerifyStats *stats,
                        GError **error)
 {

@@ -133,7 +133,7 @@ gboolean archive_acl_add(ArchiveAcl *acl, guint64 type, const guint8 *content, s
     }
 }
 
-/* The kernel wants them by tag, and those of one tag by their number. */
+/* The kernel requires entries sorted by tag, then by ID. */
 static gint compare(gconstpointer a, gconstpointer b)
 {
     const AclEntry *first = a, *second = b;

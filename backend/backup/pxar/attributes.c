@@ -1,4 +1,4 @@
-/* A file's owner and attributes as the items of its entry. */
+/* Encodes a file's owner and attributes as the items of its archive entry. */
 #include "backend/backup/pxar/private.h"
 
 #include <errno.h>
@@ -6,14 +6,14 @@
 #include <string.h>
 #include <sys/xattr.h>
 
-/* Where an attribute belongs; 0: it is none of the file's own. */
+/* Returns the item type for an attribute, or 0 if it is not part of the file and is skipped. */
 static guint64 type_of(const char *name)
 {
     if (g_str_equal(name, CAPABILITIES))
         return ITEM_FCAPS;
     if (g_str_equal(name, ACL_ACCESS) || g_str_equal(name, ACL_DEFAULT))
         return ITEM_ACL_USER;
-    if (g_str_has_prefix(name, "trusted.SGI_ACL_")) /* XFS shows its ACLs a second time */
+    if (g_str_has_prefix(name, "trusted.SGI_ACL_")) /* XFS duplicates of the ACLs */
         return 0;
     return g_str_has_prefix(name, "user.") || g_str_has_prefix(name, "security.") ||
                    g_str_has_prefix(name, "trusted.") || g_str_has_prefix(name, ARCHIVE_NODE)
@@ -29,7 +29,8 @@ static GBytes *attribute_new(const char *prefix, const char *name, const void *v
     return g_string_free_to_bytes(bytes);
 }
 
-/* As the container sees it, and as the node does unless that follows from the first. */
+/* Adds an attribute as the container sees it, and also as the node sees it unless that can be
+ * derived from the first. */
 static void add(GPtrArray *attributes, const ArchiveIds *ids, const char *name,
                 const guint8 *value, size_t length)
 {

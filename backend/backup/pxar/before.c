@@ -7,19 +7,20 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-/* A file as large as this is named again even where other parts of its first and last
- * chunk are of no use any more. */
+/* A file of at least this size reuses its chunks even if the rest of its first and last chunk
+ * is obsolete. */
 static const guint64 LARGE = 64u << 20;
 
 struct BeforeWalk {
     ChunkReader *metadata, *payload, *stamps;
-    guint64 files; /* regular ones so far, the present entry included */
+    guint64 files; /* regular files so far, including the current entry */
     ArchiveReader *reader;
     ArchiveEvent event;
     const ArchiveEntry *entry;
 };
 
-/* A damaged archive has nothing more to say: the rest of the files is read. */
+/* Advances to the next entry. A damaged archive is treated as ended, so the remaining files are
+ * read from disk. */
 static void go_on(BeforeWalk *walk)
 {
     if (walk->event != ARCHIVE_END &&
@@ -38,7 +39,7 @@ BeforeWalk *before_walk_new(const Archive *before)
     walk->payload = chunk_reader_new(before->session, before->payload);
     walk->stamps = chunk_reader_new(before->session, before->stamps);
     walk->reader = archive_reader_new(walk->metadata, walk->payload);
-    archive_reader_trust_payload(walk->reader); /* or it would read all of the last backup */
+    archive_reader_trust_payload(walk->reader); /* avoids reading the whole last backup */
     go_on(walk);
     return walk;
 }
@@ -81,7 +82,7 @@ void before_walk_leave(BeforeWalk *walk, guint depth)
     go_on(walk);
 }
 
-/* ---- the proof ---- */
+/* ---- detecting unchanged files ---- */
 
 guint64 archive_volume(int directory)
 {
@@ -93,7 +94,8 @@ guint64 archive_volume(int directory)
     return volume;
 }
 
-/* Others keep no ctime (FAT), write no pages back (tmpfs) or promise nothing (FUSE). */
+/* Returns whether the file system's ctime is reliable. Others have no ctime (FAT), do no
+ * writeback (tmpfs) or give no guarantees (FUSE). */
 static gboolean keeps_ctime(int directory)
 {
     static const guint32 ZFS_MAGIC = 0x2fc12fc1, CEPH_MAGIC = 0x00c36400;
@@ -110,7 +112,7 @@ static gboolean keeps_ctime(int directory)
 
 gint64 archive_settle(int directory)
 {
-    /* File times come from a clock that is a tick behind, and may be cut to whole seconds. */
+    /* File timestamps lag the clock by a tick, and may be truncated to whole seconds. */
     const gint64 margin = 1100000;
     gint64 now = g_get_real_time();
     return keeps_ctime(directory) && syncfs(directory) == 0 ? now - margin : 0;
@@ -121,7 +123,7 @@ Stamp before_stamp(const struct stat *status, guint64 volume, dev_t device)
     guint64 changed =
         (guint64)status->st_ctim.tv_sec * 1000000000 + (guint64)status->st_ctim.tv_nsec;
     if (status->st_dev != device)
-        return (Stamp){0}; /* a single file that is mounted there */
+        return (Stamp){0}; /* a bind-mounted file */
     return (Stamp){GUINT64_TO_LE(volume), GUINT64_TO_LE(status->st_ino),
                    GUINT64_TO_LE(changed)};
 }
@@ -138,13 +140,13 @@ gboolean before_walk_is_same(BeforeWalk *walk, const struct stat *status, const 
            memcmp(&old, stamp, sizeof old) == 0;
 }
 
-/* ---- what is still used ---- */
+/* ---- finding the chunks that are still in use ---- */
 
 typedef struct {
     const ArchiveSource *source;
     BeforeWalk *walk;
     GString *path;
-    guint64 *used; /* bytes of each chunk */
+    guint64 *used; /* bytes in use, per chunk */
 } Survey;
 
 static void count_file(const Survey *survey, const ArchiveEntry *entry)
@@ -170,7 +172,7 @@ static void survey_volume(const Survey *survey, const ArchiveVolume *volume, gui
         survey_directory(survey, volume->directory, status.st_dev, volume->volume, depth);
 }
 
-/* What was a directory in the last backup. */
+/* Surveys an entry that was a directory in the last backup. */
 static void survey_inner(const Survey *survey, int parent, const char *name, dev_t device,
                          guint64 volume, guint depth)
 {

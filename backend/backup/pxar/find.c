@@ -31,7 +31,8 @@ static gint compare_spans(gconstpointer a, gconstpointer b)
     return first < second ? -1 : first > second;
 }
 
-/* The table's last row has the table's size. The others count back from its beginning. */
+/* The last row of the goodbye table holds the table's size. The other rows have offsets
+ * backwards from the table's start. */
 GArray *archive_find_entries(ChunkReader *metadata, ArchiveSpan directory, const char *name,
                              GError **error)
 {

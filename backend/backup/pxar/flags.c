@@ -5,7 +5,7 @@
 #include <linux/fs.h>
 #include <sys/ioctl.h>
 
-/* The bits of pxar, as Proxmox's client writes them, and those of the kernel. */
+/* Maps the pxar flag bits, as Proxmox's client writes them, to the kernel's. */
 static const struct {
     guint64 archive;
     int kernel;
@@ -14,7 +14,7 @@ static const struct {
     {0x00040000, FS_COMPR_FL},     {0x00080000, FS_NOCOW_FL},
     {0x00100000, FS_NODUMP_FL},    {0x00200000, FS_DIRSYNC_FL},
     {0x00800000, FS_SYNC_FL},      {0x01000000, FS_NOCOMP_FL},
-    {0x00400000, FS_IMMUTABLE_FL}, /* last: no other one can be set after it */
+    {0x00400000, FS_IMMUTABLE_FL}, /* last: it blocks setting any other flag */
 };
 
 guint64 archive_flags_read(int file, gboolean subvolume)
@@ -31,7 +31,7 @@ guint64 archive_flags_read(int file, gboolean subvolume)
     return flags;
 }
 
-/* One by one, so that an attribute which the file system lacks costs no other. */
+/* Sets the flags one by one, so that an unsupported flag does not prevent the others. */
 gboolean archive_flags_apply(int file, guint64 flags)
 {
     gboolean all = TRUE;

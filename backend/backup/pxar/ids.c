@@ -4,7 +4,8 @@
 
 /* linux/posix_acl_xattr.h */
 enum { ACL_HEAD = 4, ACL_ROW = 8, ACL_ID_AT = 4, NAMED_USER = 2, NAMED_GROUP = 8 };
-/* linux/capability.h: version 3 is version 2 and the root whose capabilities they are. */
+/* linux/capability.h: version 3 is version 2 plus the root UID that the capabilities apply
+ * to. */
 enum { CAPS_VERSION_AT = 3, CAPS_2 = 20, CAPS_3 = 24 };
 
 ArchiveIds archive_ids_simple(guint32 first, guint32 count)
@@ -44,7 +45,7 @@ static gboolean map_at(const ArchiveIds *ids, ArchiveWay way, gboolean group, gu
     return known;
 }
 
-/* head: the length of its name, with the NUL. */
+/* head: the length of the attribute's name, including the NUL. */
 static gboolean map_acl(const ArchiveIds *ids, ArchiveWay way, GByteArray *acl, guint head)
 {
     const guint length = acl->len;
@@ -59,8 +60,8 @@ static gboolean map_acl(const ArchiveIds *ids, ArchiveWay way, GByteArray *acl, 
     return acl->len == length;
 }
 
-/* Inside, those of the container's own root have version 2. On the node that version would
- * count for everybody. */
+/* Inside the container, capabilities for its own root have version 2. On the node, version 2
+ * would apply to everyone. */
 static gboolean map_capabilities(const ArchiveIds *ids, ArchiveWay way, GByteArray *caps,
                                  guint head)
 {

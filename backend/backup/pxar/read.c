@@ -8,7 +8,7 @@
 
 enum {
     ENTRY_SIZE = 40,
-    ITEM_MAX = 256 << 10, /* content of one that is read into memory */
+    ITEM_MAX = 256 << 10, /* largest item content read into memory */
     ATTRIBUTES_MAX = 1024,
 };
 
@@ -17,7 +17,7 @@ struct ArchiveReader {
     guint64 position; /* in the metadata: the next item */
     guint depth;      /* directories that are open */
     gboolean begun, trusting;
-    char *top; /* "etc/ssl/": the directory that it has entered; NULL: it reads all */
+    char *top; /* the directory entered, e.g. "etc/ssl/"; NULL: whole archive */
     ArchiveEntry entry;
     ArchiveAcl acl;
     GByteArray *content; /* of the last item */
@@ -82,7 +82,7 @@ static void skip(ArchiveReader *reader, const Item *item)
     reader->position += ITEM_HEAD + item->size;
 }
 
-/* Reads its content, with a NUL after it. */
+/* Reads the item's content and appends a NUL. */
 static gboolean take(ArchiveReader *reader, const Item *item, GError **error)
 {
     if (item->size > ITEM_MAX)
@@ -96,7 +96,8 @@ static gboolean take(ArchiveReader *reader, const Item *item, GError **error)
     return TRUE;
 }
 
-/* The content as a string that fills it, to the NUL that the format puts at its end. */
+/* Returns the content from offset `from` as a string, or NULL unless it is non-empty and its
+ * only NUL is the last byte. */
 static char *text_in(const ArchiveReader *reader, size_t from, size_t size)
 {
     const char *text = (const char *)reader->content->data + from;
@@ -162,7 +163,7 @@ static gboolean add_attribute(ArchiveReader *reader, const Item *item, const cha
            (name || memchr(content, 0, item->size) != NULL);
 }
 
-/* Where a file's bytes are: here, or in the other stream behind a head that says the same. */
+/* Locates a file's content: inline, or in the payload stream after a matching header. */
 static gboolean find_content(ArchiveReader *reader, const Item *item, GError **error)
 {
     ArchiveEntry *entry = &reader->entry;
@@ -193,7 +194,7 @@ static gboolean find_content(ArchiveReader *reader, const Item *item, GError **e
     return TRUE;
 }
 
-/* Takes one item of an entry; *last when the entry ends with it. */
+/* Reads one item of an entry, and sets *last if it ends the entry. */
 static gboolean take_detail(ArchiveReader *reader, const Item *item, gboolean *last,
                             GError **error)
 {
@@ -239,7 +240,7 @@ static gboolean take_detail(ArchiveReader *reader, const Item *item, gboolean *l
     }
 }
 
-/* What must follow an entry of that type did. */
+/* Returns whether the entry ended with the item that its file type requires. */
 static gboolean is_complete(const ArchiveReader *reader, guint64 last)
 {
     switch (reader->entry.mode & S_IFMT) {
@@ -261,7 +262,8 @@ static gboolean is_complete(const ArchiveReader *reader, guint64 last)
 
 static gboolean take_entry(ArchiveReader *reader, GError **error);
 
-/* A further link says how far before its own name the first one's is. */
+/* Reads a hard link, which records the distance from its own name back to the first link's
+ * name. */
 static gboolean take_link(ArchiveReader *reader, const Item *link, GError **error)
 {
     ArchiveEntry *entry = &reader->entry;
@@ -376,7 +378,7 @@ const ArchiveEntry *archive_reader_entry_at(ArchiveReader *reader, guint64 start
 {
     ArchiveEvent event;
     const ArchiveEntry *entry;
-    archive_reader_enter(reader, start, "."); /* no link leads there, so each is followed */
+    archive_reader_enter(reader, start, "."); /* no target is in ".": follow all links */
     reader->begun = start > 0;
     reader->depth = start > 0;
     if (!archive_reader_next(reader, &event, &entry, error) ||

@@ -34,7 +34,7 @@ GPtrArray *tree_names(int directory)
     return names;
 }
 
-/* What a volume's path has beyond that of a directory; NULL: it is not below it. */
+/* Returns the volume's path relative to the directory path, or NULL if it is not below it. */
 static const char *rest_below(const ArchiveVolume *volume, const char *path)
 {
     const size_t length = strlen(path);

@@ -12,8 +12,8 @@
 
 enum { BLOCK = 1 << 20, HOLE = 4096 };
 
-/* A directory that is being filled. What its files would inherit (the default ACL, flags) and
- * its time are set when that is done. */
+/* A directory being restored. Its mtime, and anything that its files would inherit (the default
+ * ACL, flags), are set when it is complete. */
 typedef struct {
     int file;
     gsize path_length; /* of Unpacker.path, with this directory's name */
@@ -22,13 +22,14 @@ typedef struct {
     struct timespec modified;
 } Level;
 
-/* Flags that are set last of all: a tree that has them can't be filled, nor easily removed. */
+/* Flags that are set at the very end: they prevent filling the tree, and make it hard to
+ * remove. */
 typedef struct {
     char *path;
     guint64 flags;
 } Lock;
 
-/* Files that did not come back as they were. */
+/* Files that could not be restored exactly. */
 typedef struct {
     guint count;
     char *first;
@@ -39,7 +40,7 @@ typedef struct {
     const ArchiveTarget *target;
     const ArchiveIds *ids;
     GArray *levels, *locks;
-    GString *path; /* of the present entry: "" for the root, "/etc/hosts" */
+    GString *path; /* of the current entry: "" for the root, "/etc/hosts" */
     guint8 *block;
     Loss attributes, flags, content, devices;
 } Unpacker;
@@ -75,8 +76,8 @@ static Level *top(const Unpacker *unpacker)
     return &g_array_index(unpacker->levels, Level, unpacker->levels->len - 1);
 }
 
-/* The mount that is the directory at a path without its first slash (`below`: that holds it,
- * the innermost one), or NULL. */
+/* Returns the mount at path, which has no leading slash, or with `below` the innermost mount
+ * that contains path. NULL if there is none. */
 static const ArchiveMount *find_mount(const Unpacker *unpacker, const char *path,
                                       gboolean below)
 {
@@ -91,7 +92,8 @@ static const ArchiveMount *find_mount(const Unpacker *unpacker, const char *path
     return found;
 }
 
-/* As tree_open_parent(), in whichever directory has that path of the archive. */
+/* Like tree_open_parent(), starting in the mount or target directory that holds this archive
+ * path. */
 static int open_parent(const Unpacker *unpacker, const char *path, const char **name)
 {
     const ArchiveMount *mount = find_mount(unpacker, path, TRUE);
@@ -99,10 +101,10 @@ static int open_parent(const Unpacker *unpacker, const char *path, const char **
                  : tree_open_parent(unpacker->target->directory, path, name);
 }
 
-/* ---- what a file is besides its content ---- */
+/* ---- file metadata ---- */
 
-/* attribute: name, NUL, value. Some file systems have no place for it, or for none of that
- * size: the files are worth more. */
+/* attribute: name, NUL, value. If the file system does not support it or its size, the loss is
+ * counted and the restore continues. */
 static gboolean set_attribute(Unpacker *unpacker, const char *path, GBytes *attribute,
                               GError **error)
 {
@@ -126,7 +128,7 @@ static gboolean refuse_id(const Unpacker *unpacker, GError **error)
                      path_of(unpacker), archive_ids_root(unpacker->ids).count);
 }
 
-/* What the node had for the attribute of that name, if the archive says so. */
+/* Returns the node's value of the named attribute, if the archive recorded one. */
 static GBytes *find_node_value(const Unpacker *unpacker, const ArchiveEntry *entry,
                                const char *name)
 {
@@ -151,8 +153,8 @@ static gboolean find_owner(const Unpacker *unpacker, const ArchiveEntry *entry,
                              : 0;
     owner[0] = entry->uid;
     owner[1] = entry->gid;
-    /* Each by itself: the one that the container has follows its map, which may be a new one.
-     */
+    /* Handle user and group separately: an ID that exists in the container follows its ID map,
+     * which may have changed. */
     for (int group = 0; group < 2; group++)
         if (has_exact && owner[group] == ARCHIVE_NOBODY)
             owner[group] = (guint32)(both >> 32 * group);
@@ -161,7 +163,7 @@ static gboolean find_owner(const Unpacker *unpacker, const ArchiveEntry *entry,
     return TRUE;
 }
 
-/* NULL: it is not to be set. */
+/* Returns the attribute as it is to be set on the node, or NULL to skip it. */
 static GBytes *for_node(const Unpacker *unpacker, const ArchiveEntry *entry, GBytes *saved,
                         gboolean *whole)
 {
@@ -177,7 +179,7 @@ static GBytes *for_node(const Unpacker *unpacker, const ArchiveEntry *entry, GBy
                : g_bytes_new_from_bytes(saved, prefix, g_bytes_get_size(saved) - prefix);
 }
 
-/* Attributes after the owner, whose change takes capabilities away. */
+/* Sets the attributes after the owner, because chown clears capabilities. */
 static gboolean set_details(Unpacker *unpacker, int directory, const char *name,
                             const ArchiveEntry *entry, GError **error)
 {
@@ -221,7 +223,7 @@ static void set_flags(Unpacker *unpacker, int file, guint64 flags)
     }
 }
 
-/* They are in the order in which they were finished, so a directory comes after its files. */
+/* The locks are in order of completion, so a directory comes after its files. */
 static void set_locks(Unpacker *unpacker)
 {
     for (guint i = 0; i < unpacker->locks->len; i++) {
@@ -264,7 +266,7 @@ static gboolean write_block(int file, const guint8 *data, size_t length, guint64
     return TRUE;
 }
 
-/* Half a file would pass for a whole one, so none is left. */
+/* Removes a damaged file, as a partial file could be mistaken for a complete one. */
 static gboolean leave_out(Unpacker *unpacker, const ArchiveEntry *entry, const char *why)
 {
     (void)unlinkat(top(unpacker)->file, entry->name, 0);
@@ -302,8 +304,8 @@ static gboolean make_file(Unpacker *unpacker, const ArchiveEntry *entry, GError 
     return good && set_details(unpacker, top(unpacker)->file, entry->name, entry, error);
 }
 
-/* A further link to a file that was made before. The way to it may not lead through links
- * that the archive has made: they can point anywhere. */
+/* Creates a hard link to a file restored earlier. The path must not go through symlinks from
+ * the archive: they can point anywhere. */
 static gboolean make_link(Unpacker *unpacker, const ArchiveEntry *entry, GError **error)
 {
     const char *name;
@@ -321,7 +323,8 @@ static gboolean make_link(Unpacker *unpacker, const ArchiveEntry *entry, GError 
 
 /* ---- directories ---- */
 
-/* Off btrfs a subvolume becomes a directory, and *flags no longer say that it is one. */
+/* Outside btrfs a subvolume becomes a plain directory, and its read-only bit is cleared in
+ * *flags. */
 static int make_directory(int parent, const char *name, guint64 *flags)
 {
     if (*flags & ARCHIVE_SUBVOLUME && subvolume_is_here(parent) &&
@@ -340,7 +343,7 @@ static gboolean enter(Unpacker *unpacker, const ArchiveEntry *entry, GError **er
         .path_length = unpacker->path->len, .flags = entry->flags, .modified = entry->modified};
     level.file = is_root ? tree_open_directory(unpacker->target->directory, ".")
                          : make_directory(top(unpacker)->file, entry->name, &level.flags);
-    if (mount && level.file >= 0) { /* that is the mount point */
+    if (mount && level.file >= 0) { /* the new directory is the mount point */
         const guint32 root = archive_ids_root(unpacker->ids).first;
         gboolean good = fchown(level.file, root, root) == 0 && fchmod(level.file, 0755) == 0;
         (void)close(level.file);
@@ -349,7 +352,7 @@ static gboolean enter(Unpacker *unpacker, const ArchiveEntry *entry, GError **er
     if (level.file < 0)
         return refuse(unpacker, error);
     g_array_append_val(unpacker->levels, level);
-    if (is_root || mount) { /* it may have inherited these from the storage */
+    if (is_root || mount) { /* ACLs may be inherited from the storage */
         (void)fremovexattr(level.file, ACL_DEFAULT);
         (void)fremovexattr(level.file, ACL_ACCESS);
     }
@@ -379,7 +382,8 @@ static gboolean make_entry(Unpacker *unpacker, const ArchiveEntry *entry, GError
         return make_link(unpacker, entry, error);
     if (S_ISREG(entry->mode))
         return make_file(unpacker, entry, error);
-    /* The container's root could not have made it; device 0 is overlayfs's whiteout. */
+    /* Skip devices, which the container's root could not have created. Device 0 is an overlayfs
+     * whiteout. */
     if (unpacker->target->foreign && unpacker->ids->count && entry->device) {
         count_loss(&unpacker->devices, path_of(unpacker));
         return TRUE;
@@ -392,7 +396,8 @@ static gboolean make_entry(Unpacker *unpacker, const ArchiveEntry *entry, GError
                      : refuse(unpacker, error);
 }
 
-/* Behind damaged metadata nothing can be found; what came before it stays. */
+/* Ends the restore at damaged metadata: later entries cannot be found, and earlier ones are
+ * kept. */
 static gboolean give_up(Unpacker *unpacker, const GError *damage, GError **error)
 {
     job_warn(unpacker->target->job,

@@ -14,7 +14,8 @@
 #include <unistd.h>
 
 enum { VERSION = 2, LEASE_POLL_US = 50000 };
-/* btrfs: the inode of a subvolume's top, and of what a snapshot has in the place of one. */
+/* btrfs inode numbers: a subvolume's root, and the empty placeholder for a nested subvolume in
+ * a snapshot. */
 enum { SUBVOLUME_INODE = 256, HOLLOW_INODE = 2 };
 
 /* The first of several links to a file. */
@@ -28,25 +29,25 @@ typedef struct {
     ChunkStream *metadata, *payload, *stamps;
     ArchiveStats *stats;
     BeforeWalk *walk;
-    gboolean *worth;   /* chunks of the last payload that may be named again */
-    gint64 named;      /* place of the chunk that was just named again; -1: none */
-    guint64 named_end; /* in the old payload: where the last file taken from it ended */
+    gboolean *worth;   /* chunks of the last payload that may be reused */
+    gint64 named;      /* index of the chunk just reused; -1: none */
+    guint64 named_end; /* end of the last reused file in the old payload */
     guint64 shift;     /* from the old payload's offsets to the new one's */
     GHashTable *links; /* "volume:device:inode" -> FirstLink */
     GString *path;
     GByteArray *items; /* of the entry that is being written */
     const ArchiveIds *ids;
-    guint8 *room; /* for attributes and links */
+    guint8 *room; /* buffer for attributes and symlink targets */
 } Writer;
 
 typedef struct {
     const char *name; /* NULL: the root */
-    int parent, file; /* open, or -1; a volume's top and what is made up have no parent */
+    int parent, file; /* descriptors or -1; no parent for volume roots and synthetic nodes */
     struct stat status;
     const ArchiveEntry *before;
-    dev_t device;              /* of its parent, */
-    guint64 volume;            /* and that one's archive_volume() */
-    const ArchiveVolume *home; /* that it is in */
+    dev_t device;              /* the parent's device */
+    guint64 volume;            /* the parent's archive_volume() */
+    const ArchiveVolume *home; /* the volume that contains it */
 } Node;
 
 static gboolean write_tree(Writer *writer, const Node *node, guint depth, GError **error);
@@ -81,7 +82,8 @@ static gboolean flush_items(Writer *writer, GError **error)
 
 /* ---- content ---- */
 
-/* The new offset of a file whose chunks the last backup has; FALSE: read it. */
+/* Reuses the last backup's chunks for an unchanged file and sets its new *offset. Returns FALSE
+ * if the file must be read. */
 static gboolean name_again(Writer *writer, const Node *node, const Stamp *stamp,
                            guint64 *offset, GError **error)
 {
@@ -112,7 +114,7 @@ static gboolean name_again(Writer *writer, const Node *node, const Stamp *stamp,
     return TRUE;
 }
 
-/* What a file has lost meanwhile is zeros, and sets *ended. */
+/* If the file has shrunk meanwhile, pads with zeros and sets *ended. */
 static gboolean read_data(Writer *writer, const Node *node, guint64 from, guint64 to,
                           gboolean *ended, GError **error)
 {
@@ -135,7 +137,7 @@ static gboolean read_data(Writer *writer, const Node *node, guint64 from, guint6
     return chunk_stream_write_zeros(writer->payload, to - from, error);
 }
 
-/* Where the next data (SEEK_DATA) or hole begins, at most at the file's end. */
+/* Returns the offset of the next data (SEEK_DATA) or hole, at most the file's size. */
 static guint64 seek(const Node *node, guint64 from, int what)
 {
     const off_t size = node->status.st_size;
@@ -146,7 +148,7 @@ static guint64 seek(const Node *node, guint64 from, int what)
     return (guint64)(found < 0 ? size : MIN(found, size));
 }
 
-/* Writes just as many bytes as the head has promised. */
+/* Writes exactly as many bytes as the item header announced. */
 static gboolean read_content(Writer *writer, const Node *node, GError **error)
 {
     gboolean ended = FALSE;
@@ -220,7 +222,8 @@ static void first_link_free(gpointer data)
     g_free(first);
 }
 
-/* Whether the file is there already under another name; else it is noted for the next. */
+/* Writes a hard link and returns TRUE if the file is already archived under another name;
+ * otherwise remembers it for later links. */
 static gboolean write_link(Writer *writer, const Node *node, guint64 position)
 {
     if (S_ISDIR(node->status.st_mode) || node->status.st_nlink < 2)
@@ -285,7 +288,8 @@ static gboolean write_node(Writer *writer, const Node *node, guint depth, GError
     return flush_items(writer, error);
 }
 
-/* Opens what has content. FALSE and errno; see has_gone(). */
+/* Stats the node, and opens it if it is a file or directory. Returns FALSE with errno set; see
+ * has_gone(). */
 static gboolean open_node(Node *node)
 {
     node->file = -1;
@@ -299,19 +303,21 @@ static gboolean open_node(Node *node)
         node->file = openat(node->parent, node->name, flags);
     if (node->file < 0)
         return FALSE;
-    /* It may have become another one between the two. */
+    /* The entry may have been replaced between fstatat() and openat(). */
     errno = ENOENT;
     return fstat(node->file, &node->status) == 0 &&
            (S_ISREG(node->status.st_mode) || S_ISDIR(node->status.st_mode));
 }
 
-/* It was removed or replaced since its name was read. */
+/* Returns whether the errno means that the entry was removed or replaced since the directory
+ * was read. */
 static gboolean has_gone(int problem)
 {
     return problem == ENOENT || problem == ELOOP || problem == ENXIO || problem == ESTALE;
 }
 
-/* A file server may hold a lease on it, which the kernel ends after a while. */
+/* Retries while a file server holds a lease on the file; the kernel breaks the lease after a
+ * while. */
 static gboolean open_patiently(const Writer *writer, Node *node)
 {
     while (!open_node(node)) {
@@ -341,7 +347,8 @@ static gboolean open_volume(Node *node, const ArchiveVolume *volume)
     return TRUE;
 }
 
-/* The place of a volume, or the way to one. LXC makes those directories at the first start. */
+/* Opens a volume's mount point, or a directory on the path to one. These may be missing, as LXC
+ * creates them at the first start. */
 static gboolean open_way(const Writer *writer, Node *node, const ArchiveVolume *volume)
 {
     const gboolean there = node->parent >= 0 && open_patiently(writer, node);
@@ -422,7 +429,7 @@ static gboolean is_btrfs_inode(const Node *node, ino_t inode)
            fstatfs(node->file, &status) == 0 && (guint32)status.f_type == BTRFS_SUPER_MAGIC;
 }
 
-/* Why the content of a directory stays out of the archive, or NULL. */
+/* Returns why a directory's content is omitted from the archive, or NULL. */
 static const char *reason_to_omit(const Node *node, guint depth)
 {
     if (tree_is_mount(node->file, &node->status, node->device))
@@ -430,7 +437,7 @@ static const char *reason_to_omit(const Node *node, guint depth)
     return depth + 1 >= ARCHIVE_DEPTH_MAX ? "directories are nested too deeply" : NULL;
 }
 
-/* omit: only the volumes that are further down. */
+/* With omit, writes only the volumes mounted further down. */
 static gboolean write_children(Writer *writer, const Node *node, gboolean known, gboolean omit,
                                guint depth, GArray *rows, GError **error)
 {
@@ -444,7 +451,7 @@ static gboolean write_children(Writer *writer, const Node *node, gboolean known,
     g_autoptr(GPtrArray) names = tree_names_at(writer->source, writer->path->str, child.parent);
     if (!names)
         return has_gone(errno) || unreadable(writer, error);
-    /* The directory may have changed between its status and its names. */
+    /* The directory may have changed between its stat and its listing. */
     if (child.parent >= 0 && fstat(child.parent, &listed) == 0)
         note_change(writer, &listed);
     for (guint i = 0; i < names->len; i++) {
@@ -455,7 +462,7 @@ static gboolean write_children(Writer *writer, const Node *node, gboolean known,
     return TRUE;
 }
 
-/* A directory, behind its name if it has one. */
+/* Writes a directory and its content. Its name item, if any, has already been written. */
 static gboolean write_tree(Writer *writer, const Node *node, guint depth, GError **error)
 {
     g_autoptr(GArray) rows = g_array_new(FALSE, FALSE, sizeof(GoodbyeRow));
@@ -482,7 +489,7 @@ static gboolean write_tree(Writer *writer, const Node *node, guint depth, GError
     return flush_items(writer, error);
 }
 
-/* ---- the whole ---- */
+/* ---- the whole archive ---- */
 
 static gboolean write_root(Writer *writer, GError **error)
 {

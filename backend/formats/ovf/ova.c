@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-/* Places and lengths in a member's head. */
+/* Field offsets and lengths in a tar member header. */
 enum {
     NAME_SIZE = 100,
     MODE_AT = 100,
@@ -33,7 +33,7 @@ typedef struct {
     GArray *members;
 } Ova;
 
-/* ---- heads ---- */
+/* ---- tar headers ---- */
 
 static gboolean read_number(const guint8 *field, size_t length, guint64 *number)
 {
@@ -62,7 +62,7 @@ gboolean ova_is_tar(const guint8 *head, size_t length)
            sum == sum_of(head);
 }
 
-/* Beyond 8 GiB a size is binary, as VMware's and GNU's are. */
+/* Sizes from 8 GiB up are encoded in binary, as VMware and GNU tar do. */
 void ova_write_head(guint8 head[OVA_BLOCK], const char *name, guint64 size, gint64 time)
 {
     char *text = memset(head, 0, OVA_BLOCK);
@@ -87,7 +87,7 @@ void ova_write_head(guint8 head[OVA_BLOCK], const char *name, guint64 size, gint
 
 /* ---- the list of members ---- */
 
-/* What an extended head says of the member that follows it. */
+/* Attributes that an extended header sets for the next member. */
 typedef struct {
     char *name;
     guint64 size;
@@ -184,8 +184,8 @@ static gboolean add_member(Ova *ova, const guint8 *head, const Next *next, Membe
     return TRUE;
 }
 
-/* Not all programs write the blocks of zeros that end a tar. A member that is missing for a cut
- * is missed when it is opened. */
+/* Not all programs write the zero blocks that end a tar. A member lost to truncation is
+ * reported when it is opened. */
 static gboolean read_members(Ova *ova, GError **error)
 {
     static const guint8 zeros[OVA_BLOCK];

@@ -13,9 +13,9 @@ enum { STEM_MAX = 64, DIGEST = 32 };
 typedef struct {
     const OvaOutput *output;
     gint64 time;
-    guint64 at;          /* where the next byte goes */
-    GByteArray *pending; /* the bytes before that, which are not written yet */
-    EVP_MD_CTX *sum;     /* of the present member */
+    guint64 at;          /* output offset of the next byte */
+    GByteArray *pending; /* buffered bytes that precede `at` */
+    EVP_MD_CTX *sum;     /* checksum of the current member */
 } Writer;
 
 static guint64 padded(guint64 size)
@@ -124,7 +124,7 @@ static void disk_clear(gpointer disk)
     g_free(((OvfDisk *)disk)->file);
 }
 
-/* With the longest sizes that files can have. */
+/* Lists the disks with file_size at its maximum, to reserve enough space for the descriptor. */
 static GArray *list_disks(const GuestSpec *spec, GHashTable *contents, const char *stem)
 {
     GArray *disks = g_array_new(FALSE, FALSE, sizeof(OvfDisk));

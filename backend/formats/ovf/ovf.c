@@ -36,7 +36,8 @@ static void find_systems(const xmlNode *parent, GPtrArray *systems)
             find_systems(node, systems);
 }
 
-/* The file beside a descriptor that has another ending. *file is NULL where there is none. */
+/* Opens the file with the descriptor's name and another extension. Sets *file to NULL if there
+ * is none. */
 static gboolean open_companion(ImportOrigin *files, const char *descriptor, const char *ending,
                                ImportFile **file, GError **error)
 {
@@ -50,7 +51,7 @@ static gboolean open_companion(ImportOrigin *files, const char *descriptor, cons
            wire_pass(error, &failure);
 }
 
-/* manifest: its name, if it may have another than the descriptor; else NULL. */
+/* manifest: the manifest's name if it may differ from the descriptor's, else NULL. */
 static gboolean envelope_open(Envelope *envelope, ImportOrigin *files, const char *name,
                               const char *manifest, GError **error)
 {
@@ -96,7 +97,7 @@ static gboolean envelope_open_any(Envelope *envelope, ImportFile *file, GError *
            envelope_open(envelope, ova, ova_find(ova, ".ovf"), ova_find(ova, ".mf"), error);
 }
 
-/* ovftool gives the id "vm" to all, so the name comes first. */
+/* Prefers the name to the id, since ovftool gives every VM the id "vm". */
 static char *name_of(const Envelope *envelope, guint place)
 {
     const xmlNode *system = envelope->systems->pdata[place];
@@ -121,7 +122,8 @@ static GuestSource *open_system(const Envelope *envelope, guint place, const cha
                : NULL;
 }
 
-/* An id is a VM's place in the file, from 1: neither its name nor its own id need be unique. */
+/* An entry's id is the VM's position in the file, from 1: neither names nor OVF ids need be
+ * unique. */
 static gboolean list_systems(const ImportFrom *from, GPtrArray *entries, const Job *job,
                              GError **error)
 {
@@ -157,7 +159,7 @@ static GuestSource *open_by_id(const ImportFrom *from, const char *id, const Job
     return open_system(&envelope, (guint)place - 1, from->file->name, job, error);
 }
 
-/* A license or a document type may stand before the root. */
+/* A license or a DOCTYPE may precede the root element. */
 static gboolean is_descriptor(const guint8 *head, size_t length)
 {
     g_autofree char *text = length ? wire_text_decode((const char *)head, length) : NULL;

@@ -6,24 +6,25 @@
 #include <openssl/evp.h>
 #include <string.h>
 
-/* A reader that skips less than GAP_MAX is followed; else the rest is read in the end. */
+/* Checksums are computed during reads that skip less than GAP_MAX; otherwise the rest of the
+ * file is hashed at the end. */
 enum { PIECE = 1 << 20, GAP_MAX = 8 << 20 };
 
 /* A line of the manifest. */
 typedef struct {
     const EVP_MD *kind;
     char *expected;      /* hexadecimal */
-    char *opened;        /* the file's name, once that was opened */
-    EVP_MD_CTX *context; /* until it is verified */
-    guint64 taken;       /* bytes that the context has had */
+    char *opened;        /* the file's name, once it has been opened */
+    EVP_MD_CTX *context; /* NULL once verified */
+    guint64 taken;       /* bytes hashed so far */
 } Sum;
 
 typedef struct {
     ImportOrigin base;
     ImportOrigin *files;
-    char *manifest;       /* its name; NULL: there is none */
-    GHashTable *sums;     /* by the file's name in lower case */
-    GHashTable *unlisted; /* names */
+    char *manifest;       /* file name; NULL if there is no manifest */
+    GHashTable *sums;     /* keyed by lower-case file name */
+    GHashTable *unlisted; /* opened files that the manifest does not list */
 } Package;
 
 static void sum_free(gpointer data)
@@ -41,7 +42,7 @@ static Sum *find_sum(const Package *package, const char *name)
     return g_hash_table_lookup(package->sums, key);
 }
 
-/* ---- a file whose checksum is taken ---- */
+/* ---- a file that is checksummed while it is read ---- */
 
 typedef struct {
     ImportFile base;
@@ -95,7 +96,7 @@ static void watched_clear(ImportFile *file)
     import_file_unref(((Watched *)file)->file);
 }
 
-/* Takes the file over. */
+/* Takes ownership of file. */
 static ImportFile *watch(Package *package, ImportFile *file)
 {
     static const ImportFileOps ops = {watched_read, watched_find_data, watched_clear};
@@ -160,7 +161,7 @@ static void joined_clear(ImportFile *file)
     g_array_unref(((Joined *)file)->ends);
 }
 
-/* WIRE_ERROR_NOT_FOUND when there is not even a first chunk. */
+/* Fails with WIRE_ERROR_NOT_FOUND if the first chunk does not exist. */
 static ImportFile *join(Package *package, const char *name, GError **error)
 {
     static const ImportFileOps ops = {.read = joined_read, .clear = joined_clear};

@@ -19,13 +19,13 @@ const char *const ovf_gantry_disk[] = {"bus",        "cache",    "discard",   "s
 const char *const ovf_gantry_nic[] = {"model",  "vlan",        "mtu", "rate",
                                       "queues", "no_firewall", NULL};
 
-/* An item may be given twice: once for all sizes of an appliance, and once for the chosen one.
- */
+/* An item may appear twice: once for all deployment configurations, and once for the chosen
+ * one. */
 typedef struct {
     const xmlNode *node, *general;
     guint64 type;
-    guint64 order[3];   /* by the kind of a disk's controller, that one's number, its own */
-    gconstpointer made; /* what it has become in the spec */
+    guint64 order[3];   /* sort key: controller type, controller number, own address */
+    gconstpointer made; /* the disk or NIC created for it in the spec */
 } Item;
 
 typedef struct {
@@ -76,7 +76,8 @@ static Item *find_item(const Reader *reader, const char *id)
     return NULL;
 }
 
-/* Of an appliance that comes in sizes, the one that its maker suggests; or NULL. */
+/* Returns the id of the appliance's default deployment configuration, or NULL if it has
+ * none. */
 static const char *choose_configuration(const Reader *reader)
 {
     const xmlNode *section = ovf_xml_child(reader->envelope, "DeploymentOptionSection");
@@ -145,7 +146,7 @@ static void set_fields(GuestSpec *spec, const GuestSpecPart *part, const char *c
 
 /* ---- files ---- */
 
-/* What "ovf:/disk/vmdisk1" names. */
+/* Returns the last component of a reference such as "ovf:/disk/vmdisk1". */
 static const char *last_part(const char *reference)
 {
     const char *slash = reference ? strrchr(reference, '/') : NULL;
@@ -157,7 +158,7 @@ static const xmlNode *find_file(const Reader *reader, const char *id)
     return ovf_xml_find(ovf_xml_child(reader->envelope, "References"), "File", "id", id);
 }
 
-/* An href is a URL, but few makers escape it. */
+/* An href is a URL, but few exporters escape it. */
 static ImportFile *open_file(const Reader *reader, const xmlNode *entry, GError **error)
 {
     const char *href = ovf_xml_attribute(entry, "href");
@@ -174,7 +175,7 @@ static ImportFile *open_file(const Reader *reader, const xmlNode *entry, GError 
     if (file->size < size && ovf_xml_attribute(entry, "chunkSize"))
         return wire_fail_null(error, WIRE_ERROR_PARSE, "a chunk of %s is missing or cut short",
                               file->name);
-    /* Some makers state the disk's capacity there, so it is no proof. */
+    /* Only a warning: some exporters put the disk's capacity in the size attribute. */
     g_autofree char *name = file->size < size ? wire_text_clean(file->name, -1, FALSE) : NULL;
     if (name)
         guest_source_warn(&reader->vm->base,
@@ -205,7 +206,8 @@ static ForeignController controller_of(const Item *controller)
                                           : FOREIGN_SATA;
 }
 
-/* A capacity may be "${size}": what a property says, here always its default. */
+/* Resolves a property reference such as a capacity of "${size}" to the property's default
+ * value. */
 static const char *resolve(const Reader *reader, const char *text)
 {
     if (!text || !g_str_has_prefix(text, "${") || !g_str_has_suffix(text, "}"))
@@ -273,7 +275,7 @@ static int compare_items(gconstpointer a, gconstpointer b)
     return 0;
 }
 
-/* Kinds of controllers have no order among them but that of their first disks. */
+/* Controller types are ordered by where their first disk appears in the file. */
 static gboolean read_disks(const Reader *reader, GError **error)
 {
     g_autoptr(GPtrArray) disks = g_ptr_array_new();
@@ -308,7 +310,7 @@ static void collect_resources(const xmlNode *parent, GHashTable *used)
         collect_resources(node, used);
 }
 
-/* Those that no VM of the file has, in any of its sizes. */
+/* Warns of disks that no VM in the file uses, in any deployment configuration. */
 static void drop_unused_disks(const Reader *reader)
 {
     g_autoptr(GHashTable) used = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
@@ -367,7 +369,7 @@ static void read_nic(const Reader *reader, Item *item, guint place)
         foreign_vm_drop_setting(reader->vm, "port forwarding", "true");
 }
 
-/* The number that a card's name ends in, plus one; or 0. */
+/* Returns the number at the end of a NIC's name plus one, or 0 if there is none. */
 static guint64 number_in_name(const Item *item)
 {
     const char *name = item_name(item), *digits = name + strlen(name);
@@ -376,8 +378,8 @@ static guint64 number_in_name(const Item *item)
     return *digits ? ovf_number(digits) + 1 : 0;
 }
 
-/* In the guest's order, which the file's need not be: an appliance knows its WAN as the first.
- */
+/* Adds NICs in the order the guest sees them, which may differ from the file's: an appliance
+ * expects its WAN on the first. */
 static void read_nics(const Reader *reader)
 {
     g_autoptr(GPtrArray) nics = g_ptr_array_new();
@@ -485,7 +487,7 @@ static gboolean read_items(const Reader *reader, GError **error)
 
 /* ---- the machine ---- */
 
-/* By the numbers of CIM_OperatingSystem, for those that do not name it. */
+/* Maps a CIM_OperatingSystem number to an OS name, for files that give no name. */
 static const char *system_of_number(guint64 id)
 {
     if (id == 36 || (id >= 79 && id <= 101) || (id >= 106 && id <= 109))
@@ -579,7 +581,7 @@ static void read_boot_order(const Reader *reader)
     }
 }
 
-/* Of the VM, and of the collections that it is in. */
+/* Reports the ignored sections of the VM and of its enclosing collections. */
 static void drop_sections(const Reader *reader)
 {
     ForeignVm *vm = reader->vm;

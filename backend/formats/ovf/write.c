@@ -17,7 +17,7 @@ typedef enum { ON_SATA, ON_IDE, ON_SCSI, BUS_COUNT } Bus;
 static const struct {
     const char *name, *model;
     int type;
-    guint drives; /* of one controller */
+    guint drives; /* maximum per controller */
 } buses[] = {
     [ON_SATA] = {"SATA", "vmware.sata.ahci", OVF_OTHER_STORAGE, 30},
     [ON_IDE] = {"IDE", "PIIX4", OVF_IDE, 2},
@@ -28,11 +28,11 @@ typedef struct {
     GString *text;
     const GuestSpec *spec;
     guint last_id;
-    guint drives[BUS_COUNT], controller[BUS_COUNT]; /* so far, and the id of the last */
-    GHashTable *ids;                                /* of each disk and NIC */
+    guint drives[BUS_COUNT], controller[BUS_COUNT]; /* drive count; id of the last controller */
+    GHashTable *ids;                                /* InstanceID of each disk and NIC */
 } Writer;
 
-/* An item's elements, which the schema wants in the order of the alphabet. */
+/* An item's elements, which the schema requires in alphabetical order. */
 typedef struct {
     const char *address, *position, *units, *connected, *connection, *name, *resource, *model;
     guint parent;
@@ -40,7 +40,7 @@ typedef struct {
     gint64 quantity, cores;
 } Item;
 
-/* Each text that the format takes is escaped. */
+/* Appends a formatted line, XML-escaping each argument. */
 static void put(const Writer *writer, const char *format, ...) G_GNUC_PRINTF(2, 3);
 static void put(const Writer *writer, const char *format, ...)
 {
@@ -92,7 +92,7 @@ static void put_setting(const Writer *writer, const char *key, const char *value
         key, value);
 }
 
-/* ---- what others have ---- */
+/* ---- equivalent devices on other hypervisors ---- */
 
 static gboolean is(const char *text, const char *word)
 {
@@ -113,7 +113,7 @@ static Bus bus_of(const GuestSpec *spec, const GuestDiskSpec *disk)
     return is(disk->bus, "scsi") && scsi_model(spec) && !disk->cdrom ? ON_SCSI : ON_SATA;
 }
 
-/* NULL: they have none like it. */
+/* Returns the NIC's OVF model name, or NULL if other hypervisors have no equivalent. */
 static const char *nic_model(const GuestNicSpec *nic)
 {
     static const char *const models[][2] = {
@@ -241,7 +241,7 @@ static void put_boot_order(const Writer *writer)
 
 static void put_system(const Writer *writer)
 {
-    /* Ours, the number of CIM_OperatingSystem, VMware's name and VirtualBox's. */
+    /* Gantry's ostype, the CIM_OperatingSystem number, VMware's name and VirtualBox's name. */
     static const char *const systems[][4] = {
         {"l26", "101", "otherLinux64Guest", "Linux26_64"},
         {"win10", "1", "windows9_64Guest", "Windows10_64"},
@@ -366,7 +366,7 @@ char *ovf_write(const GuestSpec *spec, const OvfDisk *disks, guint count, OvfExt
     return g_string_free(writer.text, FALSE);
 }
 
-/* What is in no OVA, not even for Gantry. */
+/* Warns of settings that the OVA does not store, not even in Gantry's own section. */
 static void warn_of_settings(const GuestSpec *spec, const Job *job)
 {
     static const char *const names[] = {"affinity", "hostnodes", "hugepages", NULL};

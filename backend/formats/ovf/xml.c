@@ -15,7 +15,7 @@ static void on_document_type(void *parser, const xmlChar *name, const xmlChar *e
     xmlStopParser(parser);
 }
 
-/* encoding NULL: the one that it names. */
+/* If encoding is NULL, uses the one that the document declares. */
 static OvfXml *parse(const char *name, const char *bytes, size_t length, const char *encoding,
                      GError **error)
 {
@@ -56,7 +56,7 @@ static void strip_texts(xmlNode *node)
     }
 }
 
-/* Editors save a file in another encoding than it says. */
+/* Editors may save a file in an encoding other than the declared one. */
 OvfXml *ovf_xml_parse(const char *name, const char *bytes, size_t length, GError **error)
 {
     OvfXml *xml = g_utf8_validate_len(bytes, length, NULL)
@@ -79,7 +79,7 @@ gboolean ovf_is_word(const char *text, const char *word)
     return text && g_ascii_strcasecmp(text, word) == 0;
 }
 
-/* libxml2 leaves a prefix in the name if nobody has declared it. */
+/* libxml2 leaves an undeclared namespace prefix in the name. */
 static const char *local_part(const char *name)
 {
     const char *colon = strrchr(name, ':');
@@ -162,7 +162,8 @@ guint64 ovf_number(const char *text)
     return number;
 }
 
-/* Multiplies by "byte", "GigaBytes", "MB", "1024" or "2^20". Nobody means 1000 by kilo here. */
+/* Multiplies by "byte", "GigaBytes", "MB", "1024" or "2^20". In OVF files kilo always means
+ * 1024. */
 static gboolean multiply(guint64 *bytes, char *factor)
 {
     static const char *const prefixes[] = {"kilo", "mega", "giga", "tera"};

@@ -24,7 +24,8 @@ static const ProxmoxKey *find_key(GuestKind kind, const char *name)
     return NULL;
 }
 
-/* The rows that have a key's values: its own, or those of its options. */
+/* Returns the first row that holds a key's values: the key's own row, or that of its first
+ * option. */
 static const ProxmoxKey *first_row(const ProxmoxKey *key)
 {
     while (key->role & PROXMOX_KEY_GROUP)
@@ -53,7 +54,7 @@ static gint by_row(gconstpointer a, gconstpointer b, gpointer kind)
     return distance ? (gint)distance : strverscmp(one, other);
 }
 
-/* The keys that the guest may have, and those of more, in the order of their rows. */
+/* Lists the guest's possible keys, plus those in `more`, in schema order. */
 static GPtrArray *list_keys(const ProxmoxSubject *guest, const json_t *more)
 {
     GuestKind kind = guest->spec->kind;
@@ -90,8 +91,8 @@ static const char *first_option(const ProxmoxKey *key)
     return first_row(key)->flags & PROXMOX_KEY_FIRST ? first_row(key)->name : NULL;
 }
 
-/* An object of strings; a key without options has its text under the row's name. text may be
- * NULL. */
+/* Splits a key's text into a JSON object of strings. A key without options has its text under
+ * the row's name. text may be NULL. */
 static json_t *split_options(const ProxmoxKey *key, const char *text, GError **error)
 {
     static const char *const models[] = {
@@ -114,7 +115,7 @@ static json_t *split_options(const ProxmoxKey *key, const char *text, GError **e
     return options;
 }
 
-/* A new string; NULL when there are no options. */
+/* Joins options into a new JSON string. Returns NULL if there are none. */
 static json_t *join_options(const ProxmoxKey *key, json_t *options)
 {
     if (!(key->role & PROXMOX_KEY_GROUP))
@@ -126,7 +127,7 @@ static json_t *join_options(const ProxmoxKey *key, json_t *options)
         json_object_set_new(parts, "model", json_sprintf("%s=%s", model, mac));
         (void)json_object_del(parts, "macaddr");
     }
-    /* A container's NIC begins with its name, and scripts count on that. */
+    /* A container's NIC begins with name=, and scripts rely on that. */
     const char *ifname = wire_get_string(options, "name", NULL);
     if (ifname)
         json_object_set_new(parts, "name", json_sprintf("name=%s", ifname));
@@ -143,7 +144,8 @@ static gboolean names_seed(const char *text)
     return g_regex_match_simple("(:|vm-[0-9]+-)cloudinit", text, 0, 0);
 }
 
-/* A USB port that a SPICE client could fill. There is no SPICE, so it is no device. */
+/* Returns whether the key is a USB port for SPICE redirection. Gantry has no SPICE, so it
+ * creates no device. */
 static gboolean is_spice_port(const char *name, const char *text)
 {
     return text && g_str_has_prefix(name, "usb") &&
@@ -160,7 +162,8 @@ static int index_of(const char *name)
     return MAX(index - 1, 0);
 }
 
-/* The key under which the disk was given, or NULL. The seed can have no label. */
+/* Returns the key under which the disk was configured, or NULL. The cloud-init seed cannot have
+ * a label. */
 static const char *given_key(const GuestSpec *spec, const json_t *config,
                              const GuestDiskSpec *disk)
 {
@@ -203,7 +206,7 @@ static GHashTable *disks_by_key(const GuestSpec *spec, const json_t *config)
 
 /* ---- a guest with its keys ---- */
 
-/* The guest with the keys that it remembers. Only trials may read into it. */
+/* Returns the guest with its remembered keys. Only trial copies of it may be modified. */
 static ProxmoxSubject subject_of(const GuestSpec *spec)
 {
     g_autoptr(json_t) loaded = json_loads(spec->remembered ? spec->remembered : "", 0, NULL);
@@ -228,7 +231,8 @@ static gint64 number_of(const char *name)
     return g_ascii_strtoll(name + strcspn(name, "0123456789"), NULL, 10);
 }
 
-/* Adds the key's disk, NIC or device. FALSE: the guest has none of that key. */
+/* Selects the key's disk, NIC or device in subject. Returns FALSE if the guest has none for
+ * that key. */
 static gboolean narrow(ProxmoxSubject *subject, const ProxmoxKey *key, const char *name)
 {
     subject->disk =
@@ -260,7 +264,8 @@ static char *write_row(const ProxmoxSubject *subject, const ProxmoxKey *row)
     return proxmox_key_recode(row, subject, text, FALSE);
 }
 
-/* FALSE: the row does not take the text, and nothing is changed. */
+/* Applies text to the row's field. Returns FALSE, and changes nothing, if the text is
+ * invalid. */
 static gboolean read_row(const ProxmoxSubject *subject, const ProxmoxKey *row, const char *text)
 {
     gboolean applies = !row->when || row->when(subject);
@@ -278,7 +283,7 @@ static gboolean read_row(const ProxmoxSubject *subject, const ProxmoxKey *row, c
     return TRUE;
 }
 
-/* Whether the text (NULL: the default) is true of the guest. */
+/* Returns whether text (NULL: the default) matches the guest's current value for the row. */
 static gboolean holds(const ProxmoxSubject *subject, const ProxmoxKey *row, const char *text)
 {
     GuestSpec spec = *subject->spec;
@@ -298,9 +303,9 @@ static gboolean holds(const ProxmoxSubject *subject, const ProxmoxKey *row, cons
     return g_strcmp0(before, after) == 0;
 }
 
-/* ---- a name that waits ---- */
+/* ---- a pending rename ---- */
 
-/* In `remembered`, beside the keys: [the guest's name, the next]. */
+/* Stored in `remembered` next to the keys, as [current name, pending name]. */
 #define NEXT_NAME "next-name"
 
 char *proxmox_config_next_name(const GuestSpec *spec)
@@ -332,7 +337,7 @@ GuestSpec proxmox_config_named(const GuestSpec *spec)
 
 /* ---- the writer ---- */
 
-/* given: the text in which the row was given, or NULL. */
+/* given: the text that was originally supplied for the row, or NULL. */
 static char *show_row(const ProxmoxSubject *subject, const ProxmoxKey *row, const char *given)
 {
     g_autofree char *now = write_row(subject, row);
@@ -370,16 +375,16 @@ static json_t *write_key(ProxmoxSubject subject, const char *name)
                 json_object_set_new(options, *option, wire_string(shown));
             else if (row->flags & PROXMOX_KEY_FIRST && json_object_get(given, *option) &&
                      !subject.disk && !subject.device)
-                return NULL; /* the device that the other options were about is gone */
+                return NULL; /* the device that the other options describe is gone */
         }
     }
-    /* Proxmox too rewrites disks and NICs, and leaves other keys as they were given. */
+    /* Like Proxmox, normalize disks and NICs, and leave other keys as they were given. */
     if (text && json_equal(given, options) && !(key->role & PROXMOX_KEY_DEVICE))
         return json_incref(text);
     return join_options(key, options);
 }
 
-/* All keys as strings. */
+/* Returns all keys with their values as strings. */
 static json_t *write_texts(const GuestSpec *spec)
 {
     g_auto(ProxmoxSubject) guest = subject_of(spec);
@@ -394,7 +399,7 @@ json_t *proxmox_config_write(const GuestSpec *spec)
 {
     g_autofree char *next = proxmox_config_next_name(spec);
     json_t *config = write_texts(spec);
-    if (next && spec->kind == GUEST_KIND_VM) /* a container has it as its host name */
+    if (next && spec->kind == GUEST_KIND_VM) /* a container shows it as its hostname */
         json_object_set_new(config, "name", json_string(next));
     JSON_MEMBERS (name, text, config) {
         ProxmoxSyntax syntax = find_key(spec->kind, name)->syntax;
@@ -413,12 +418,12 @@ json_t *proxmox_config_write(const GuestSpec *spec)
 /* ---- the reader ---- */
 
 typedef struct {
-    ProxmoxSubject old, guest; /* the guest before, and as it becomes */
+    ProxmoxSubject old, guest; /* the guest before and after the change */
     json_t *config;            /* guest.config */
     GPtrArray *skipped;
 } Reader;
 
-/* TRUE when the reader goes on without it. Frees why. */
+/* Rejects a key. Returns TRUE if the reader skips it and continues. Frees why. */
 static gboolean refuse(const Reader *reader, const char *name, char *why, GError **error)
 {
     if (reader->skipped)
@@ -429,7 +434,8 @@ static gboolean refuse(const Reader *reader, const char *name, char *why, GError
     return reader->skipped != NULL;
 }
 
-/* Why the key does not take that text for one of its options (to be freed); NULL: it does. */
+/* Validates one option of a key. Returns an error text, which the caller frees, or NULL if
+ * valid. */
 static char *check_option(const ProxmoxKey *key, const char *option, const char *text)
 {
     const ProxmoxKey *row = find_row(key, option);
@@ -476,8 +482,8 @@ static gboolean is_in_storage(const GuestDiskSpec *disk, const char *file)
     return disk && disk->volume && strncmp(disk->volume, file, strcspn(file, ":") + 1) == 0;
 }
 
-/* q35 has no IDE, and a VM may get that chipset later. The seed goes where the kernel of a
- * cloud image finds it: that has drivers for virtio and IDE, but none for SATA. */
+/* q35 has no IDE, and a VM may switch to that chipset later. The seed goes on a bus that cloud
+ * image kernels support: they have virtio and IDE drivers, but none for SATA. */
 static const char *bus_for(const Reader *reader, const char *name, gboolean seed)
 {
     if (seed && g_str_has_prefix(wire_get_string(reader->config, "scsihw", ""), "virtio"))
@@ -489,8 +495,9 @@ static const char *bus_for(const Reader *reader, const char *name, gboolean seed
                                               : "sata";
 }
 
-/* Clients write a size in bytes, and expect a unit. A directory does not know the size of a
- * container's volume, so the one that was said is kept. FALSE: what is said is no size. */
+/* Normalizes the size option: clients send bytes but expect a unit back. Directory storage does
+ * not know the size of a container's volume, so the configured size is kept. Returns FALSE if
+ * the size is invalid. */
 static gboolean settle_size(json_t *options, const char *before)
 {
     g_autoptr(json_t) old = proxmox_property_parse(before, "file", NULL);
@@ -503,8 +510,8 @@ static gboolean settle_size(json_t *options, const char *before)
     return TRUE;
 }
 
-/* Gives the key its disk, which is the one that it has if the volume is the same. A new one has
- * no name, and its rows fill it. Returns why that can't be done, or NULL. */
+/* Assigns a disk to the key, keeping the current one if the volume is unchanged. A new disk has
+ * no name and is filled in from the key's rows. Returns an error text, or NULL. */
 static char *place_disk(const Reader *reader, const ProxmoxKey *key, const char *name,
                         json_t *options)
 {
@@ -543,7 +550,7 @@ static char *place_disk(const Reader *reader, const ProxmoxKey *key, const char 
     disk = guest_spec_add_disk(spec);
     g_hash_table_insert(reader->guest.disks, g_strdup(name), disk);
     seed = guest_spec_seed(reader->old.spec);
-    if (is_seed && is_in_storage(seed, file)) { /* it only gets another key */
+    if (is_seed && is_in_storage(seed, file)) { /* the seed only moves to another key */
         *disk = *seed;
         disk->next = NULL;
     } else if (strcmp(name, "rootfs") == 0) {
@@ -561,7 +568,7 @@ static char *place_disk(const Reader *reader, const ProxmoxKey *key, const char 
     return NULL;
 }
 
-/* Returns why the key can have no device, or NULL. */
+/* Adds the key's host device. Returns an error text, or NULL. */
 static char *place_device(const Reader *reader, const char *name)
 {
     static const char *const kinds[] = {"pci", "usb", "directory", "device"};
@@ -576,7 +583,8 @@ static char *place_device(const Reader *reader, const char *name)
     return NULL;
 }
 
-/* Checks what is new in a key, makes its disk or NIC, and puts it into the reader's config. */
+/* Validates a key's changed options, creates its disk or NIC, and stores the key in the
+ * reader's config. */
 static gboolean take_key(const Reader *reader, const char *name, const char *text,
                          GError **error)
 {
@@ -626,8 +634,9 @@ static gboolean take_key(const Reader *reader, const char *name, const char *tex
     return TRUE;
 }
 
-/* A row is read when its text is new, and when the change of other keys has made it untrue. The
- * others are left alone, for they may have values that no key can give. */
+/* Applies a row if its text changed, or if changes to other keys made it no longer match the
+ * guest. Other rows are left alone, since their fields may hold values that no key can
+ * express. */
 static void read_key(const Reader *reader, const char *name, gboolean deleted)
 {
     const ProxmoxKey *key = find_key(reader->guest.spec->kind, name);
@@ -658,7 +667,7 @@ static gboolean read_keys(const Reader *reader, const json_t *keys, GError **err
 {
     const char *name;
     json_t *value;
-    /* First what goes, so that its place is free. */
+    /* Handle deletions first, to free their slots. */
     json_object_foreach((json_t *)(gintptr)keys, name, value)
     {
         const ProxmoxKey *key = find_key(reader->guest.spec->kind, name);
@@ -705,7 +714,7 @@ gboolean proxmox_config_read(GuestSpec *spec, const json_t *given, GPtrArray *sk
         return FALSE;
     g_autofree char *text = json_dumps(config, JSON_COMPACT | JSON_SORT_KEYS);
     spec->remembered = guest_spec_keep(spec, text);
-    /* A request that is repeated leaves the definition as it is. */
+    /* Repeating a request must leave the definition unchanged. */
     g_autoptr(json_t) after = write_texts(spec);
     if (json_equal(before, after))
         spec->remembered = old->remembered;
@@ -719,7 +728,7 @@ gboolean proxmox_config_read(GuestSpec *spec, const json_t *given, GPtrArray *sk
 
 static gboolean is_idle(const ProxmoxKey *row, const char *option, const char *text)
 {
-    /* These tell of a volume or of another option, or say what is so anyway. */
+    /* These options describe a volume or another option, or state what is true anyway. */
     static const char facts[] = "file|efitype|format|ms-cert|size|ostype";
     return row && !row->field.name && !row->read &&
            (!row->values || row->syntax == PROXMOX_SYNTAX_WORDS) &&

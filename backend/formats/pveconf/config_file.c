@@ -7,9 +7,9 @@
 
 enum { LINES_MAX = 4096 };
 
-/* What needs no percent-encoding in a text. */
+/* Characters that need no percent-encoding. */
 #define PLAIN " !\"$&'()*+,/;<=>?@[\\]^`{|}"
-/* These tell of the place where the guest was, and nothing of the guest. */
+/* Keys that describe the guest's state on the source host, not the guest itself. */
 #define BOOKKEEPING "^(lock|parent|snaptime|meta|digest|vmstate|running.*|unused[0-9]+)$"
 
 GuestSpec *proxmox_config_parse(GuestKind kind, const char *text, GPtrArray *skipped)

@@ -7,8 +7,8 @@
 
 #include <string.h>
 
-/* What Gantry writes into every container, or for its init, its addresses, `unprivileged` and
- * `nesting`. */
+/* Returns whether Gantry generates the line: for every container, or for its init, its
+ * addresses, `unprivileged` or `nesting`. */
 static gboolean is_usual(const char *line)
 {
     return g_regex_match_simple(
@@ -17,7 +17,7 @@ static gboolean is_usual(const char *line)
         line, 0, 0);
 }
 
-/* "key = value", or "key =". The caller frees it. */
+/* Normalizes a line to "key = value" or "key =". The caller frees the result. */
 static char *tidy_line(const char *line)
 {
     g_auto(GStrv) halves = g_strsplit_set(line, ":=", 2);
@@ -50,7 +50,7 @@ static gboolean is_variable(const char *line)
     return g_regex_match_simple("^\\Q" GUEST_ENV_KEY "\\E *=", line, G_REGEX_RAW, 0);
 }
 
-/* Those among the lines of a field, which may be NULL: one on each line of a new text. */
+/* Returns the environment variables in field (may be NULL) as a new string, one per line. */
 static char *variables_of(const char *field)
 {
     g_auto(GStrv) lines = g_strsplit(field ? field : "", "\n", -1);
@@ -94,12 +94,12 @@ char *proxmox_env_lines(const json_t *env)
     return g_string_free(text, FALSE);
 }
 
-/* The field that makes the list what text says. */
+/* Returns the value of the spec's lxc field that makes the `lxc` list equal to text. */
 static char *field_of(const GuestSpec *spec, const char *text, GError **error)
 {
     g_autoptr(GPtrArray) native = native_lines(spec),
                          lines = g_ptr_array_new_with_free_func(g_free);
-    gboolean whole = TRUE; /* the text goes on from the list that was read */
+    gboolean whole = TRUE; /* text keeps all native lines */
     guint place;
     add_lines(lines, text);
     for (guint i = 0; i < native->len; i++)
@@ -118,7 +118,7 @@ static char *field_of(const GuestSpec *spec, const char *text, GError **error)
     return g_strjoinv("\n", (char **)lines->pdata);
 }
 
-/* A message does not repeat the variable, which may be a password. */
+/* Error messages do not quote the variable, which may hold a password. */
 static gboolean append_variables(GString *field, const char *text, GError **error)
 {
     g_auto(GStrv) all = g_strsplit(text, "\n", -1);

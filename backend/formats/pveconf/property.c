@@ -100,7 +100,7 @@ char *proxmox_property_print(const json_t *parts, const char *first)
 
 /* ---- volumes ---- */
 
-/* Proxmox names a volume by what it is, and Gantry by the folder where it lies. */
+/* Proxmox names a volume by its content type, Gantry by its directory. */
 static const struct {
     const char *content, *folder;
 } folders[] = {{"iso", "template/iso"},

@@ -11,8 +11,8 @@
 
 /* ---- values ---- */
 
-/* The text that the field gets for theirs, or (not forward) theirs for the field's. NULL: the
- * row has none. The caller frees it. */
+/* Translates a Proxmox value to the field's value, or back if !forward. Returns NULL if the row
+ * has no match. The caller frees the result. */
 static char *translate(const ProxmoxKey *row, const char *text, gboolean forward)
 {
     g_auto(GStrv) values = g_strsplit(row->values ? row->values : "*", "|", -1);
@@ -42,7 +42,7 @@ static json_t *parse_number(const ProxmoxKey *row, const char *text)
     return json_integer((json_int_t)(number * (double)scale_of(row) + 0.5));
 }
 
-/* A list, or for a field that is a text its items with blanks between. */
+/* Parses a list into an array, or into a space-separated string if the field is a string. */
 static json_t *parse_list(const ProxmoxKey *row, const char *text, const char *separators)
 {
     g_auto(GStrv) items = g_strsplit_set(text, separators, -1);
@@ -127,7 +127,7 @@ char *proxmox_key_print(const ProxmoxKey *row, const json_t *value)
                     *again = theirs ? translate(row, theirs, TRUE) : NULL;
     if (theirs)
         return again && !*again ? NULL : g_steal_pointer(&theirs);
-    /* A value that Proxmox has no word for is shown as it is; a device that is off is not. */
+    /* A value without a Proxmox equivalent is shown unchanged; a disabled device is omitted. */
     return row->syntax == PROXMOX_SYNTAX_TEXT && row->field.type == WIRE_MEMBER_BOOLEAN
                ? NULL
                : g_steal_pointer(&ours);
@@ -189,7 +189,7 @@ static gboolean is_mount_point(const ProxmoxSubject *subject)
     return g_strcmp0(subject->disk->path, "/") != 0;
 }
 
-/* ---- keys that are more than a field ---- */
+/* ---- keys that need more than a field mapping ---- */
 
 /* Gantry's guests all have a name; Proxmox's VMs need none. */
 static char *write_name(const ProxmoxSubject *subject)
@@ -201,7 +201,8 @@ static char *write_name(const ProxmoxSubject *subject)
                : g_strdup(spec->name);
 }
 
-/* Scripts look for the key, not at its value; and a template's clone remembers it. */
+/* Omits the key unless it is 1: scripts test for its presence, and a clone remembers its
+ * template's keys. */
 static char *write_template(const ProxmoxSubject *subject)
 {
     return subject->spec->is_template ? g_strdup("1") : NULL;
@@ -218,7 +219,7 @@ static char *write_hostname(const ProxmoxSubject *subject)
     return g_strdup(subject->spec->hostname ? subject->spec->hostname : subject->spec->name);
 }
 
-/* Without the key a container has the node's. */
+/* Omits the key if the container uses the node's name servers, which is the default. */
 static char *write_nameserver(const ProxmoxSubject *subject)
 {
     const GuestSpec *spec = subject->spec;
@@ -226,7 +227,7 @@ static char *write_nameserver(const ProxmoxSubject *subject)
                                                                    : g_strdup(spec->nameserver);
 }
 
-/* virt-install and virt-manager leave libosinfo's name of the system. */
+/* Falls back to the libosinfo id that virt-install and virt-manager record. */
 static char *write_ostype(const ProxmoxSubject *subject)
 {
     static const char *const systems[][2] = {{"microsoft.com/win/(11|2k2[25])", "win11"},
@@ -242,7 +243,8 @@ static char *write_ostype(const ProxmoxSubject *subject)
     return g_strdup(spec->ostype ? spec->ostype : "other");
 }
 
-/* The first that Proxmox has a name for: the system's own, or that of one which it is like. */
+/* Returns the Proxmox name of the first known id: the distribution's own, or one that it is
+ * like. */
 static char *write_distribution(const ProxmoxSubject *subject)
 {
     static const char *const systems[][2] = {
@@ -266,7 +268,7 @@ static char *write_arch(const ProxmoxSubject *subject)
     return subject->spec->arch ? translate(&names, subject->spec->arch, TRUE) : NULL;
 }
 
-/* A container that has no weight of its own has the usual one. */
+/* A container without its own CPU weight has the default, 100. */
 static char *write_cpuunits(const ProxmoxSubject *subject)
 {
     return g_strdup_printf("%d", subject->spec->cpuunits ? (int)subject->spec->cpuunits : 100);
@@ -278,14 +280,15 @@ static void read_localtime(const ProxmoxSubject *subject, const char *text)
         subject->spec->localtime = subject->spec->ostype && *subject->spec->ostype == 'w';
 }
 
-/* 1 asks for a new one, which is what reads back. */
+/* The value 1 generates a new id, which later reads return. */
 static void read_genid(const ProxmoxSubject *subject, const char *text)
 {
     if (g_strcmp0(text, "1") == 0)
         subject->spec->genid = guest_spec_take(subject->spec, g_uuid_string_random());
 }
 
-/* A new VM is known by it. libvirt lets no other take another, so only its system gets it. */
+/* A new VM takes this as its UUID. libvirt cannot change the UUID of an existing VM, so that
+ * gets it only in SMBIOS. */
 static void read_uuid(const ProxmoxSubject *subject, const char *text)
 {
     GuestSpec *spec = subject->spec;
@@ -302,7 +305,8 @@ static char *write_uuid(const ProxmoxSubject *subject)
                                                : subject->spec->uuid);
 }
 
-/* A definition always pins a version: q35 is true of each, and asks for the newest. */
+/* A definition always pins a machine version. Plain "q35" matches any q35 version, and selects
+ * the newest when set. */
 static void read_machine(const ProxmoxSubject *subject, const char *text)
 {
     GuestSpec *spec = subject->spec;
@@ -324,8 +328,8 @@ static char *write_nvram(const ProxmoxSubject *subject)
     return g_strdup(subject->spec->nvram);
 }
 
-/* A definition says nothing when the guest gets all of its CPUs or memory. More CPUs than it
- * has wait for the cores that a later change brings. */
+/* A definition omits the value when the guest gets all of its CPUs or memory. A count above the
+ * guest's CPUs takes effect when a later change adds cores. */
 static void read_vcpus(const ProxmoxSubject *subject, const char *text)
 {
     GuestSpec *spec = subject->spec;
@@ -341,7 +345,7 @@ static void read_balloon(const ProxmoxSubject *subject, const char *text)
 
 #define LEVEL "x86-64-v"
 
-/* A level is known by its features, so the flag aes makes another of it. */
+/* A CPU level is identified by its features, so the aes flag changes the reported level. */
 static char *write_cputype(const ProxmoxSubject *subject)
 {
     const char *type = subject->spec->cpu,
@@ -352,7 +356,7 @@ static char *write_cputype(const ProxmoxSubject *subject)
                                                                              : type);
 }
 
-/* Other flags go with the level that was given, not with what the earlier ones made of it. */
+/* New flags apply to the configured level, not to the level derived from the earlier flags. */
 static void read_flags(const ProxmoxSubject *subject, const char *text)
 {
     g_autoptr(json_t) options =
@@ -374,14 +378,14 @@ static char *write_mount_types(const ProxmoxSubject *subject)
     return types ? g_strdelimit(g_strdup(types), " ", ';') : NULL;
 }
 
-/* The key alone asks for one. */
+/* The key without a model selects the default watchdog. */
 static void read_watchdog(const ProxmoxSubject *subject, const char *text)
 {
     if (!text && json_object_get(subject->config, "watchdog"))
         subject->spec->watchdog = "i6300esb";
 }
 
-/* A new NIC has no connection yet. Without a bridge Proxmox gives a VM QEMU's own NAT. */
+/* A new NIC has no connection yet. Without a bridge Proxmox gives a VM QEMU's user-mode NAT. */
 static void read_bridge(const ProxmoxSubject *subject, const char *text)
 {
     if (!text && !subject->nic->connection)
@@ -411,7 +415,8 @@ static char *write_ifname(const ProxmoxSubject *subject)
 
 /* ---- disks ---- */
 
-/* "local:32" is a new volume of 32 GiB, and so is "32" in the storage of the call. */
+/* "local:32" is a new volume of 32 GiB, and so is "32", on the storage that the request
+ * names. */
 static void read_volume(const ProxmoxSubject *subject, const char *text)
 {
     GuestSpec *spec = subject->spec;
@@ -430,8 +435,8 @@ static void read_volume(const ProxmoxSubject *subject, const char *text)
         disk->passthrough = true;
 }
 
-/* Scripts join paths, and Proxmox takes "//srv/", or "srv". A "." or ".." stays, and is refused
- * later. */
+/* Normalizes the path: scripts concatenate paths, and Proxmox accepts "//srv/" or "srv". A "."
+ * or ".." is kept, and rejected later. */
 static void read_mount_point(const ProxmoxSubject *subject, const char *text)
 {
     if (!text || !is_mount_point(subject))
@@ -465,7 +470,7 @@ static void read_import(const ProxmoxSubject *subject, const char *text)
         subject->disk->image = guest_spec_take(subject->spec, proxmox_medium_id(text));
 }
 
-/* Whoever restores a volume needs its size. */
+/* A restore needs the volume's size. */
 static void read_size(const ProxmoxSubject *subject, const char *text)
 {
     if (text && subject->disk->volume)
@@ -477,7 +482,7 @@ static char *write_size(const ProxmoxSubject *subject)
     return subject->disk->size > 0 ? proxmox_size_print(subject->disk->size) : NULL;
 }
 
-/* A VM has one I/O thread if any disk asks for it. Only virtio's devices can use it. */
+/* A VM has one I/O thread if any disk requests it. Only virtio devices can use it. */
 static void read_iothread(const ProxmoxSubject *subject, const char *text)
 {
     gboolean scsi = g_str_has_prefix(wire_get_string(subject->config, "scsihw", ""), "virtio");
@@ -501,7 +506,7 @@ static char *write_iothread(const ProxmoxSubject *subject)
 
 /* ---- devices of the node ---- */
 
-/* What a mapping stands for is not for the guest's keys to say. */
+/* A mapped device shows only its mapping, not the host device that this resolves to. */
 static char *write_source(const ProxmoxSubject *subject)
 {
     return subject->device->mapping ? NULL : g_strdup(subject->device->source);
@@ -511,7 +516,7 @@ static char *write_source(const ProxmoxSubject *subject)
 
 static void read_rom(const ProxmoxSubject *subject, const char *text)
 {
-    /* A file elsewhere is none that a key could have named. */
+    /* Keep a ROM outside ROMS, since no key could have set it. */
     if (text || g_str_has_prefix(subject->device->rom ? subject->device->rom : "", ROMS))
         subject->device->rom =
             text ? guest_spec_take(subject->spec, g_strconcat(ROMS, text, NULL)) : NULL;
@@ -523,7 +528,7 @@ static char *write_rom(const ProxmoxSubject *subject)
     return rom && g_str_has_prefix(rom, ROMS) ? g_strdup(rom + strlen(ROMS)) : NULL;
 }
 
-/* Inside, it is known by the text of its key. */
+/* The key's text is also the device's name inside the guest. */
 static void read_target(const ProxmoxSubject *subject, const char *text)
 {
     if (text)
@@ -542,7 +547,7 @@ const char *proxmox_subject_key(GHashTable *disks, const GuestDiskSpec *disk)
     return NULL;
 }
 
-/* As in Proxmox, a device that is not there is passed over. */
+/* As in Proxmox, a device that does not exist is skipped. */
 static void add_boot_device(const ProxmoxSubject *subject, const char *key, json_t *order)
 {
     const GuestDiskSpec *disk = g_hash_table_lookup(subject->disks, key);
@@ -550,7 +555,7 @@ static void add_boot_device(const ProxmoxSubject *subject, const char *key, json
         json_array_append_new(order, wire_string(disk && disk->name ? disk->name : key));
 }
 
-/* libvirt gives a VM without a boot order that of its disks. */
+/* Without an explicit boot order, libvirt boots a VM from its disks. */
 static gboolean boots_from_disks(const GuestSpec *spec)
 {
     const char *name;
@@ -562,7 +567,7 @@ static gboolean boots_from_disks(const GuestSpec *spec)
     return TRUE;
 }
 
-/* "order=scsi0;net0", or letters: c for the disks, d for the drives, n for the network. */
+/* "order=scsi0;net0", or letters: c for disks, d for CD drives, n for the network. */
 static void read_boot(const ProxmoxSubject *subject, const char *text)
 {
     const char *only = wire_get_string(subject->config, "bootdisk", NULL);
@@ -582,14 +587,14 @@ static void read_boot(const ProxmoxSubject *subject, const char *text)
         if (*value == 'n')
             add_boot_device(subject, "net0", order);
     }
-    /* An order whose devices are all yet to come stays true until one of them does. */
+    /* An order that names only absent devices still matches, until one of them is added. */
     if (subject->trial && json_array_size(order) == 0 && boots_from_disks(subject->spec))
         return;
     subject->spec->boot = wire_strings(order);
     subject->spec->given.boot = json_array_size(order) > 0;
 }
 
-/* For a key that has its effect where it is looked up. */
+/* No-op reader for a key that other code looks up directly. */
 static void read_elsewhere(const ProxmoxSubject *subject, const char *text)
 {
 }

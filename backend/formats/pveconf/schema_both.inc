@@ -1,4 +1,5 @@
-/* The keys that VMs and containers share: see schema.h. A row comes after those that it needs. */
+/* The keys that VMs and containers share: see schema.h. A row must follow the rows it depends
+ * on. */
 KEY("memory", MIB, GUEST(memory), "512", NATIVE)
 KEY("cpulimit", MILLI, GUEST(millicpus), .values = "0>|*")
 KEY("cpuunits", NUMBER, GUEST(cpuunits), "100", 0, "0>100|*", .write = write_cpuunits)

@@ -1,4 +1,4 @@
-/* The keys of a container: see schema.h. A row comes after those that it needs. */
+/* The keys of a container: see schema.h. A row must follow the rows it depends on. */
 #include "backend/formats/pveconf/schema_both.inc"
 
 KEY("hostname", TEXT, GUEST(name), NULL, ALWAYS | KEEPS, .read = read_hostname, .write = write_hostname)
@@ -13,7 +13,7 @@ GROUP("features", 0)
     OPTION("keyctl", SWITCH, GUEST(keyctl), "1") /* on by default, unlike in Proxmox */
     OPTION("fuse", SWITCH, GUEST(fuse))
     OPTION("mount", WORDS, GUEST(mount_types), .write = write_mount_types)
-    OPTION("mknod", SWITCH) /* a privileged container has it anyway, and no other gets it */
+    OPTION("mknod", SWITCH) /* always on if privileged, else never */
     OPTION("force_rw_sys", SWITCH, .values = "0")
 
 GROUP("rootfs", DISKS)

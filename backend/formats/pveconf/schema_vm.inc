@@ -1,4 +1,4 @@
-/* The keys of a VM: see schema.h. A row comes after those that it needs. */
+/* The keys of a VM: see schema.h. A row must follow the rows it depends on. */
 #include "backend/formats/pveconf/schema_both.inc"
 
 KEY("name", TEXT, GUEST(name), NULL, ALWAYS | KEEPS, .write = write_name)
@@ -143,7 +143,7 @@ GROUP("hostpci[n]", HOSTS)
     OPTION("host", TEXT, HOST(source), NULL, FIRST, "*:*", .write = write_source)
     OPTION("mapping", TEXT, HOST(mapping))
     OPTION("rombar", SWITCH, HOST(no_rom), "1", 0, "0>1|1>0")
-    OPTION("pcie", SWITCH) /* on q35 each is on a PCI Express port */
+    OPTION("pcie", SWITCH) /* on q35 every device is on a PCI Express port */
     OPTION("x-vga", SWITCH, HOST(primary))
     OPTION("romfile", TEXT, NO_FIELD, .read = read_rom, .write = write_rom)
     OPTION("legacy-igd", SWITCH, .values = "0")

@@ -7,7 +7,7 @@
 
 enum { WINDOW = 32 << 10, GRAIN_SECTORS_MAX = 1 << 15, TABLE_ENTRIES_MAX = 4096 };
 enum { COWD_CAPACITY = 12, COWD_GRAIN = 16, COWD_DIRECTORY = 20 };
-/* SEsparse's head is a row of numbers of 8 bytes. */
+/* The SEsparse header is an array of 8-byte numbers. */
 enum {
     SE_VERSION = 1,
     SE_CAPACITY,
@@ -20,10 +20,10 @@ enum {
     SE_GRAINS = 24,
 };
 enum { SE_STATE_REPLAY = 24 };
-/* The highest four bits of its entries. */
+/* The top four bits of an SEsparse entry. */
 enum { SE_NONE, SE_UNMAPPED, SE_ZEROS, SE_DATA, SE_HAS_TABLE = 1 };
 
-/* A part of the directory or of a table. */
+/* A cached part of the grain directory or of a grain table. */
 typedef struct {
     guint64 at;
     size_t length;
@@ -33,14 +33,14 @@ typedef struct {
 struct VmdkExtent {
     ImportFile *file;
     gboolean flat;
-    guint64 start;                 /* of a flat one */
-    guint64 asked, data, data_end; /* and what its file has said of its holes last */
+    guint64 start;                 /* file offset of a flat extent */
+    guint64 asked, data, data_end; /* cached result of the last hole lookup */
 
-    size_t entry_size;            /* 8: it is SEsparse */
-    gboolean zero_grains;         /* the entry 1 stands for zeros */
+    size_t entry_size;            /* 8 for SEsparse */
+    gboolean zero_grains;         /* an entry of 1 means zeros */
     guint64 capacity, grain;      /* sectors */
-    guint64 directory_at, tables; /* sectors; tables and grains: where SEsparse's begin */
-    guint64 grains, entries;      /* entries: of a table */
+    guint64 directory_at, tables; /* sectors; tables, grains: start of SEsparse's areas */
+    guint64 grains, entries;      /* entries: per grain table */
     Window directory, table;
 };
 
@@ -50,7 +50,7 @@ static gboolean fail_damaged(const VmdkExtent *extent, GError **error)
                      extent->file->name);
 }
 
-/* ---- heads ---- */
+/* ---- headers ---- */
 
 static gboolean read_hosted(VmdkExtent *extent, const guint8 *head, GError **error)
 {
@@ -65,7 +65,7 @@ static gboolean read_hosted(VmdkExtent *extent, const guint8 *head, GError **err
     extent->grain = import_little_endian(head + VMDK_GRAIN, 8);
     extent->entries = import_little_endian(head + VMDK_TABLE_ENTRIES, 4);
     extent->directory_at = import_little_endian(head + VMDK_DIRECTORY, 8);
-    /* A transfer as text changes them. */
+    /* A text-mode transfer corrupts these line endings. */
     return !(flags & VMDK_FLAG_LINE_ENDS) || memcmp(head + VMDK_LINE_ENDS, "\n \r\n", 4) == 0 ||
            fail_damaged(extent, error);
 }
@@ -181,7 +181,7 @@ ImportFile *vmdk_extent_file(const VmdkExtent *extent)
 
 /* ---- runs ---- */
 
-/* Entry `place` of the `count` that begin at that sector. */
+/* Reads entry `place` of a table of `count` entries that starts at `sector`. */
 static gboolean read_entry(const VmdkExtent *extent, Window *window, guint64 sector,
                            guint64 place, guint64 count, guint64 *entry, GError **error)
 {
@@ -199,7 +199,7 @@ static gboolean read_entry(const VmdkExtent *extent, Window *window, guint64 sec
     return TRUE;
 }
 
-/* *sector is 0 where there is none. */
+/* Looks up a grain table. Sets *sector to 0 if it is not allocated. */
 static gboolean find_table(VmdkExtent *extent, guint64 place, guint64 *sector, GError **error)
 {
     const guint64 count = (extent->capacity - 1) / (extent->grain * extent->entries) + 1;
@@ -214,7 +214,7 @@ static gboolean find_table(VmdkExtent *extent, guint64 place, guint64 *sector, G
     return entry >> 32 == (guint64)SE_HAS_TABLE << 28 || fail_damaged(extent, error);
 }
 
-/* A run of one grain. */
+/* Maps a single grain to a run. */
 static gboolean find_grain(VmdkExtent *extent, guint64 table, guint64 place, VmdkRun *run,
                            GError **error)
 {
@@ -227,7 +227,7 @@ static gboolean find_grain(VmdkExtent *extent, guint64 table, guint64 place, Vmd
         run->at = entry * VMDK_SECTOR;
         return TRUE;
     }
-    /* The lowest 12 bits of the grain's number stand above the others. */
+    /* The low 12 bits of the grain number are stored above its other bits. */
     const guint64 kind = entry >> 60, number = (entry >> 48 & 0xfff) | (entry << 16 >> 4);
     if (kind == SE_UNMAPPED || kind == SE_ZEROS) {
         run->kind = VMDK_ZEROS;

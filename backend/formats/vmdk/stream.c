@@ -14,13 +14,13 @@ struct VmdkStream {
     gpointer user;
     guint64 size;
     size_t grain;
-    guint64 sector; /* of the file, that is read next */
-    /* What shows that it is whole. Tables at the end are followed by a footer. With tables in
-     * front, as QEMU writes them, nothing marks the end, but they say where the last grain is.
-     */
+    guint64 sector; /* next file sector to read */
+    /* For detecting truncation. Tables at the end are followed by a footer. With tables in
+     * front, as QEMU writes them, nothing marks the end, but they give the position of the last
+     * grain. */
     gboolean lacks_footer;
     guint64 last_grain;
-    gboolean held, ended; /* held: `marker` is a grain's, and for the next batch */
+    gboolean held, ended; /* held: `marker` is a grain marker for the next batch */
     guint8 marker[VMDK_SECTOR];
 };
 
@@ -71,7 +71,7 @@ static gboolean read_sectors(VmdkStream *stream, guint8 *data, size_t count, GEr
     return got >= 0 && ((size_t)got == count * VMDK_SECTOR || fail_cut(stream->name, error));
 }
 
-/* With tables, what is passed over are sectors of grains. */
+/* Skips count sectors. If `tables`, they hold grain offsets, and the highest is recorded. */
 static gboolean skip(VmdkStream *stream, guint64 count, gboolean tables, GError **error)
 {
     g_autofree guint8 *piece = g_malloc(SKIP_PIECE);
@@ -103,7 +103,7 @@ VmdkStream *vmdk_stream_new(const char *name, VmdkStreamRead read, gpointer user
         !skip(stream, overhead - tables, directory != 0, error))
         return NULL;
     if (directory > overhead && !stream->lacks_footer)
-        stream->last_grain = directory; /* it was filled in when the file was written */
+        stream->last_grain = directory; /* filled in after writing */
     return g_steal_pointer(&stream);
 }
 
@@ -114,7 +114,7 @@ void vmdk_stream_free(VmdkStream *stream)
     g_free(stream);
 }
 
-/* Up to the marker of the next grain, or the end. */
+/* Advances to the next grain marker, or to the end. */
 static gboolean find_grain(VmdkStream *stream, GError **error)
 {
     const guint8 *marker = stream->marker;
@@ -171,7 +171,7 @@ gboolean vmdk_stream_next(VmdkStream *stream, VmdkBatch *batch, GError **error)
     return TRUE;
 }
 
-/* The disk's last grain may be whole, or end with the disk. */
+/* The last grain may be full-sized or stop at the end of the disk. */
 gboolean vmdk_stream_inflate(const VmdkStream *stream, const VmdkBatch *batch, guint8 *data,
                              GError **error)
 {

@@ -8,13 +8,13 @@
 
 #include <string.h>
 
-enum { RANGE_MAX = 8 << 20 }; /* bytes of data that are looked for at once */
+enum { RANGE_MAX = 8 << 20 }; /* maximum bytes per data range lookup */
 
 typedef struct {
     char *name; /* NULL: the layer's own file, or zeros */
     enum { ZERO, FLAT, SPARSE } type;
     guint64 begin, size; /* in the disk */
-    guint64 start;       /* of a flat one, in its file */
+    guint64 start;       /* file offset of a flat extent */
 } Extent;
 
 typedef struct {
@@ -23,7 +23,7 @@ typedef struct {
     GArray *extents;
     guint64 size;
     const Extent *current;
-    VmdkExtent *open; /* that one; may be NULL */
+    VmdkExtent *open; /* `current`, opened; may be NULL */
 } Layer;
 
 static void layer_close(Layer *layer)
@@ -114,7 +114,8 @@ static gboolean fail_no_descriptor(const Layer *layer, GError **error)
         layer->file->name);
 }
 
-/* The name that its descriptor has for it does not count: such a file may be renamed. */
+/* Ignores the extent's file name in the embedded descriptor, since the file may have been
+ * renamed. */
 static gboolean read_monolithic(Layer *layer, const guint8 *head, GError **error)
 {
     const guint64 at = import_little_endian(head + VMDK_DESCRIPTOR, 8),
@@ -151,8 +152,8 @@ static gboolean read_layer(Layer *layer, GError **error)
     return layer->descriptor ? read_extents(layer, error) : fail_no_descriptor(layer, error);
 }
 
-/* A flat extent may have any content, so only its name tells it from the other files that lie
- * around. The origin has its say first, on what is outside or missing. */
+/* A flat extent may have any content, so only its name distinguishes it from unrelated files.
+ * The origin's errors, for files that are outside or missing, are reported first. */
 static ImportFile *open_named(const ImportFile *descriptor, const char *name, gboolean beside,
                               GError **error)
 {
@@ -222,7 +223,8 @@ static gboolean check_parent(const Layer *child, const Layer *parent, GError **e
                      parent->file->name, child->file->name);
 }
 
-/* Of a layer that names no parent. VirtualBox knows one only by its UUID. */
+/* Verifies that a layer without a parent file name is no snapshot. VirtualBox refers to a
+ * parent only by UUID. */
 static gboolean check_whole(const Layer *layer, GError **error)
 {
     const char *uuid = vmx_text_get(layer->descriptor, "ddb", "uuid.parent");
@@ -321,7 +323,7 @@ static gboolean map_layer(Layer *layer, guint64 offset, guint64 wanted, VmdkRun 
     return TRUE;
 }
 
-/* Of the first layer that has something there, which becomes *found. */
+/* Maps offset in the topmost layer that has it allocated, and stores that layer in *found. */
 static gboolean map(const View *view, guint64 offset, guint64 wanted, VmdkRun *run,
                     Layer **found, GError **error)
 {

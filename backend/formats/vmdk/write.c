@@ -11,10 +11,10 @@ enum { GRAIN = 64 << 10, GRAIN_SECTORS = 128, ENTRIES = 512, ENTRY = 4, VERSION 
 enum { PARTS = 8, PART_GRAINS = ENTRIES / PARTS, PART = PART_GRAINS * GRAIN, LEVEL = 2 };
 enum { MARKED_MAX = GRAIN + 4096, HEADS = 255, TRACK = 63, CYLINDERS_MAX = 65535 };
 
-#define COVERED ((guint64)ENTRIES * GRAIN) /* bytes of the disk, by one table */
+#define COVERED ((guint64)ENTRIES * GRAIN) /* disk bytes per grain table */
 
 typedef struct {
-    GThread *thread; /* NULL: it has only zeros */
+    GThread *thread; /* NULL if the part is all zeros */
     guint64 offset;
     size_t length, sizes[PART_GRAINS]; /* sizes: with marker and padding; 0: zeros */
     guint8 data[PART], marked[PART_GRAINS * MARKED_MAX];
@@ -24,7 +24,7 @@ typedef struct {
     ImportFile *disk;
     const VmdkOutput *output;
     guint64 capacity;
-    guint64 sector; /* of the file, that is written next */
+    guint64 sector; /* next file sector to write */
     Part *parts;
 } Writer;
 
@@ -43,7 +43,7 @@ static gboolean put(Writer *writer, const void *data, size_t length, GError **er
     return writer->output->write(writer->output->user, data, length, error);
 }
 
-/* A marker, and whole sectors behind it. */
+/* Writes a marker followed by whole sectors of data. */
 static gboolean put_marked(Writer *writer, guint type, const void *data, size_t length,
                            GError **error)
 {
@@ -143,7 +143,7 @@ static gboolean begin_part(const Writer *writer, Part *part, guint64 offset, GEr
     return TRUE;
 }
 
-/* The grains from that offset on, and then their table if there are any. */
+/* Writes the grains that start at offset, then their table unless all are zeros. */
 static gboolean put_table(Writer *writer, guint64 offset, guint8 *entry, GError **error)
 {
     guint8 table[ENTRIES * ENTRY] = {0};

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-/* An editor may have saved it as UTF-8 without changing what it says of itself. */
+/* An editor may have saved the file as UTF-8 without updating its encoding line. */
 static char *decode(const char *bytes, size_t length)
 {
     if (length >= 2 && (memcmp(bytes, "\xff\xfe", 2) == 0 || memcmp(bytes, "\xfe\xff", 2) == 0))

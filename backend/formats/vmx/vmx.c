@@ -9,20 +9,20 @@
 
 enum { DEFAULT_MEMORY = 32 /* MiB */, NUMBER_MAX = 1 << 24 };
 
-/* What has a key DEVICE.present. */
+/* A device with a DEVICE.present key. */
 typedef struct {
     char *name; /* in lower case: scsi0:1 */
-    int bus;    /* its place in buses[]; -1: it is no drive */
+    int bus;    /* index in buses[]; -1 if not a drive */
     guint rank; /* of that bus in the guest's order */
     guint64 number, unit;
-    gconstpointer item; /* what it has become in the spec */
+    gconstpointer item; /* its disk or NIC in the spec */
 } Device;
 
 typedef struct {
     ForeignVm *vm;
     ImportFile *file;
     VmxText *text;
-    GArray *devices; /* that are present, drives first and in the guest's order */
+    GArray *devices; /* present devices, drives first and in the guest's order */
     const Job *job;
 } Reader;
 
@@ -33,7 +33,7 @@ static gboolean matches(const char *pattern, const char *text)
     return text && g_regex_match_simple(pattern, text, G_REGEX_CASELESS | G_REGEX_RAW, 0);
 }
 
-/* 0 where it is absent. */
+/* Sets *number to 0 if the key is absent. */
 static gboolean get_number(const Reader *reader, const char *key, guint64 *number,
                            GError **error)
 {
@@ -61,7 +61,8 @@ static void device_clear(gpointer device)
     g_free(((Device *)device)->name);
 }
 
-/* A BIOS has IDE first, and so those disks keep their places when others join them there. */
+/* With a BIOS, IDE sorts first, so that IDE disks keep their positions when other disks move to
+ * IDE. */
 static GArray *find_devices(VmxText *text)
 {
     const gboolean bios = !matches("^efi", vmx_text_get(text, NULL, "firmware"));
@@ -268,7 +269,8 @@ static gboolean read_machine(const Reader *reader, GError **error)
     return TRUE;
 }
 
-/* A device that is there was told of as a whole, and one that is not has no settings. */
+/* Reports unused settings, except those of devices: a present device was already reported as a
+ * whole, and an absent one's settings do not apply. */
 static void drop_settings(const Reader *reader)
 {
     const GPtrArray *settings = reader->text->settings;

@@ -1,4 +1,4 @@
-/* A backup as a vzdump archive, through zstd. */
+/* Exports a backup as a zstd-compressed vzdump archive. */
 #include "backend/backup/name.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
@@ -24,7 +24,7 @@ typedef struct {
     const char *group;
     const Job *job;
     int compressor;
-    gboolean hung_up; /* the compressor has, and will say why */
+    gboolean hung_up; /* the compressor exited; its stderr has the reason */
     GByteArray *buffer;
     double done, all; /* bytes, for the progress */
 } Export;
@@ -211,7 +211,8 @@ static gboolean compress_into(GuestSource *source, int file, const char *path, c
     return good;
 }
 
-/* The log has only the lines that lists read. The archive is whole without either file. */
+/* Writes the .log and .notes files. The log has only the lines that listings read. The archive
+ * is usable without either file. */
 static void write_beside(const GuestSource *source, const char *path, const char *lines,
                          const Job *job)
 {

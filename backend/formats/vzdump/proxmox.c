@@ -5,13 +5,13 @@
 
 #include <string.h>
 
-/* OVMF's store of variables is a firmware volume, whose head says how long it is. */
+/* OVMF's variable store is a firmware volume, whose header gives its length. */
 enum { EFI_LENGTH_AT = 32, EFI_MAGIC_AT = 40, EFI_LENGTH = 540672 };
-/* More of that head, and of the store's own behind it. SMALL: of efitype=2m. */
+/* More fields of that header, and of the store header after it. SMALL: for efitype=2m. */
 enum { EFI_SUM_AT = 50, EFI_BLOCKS_AT = 56, EFI_HEAD = 72, EFI_STORE_SIZE_AT = 88 };
 enum { EFI_BLOCK = 4096, EFI_STORE_END = 0x40000, SMALL_LENGTH = 0x20000, SMALL_END = 0xe000 };
-/* swtpm's linear store: a head with offset, length and space of each file; the first is the
- * permanent state. Little-endian. */
+/* swtpm's linear store: a header with the offset, length and allocated size of each file; the
+ * first is the permanent state. Little-endian. */
 #define TPM_MAGIC "nilmptws\1"
 enum { TPM_HEAD_SIZE_AT = 10, TPM_FILE_AT = 12, TPM_HEAD = 192, TPM_DRIVE = 4 << 20 };
 
@@ -22,7 +22,7 @@ const char *proxmox_config_name(GuestKind kind)
 
 /* ---- from Proxmox ---- */
 
-/* The drive that the text names for a key, or NULL. */
+/* Returns the drive that the config's #qmdump#map line names for key, or NULL. */
 static char *mapped_drive(const char *config, const char *key)
 {
     g_autofree char *start = g_strdup_printf("\n#qmdump#map:%s:", key);
@@ -59,7 +59,8 @@ static gboolean find_drives(GuestSource *source, const char *config, const Proxm
     return TRUE;
 }
 
-/* Its key has been skipped, as that of a disk of the node is. The data is worth more. */
+/* Adds a drive whose key was skipped, as that of a host disk is, so that its data is not
+ * lost. */
 static gboolean add_stray_drive(GuestSource *source, const ProxmoxDrive *drive, GError **error)
 {
     if (!g_regex_match_simple("^drive-(scsi|virtio|sata|ide)\\d{1,2}$", drive->name, 0, 0))
@@ -81,7 +82,7 @@ static gboolean add_stray_drive(GuestSource *source, const ProxmoxDrive *drive, 
     return TRUE;
 }
 
-/* A mount point is in a backup only if it says so. */
+/* A mount point is included in a backup only if it has backup=1. */
 static gboolean find_trees(GuestSource *source, const char *config, GError **error)
 {
     for (GuestDiskSpec *disk = source->spec->disks; disk; disk = disk->next) {
@@ -95,7 +96,7 @@ static gboolean find_trees(GuestSource *source, const char *config, GError **err
             g_regex_match_simple(saved, config, G_REGEX_MULTILINE | G_REGEX_RAW, 0))
             guest_source_add_content(source, disk, g_strdup(PROXMOX_TREE), (guint64)disk->size);
     }
-    /* Without the key it is privileged, unlike a new one. */
+    /* Without the key the container is privileged, unlike a new one. */
     GUEST_SET(source->spec, unprivileged,
               g_regex_match_simple("^unprivileged:\\s*(1|true|on|yes)\\b", config,
                                    G_REGEX_MULTILINE | G_REGEX_RAW, 0));
@@ -104,7 +105,7 @@ static gboolean find_trees(GuestSource *source, const char *config, GError **err
                      "it is damaged: its configuration has no root file system");
 }
 
-/* 0: it is not known. */
+/* Returns the guest's VMID, or 0 if it is unknown. */
 static gint64 find_number(const char *group, const char *config)
 {
     g_autoptr(GRegex) volume = g_regex_new("^\\w+: .*\\b(?:vm|subvol|base)-(\\d{1,9})-disk-",
@@ -166,8 +167,8 @@ static void put_number(guint8 *at, guint32 number, size_t bytes)
         at[i] = (guint8)(number >> 8 * i);
 }
 
-/* The same variables in a store of efitype=4m. What lies behind the store stays erased, and the
- * firmware formats it. */
+/* Copies the variables into a store of efitype=4m. The area after the store stays erased, and
+ * the firmware formats it. */
 static GBytes *enlarge_efi_variables(const guint8 *small)
 {
     guint8 *data = memset(g_malloc(EFI_LENGTH), 0xff, EFI_LENGTH);
@@ -247,7 +248,7 @@ static void replace(char **text, const char *pattern, const char *replacement)
     *text = g_regex_replace(regex, before, -1, 0, replacement, 0, NULL);
 }
 
-/* Proxmox makes new volumes, on `local` unless it is told another storage. */
+/* Proxmox creates new volumes on restore, on `local` unless another storage is given. */
 static void name_volumes(const GuestSource *source, GuestSpec *spec, const char *number,
                          GString *map)
 {
@@ -294,9 +295,9 @@ char *proxmox_source_config(const GuestSource *source, const char *group,
     }
     char *text = proxmox_config_print(spec);
     replace(&text, "^(efidisk0|tpmstate0|digest|cipassword):.*\n", "");
-    /* Proxmox restores no volume without a size, and 0 is its word for no limit. */
+    /* Proxmox cannot restore a volume without a size; 0 means unlimited. */
     replace(&text, "^(rootfs|mp\\d+): local:(?!.*,size=).*", "\\0,size=0");
-    /* It has a plain map of its own, and would refuse one with this node's range of IDs. */
+    /* Proxmox has its own default ID map, and would reject one with this node's ID range. */
     if (!g_regex_match_simple("^lxc\\.idmap: (?![ug] 0 \\d+ 65536$)", text,
                               G_REGEX_MULTILINE | G_REGEX_RAW, 0))
         replace(&text, "^lxc\\.idmap: .*\n", "");

@@ -1,5 +1,5 @@
-/* The same guest as on Proxmox VE: see proxmox.h. What a key means there beyond its field is
- * either made so here, or said. */
+/* Keeps an imported guest equivalent to the one on Proxmox VE: see proxmox.h. Any effect that a
+ * key has there beyond its field is either reproduced or reported. */
 #include "backend/formats/vzdump/proxmox.h"
 
 #include "backend/formats/pveconf/config.h"
@@ -10,7 +10,7 @@
 
 enum { UNUSED_MAX = 256 /* as in Proxmox VE */ };
 
-/* The first line that fits, or NULL. The caller frees it. */
+/* Returns the first matching line, or NULL. The caller frees it. */
 static char *find_line(const char *config, const char *pattern)
 {
     g_autofree char *whole = g_strdup_printf("^(?:%s).*", pattern);
@@ -51,7 +51,7 @@ static GStrv read_id_map(const char *config)
     return g_strv_builder_end(lines);
 }
 
-/* A raw line of LXC's may come several times, and a key only once. */
+/* Warns of raw lxc.* lines here, because they may repeat while a key occurs only once. */
 static void name_raw_lines(GuestSource *source, const char *config)
 {
     enum { NAMED_MAX = 64 };
@@ -69,7 +69,8 @@ static void name_raw_lines(GuestSource *source, const char *config)
         guest_source_warn(source, "%u more lxc.* settings are left out", count - NAMED_MAX);
 }
 
-/* Whoever retires the old host must know that they are still there. */
+/* Warns of detached disks: the admin must know before retiring the old host that they remain
+ * there. */
 static void name_unused(GuestSource *source, const char *config)
 {
     g_autoptr(GRegex) regex = g_regex_new("^(unused\\d{1,3}):[ \t]*(.{0,200})", LINES, 0, NULL);
@@ -109,8 +110,8 @@ static void drop_bind_mounts(GuestSource *source, char **keys)
     replace(keys, pattern, "");
 }
 
-/* A path is never taken over, but its data has come along: the key keeps its options and its
- * place in the boot order. */
+/* A host path is never imported, but its data is in the archive: the key keeps its options and
+ * its position in the boot order. */
 static void name_devices(GuestSource *source, char **keys, const char *config)
 {
     g_autoptr(GRegex) regex =
@@ -195,8 +196,8 @@ static void refuse_essentials(GuestSource *source, const char *config)
     }
 }
 
-/* A system that was installed on IDE may have no other driver at boot. Linux has a SCSI disk
- * under /dev/disk/by-id with the name of its drive, which is where GRUB looks for it. */
+/* A system installed on IDE may have no other driver at boot. Linux lists a SCSI disk in
+ * /dev/disk/by-id under its drive name, which is where GRUB looks for it. */
 static void keep_disks(GuestSpec *spec, gboolean genuine)
 {
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
@@ -210,7 +211,8 @@ static void keep_disks(GuestSpec *spec, gboolean genuine)
     }
 }
 
-/* Images for 'qmrestore --unique', such as those of NixOS, have zeros. */
+/* Images built for 'qmrestore --unique', such as those of NixOS, have all-zero MAC
+ * addresses. */
 static void drop_empty_macs(GuestSource *source)
 {
     for (GuestNicSpec *nic = source->spec->nics; nic; nic = nic->next)
@@ -231,7 +233,7 @@ void proxmox_same_finish(GuestSource *source, const char *config)
     refuse_essentials(source, config);
     drop_empty_macs(source);
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
-        if (disk->volume) /* as people know it there */
+        if (disk->volume) /* in Proxmox's notation */
             disk->volume = guest_spec_take(spec, proxmox_volume_id(disk->volume, TRUE));
     if (spec->kind != GUEST_KIND_VM) {
         if (source->id_map)
@@ -241,7 +243,8 @@ void proxmox_same_finish(GuestSource *source, const char *config)
                                         "setting keyctl=no forbids that");
         return;
     }
-    /* Only proxmox_source_config() names volumes so, and its guests had libvirt's hardware. */
+    /* Only proxmox_source_config() uses such volume names, and its guests had libvirt's
+     * hardware. */
     source->proxmox_slots = !has_line(config, "\\w+: local:vm-\\d+-disk-");
     keep_disks(spec, source->proxmox_slots);
     tell_differences(source, config);

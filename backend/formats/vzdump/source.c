@@ -1,5 +1,5 @@
-/* A vzdump archive as a source: its beginning is read when it is opened, and all of it again
- * for the disks. */
+/* A vzdump archive as a guest source. Opening reads only its beginning; restoring the disks
+ * reads it again in full. */
 #include "backend/base/error.h"
 #include "backend/formats/format.h"
 #include "backend/formats/vzdump/proxmox.h"
@@ -14,7 +14,7 @@ enum { THREADS = 3 }; /* one reads while others wait for their writes */
 typedef struct {
     GuestSource base;
     BackupStore *store;
-    ImportFile *file; /* where it is in no store */
+    ImportFile *file; /* set if the archive is not in a store */
 } Source;
 
 static ImportInput *open_input(const GuestSource *source, gboolean trusted, GError **error)
@@ -51,7 +51,7 @@ static gboolean vma_open(Vma *vma, const GuestSource *source, gboolean trusted, 
            (vma->reader = vma_reader_new(read_input, vma->input, error));
 }
 
-/* Its number; 0: the archive has none of that name. */
+/* Returns the device's number, or 0 if the archive has none of that name. */
 static guint find_device(const Vma *vma, const char *name)
 {
     for (guint i = 1; i < VMA_DEVICES; i++)
@@ -78,7 +78,7 @@ static gboolean open_vm(GuestSource *source, const char *group, GError **error)
     return proxmox_source_fill(source, GUEST_KIND_VM, group, config, drives, count, error);
 }
 
-/* Where the runs of each device go. */
+/* The destination of one device's data. */
 typedef struct {
     DiskWriter *image;
     guint8 *state; /* of the UEFI variables or the TPM */
@@ -89,7 +89,7 @@ typedef struct {
     Vma *vma;
     const Job *job;
     Sink sinks[VMA_DEVICES];
-    GMutex mutex; /* over the archive, the job and what follows */
+    GMutex mutex; /* protects the archive, the job and the fields below */
     gboolean over;
     GError *failure;
 } Copy;
@@ -229,7 +229,7 @@ static gboolean read_container(const GuestSource *source, const GuestSourceRead 
 
 /* ---- the source ---- */
 
-/* The readers say "it". */
+/* Prefixes the error with the archive's name, since the readers' messages only say "it". */
 static gboolean name_it(const GuestSource *source, GError **error)
 {
     if (error && wire_error_code(*error) != WIRE_ERROR_CANCELLED &&
@@ -260,7 +260,7 @@ static void source_clear(GuestSource *source)
     g_clear_pointer(&((Source *)source)->file, import_file_unref);
 }
 
-/* Of the store and the file, one is NULL. */
+/* Exactly one of store and file is NULL. */
 static GuestSource *source_open(BackupStore *store, ImportFile *file, const char *name,
                                 gboolean vm, const char *group, GError **error)
 {
@@ -283,7 +283,7 @@ GuestSource *vzdump_source_open(BackupStore *store, const char *name, const Job 
     return source_open(store, NULL, name, g_str_has_prefix(group, "vm"), group, error);
 }
 
-/* ---- as a format of imports ---- */
+/* ---- as an import format ---- */
 
 static gboolean is_vma(const guint8 *head, size_t length)
 {
@@ -296,7 +296,7 @@ static gboolean recognise(const guint8 *head, size_t length)
     return config || is_vma(head, length);
 }
 
-/* A file that has been renamed has its guest's number only in the names of its volumes. */
+/* If the file was renamed, the guest's VMID survives only in its volume names. */
 static GuestSource *open_file(const ImportFrom *from, const char *id, const Job *job,
                               GError **error)
 {

@@ -10,12 +10,12 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define ROOT "/volumes" /* in the cell */
+#define ROOT "/volumes" /* inside the sandbox */
 
 enum { BLOCK = 512, NAME_SIZE = 100, SIZE_AT = 124, SIZE_SIZE = 12, TYPE_AT = 156 };
 enum { PIECE = 1 << 20, END_MARK = 2 * BLOCK };
 
-/* Extended headers are members like any other here, and are passed over. */
+/* Extended headers are treated as ordinary members, and skipped. */
 char *tar_find_file(const guint8 *head, size_t length, const char *name)
 {
     for (size_t at = 0; at + BLOCK <= length;) {
@@ -36,8 +36,9 @@ char *tar_find_file(const guint8 *head, size_t length, const char *name)
 void tar_cell(GStrvBuilder *argv, const TarVolume *volumes, guint count, const ArchiveIds *ids,
               const char *const *more)
 {
-    /* Where it finds no newuidmap, root writes the map itself. So /etc/subuid need not have the
-     * IDs before the container exists, and a failed import leaves no entry there. */
+    /* If lxc-usernsexec finds no newuidmap, root writes the map directly. So /etc/subuid need
+     * not list the IDs before the container exists, and a failed import leaves no entry
+     * there. */
     if (ids->count)
         g_strv_builder_add_many(argv, "env", "PATH=/nonexistent", "/usr/bin/lxc-usernsexec",
                                 NULL);
@@ -66,8 +67,8 @@ static GStrv command(const TarVolume *volumes, guint count, const ArchiveIds *id
 {
     g_autoptr(GStrvBuilder) argv = g_strv_builder_new();
     tar_cell(argv, volumes, count, ids, NULL);
-    /* The attributes are those that vzdump saves. LXC fills /dev itself. Without --ignore-zeros
-     * a damaged block could pass for the archive's end. */
+    /* Restore the attributes that vzdump saves. LXC populates /dev itself. Without
+     * --ignore-zeros a damaged block could be mistaken for the end of the archive. */
     g_strv_builder_add_many(argv, "/usr/bin/tar", "--extract", "--file=-", "--ignore-zeros",
                             "--blocking-factor=256", "--numeric-owner", "--same-owner",
                             "--preserve-permissions", "--delay-directory-restore", "--acls",
@@ -78,8 +79,8 @@ static GStrv command(const TarVolume *volumes, guint count, const ArchiveIds *id
     return g_strv_builder_end(argv);
 }
 
-/* Until the archive ends or tar does. *whole: it ended with its mark, which tar does not miss.
- */
+/* Feeds tar until the archive ends or tar exits. Sets *whole if the end-of-archive marker was
+ * present, which tar does not check. */
 static gboolean feed(ImportInput *input, int tar, const Job *job, gboolean *whole,
                      GError **error)
 {
@@ -124,7 +125,8 @@ gboolean tar_unpack(ImportInput *input, const TarVolume *volumes, guint count,
     (void)close(ends[0]);
     good = good && feed(input, ends[1], job, &whole, error);
     (void)close(ends[1]);
-    /* Also after a failure: when its volumes are removed, tar must not be at work in them. */
+    /* Wait for tar after a failure too: it must not be writing to the volumes when they are
+     * removed. */
     if (tar.pid && !subprocess_finish(&tar, &messages) && good)
         return wire_fail(error, WIRE_ERROR_PARSE, "it can't be unpacked: %s", messages);
     if (good && messages && *messages)

@@ -13,11 +13,11 @@ enum { WARNINGS_MAX = 20, SHOWN_MAX = 300 /* bytes */ };
 
 struct TarAcls {
     const Job *job;
-    GHashTable *numbers; /* as text, by "user:man" and "group:adm" */
+    GHashTable *numbers; /* ids as text, keyed like "user:man" and "group:adm" */
     guint64 skip;        /* bytes before the next header */
-    gboolean lost;       /* it is not known where that is, so nothing is changed any more */
-    guint files;         /* that have lost entries */
-    /* What an extended header has said of the next member. */
+    gboolean lost;       /* next header's position unknown: stop rewriting */
+    guint files;         /* count of files with dropped entries */
+    /* Values that an extended header set for the next member. */
     char *path, *size;
     GString *dropped;
 };
@@ -43,7 +43,8 @@ static gboolean is_number(const char *text)
     return text[strspn(text, G_CSET_DIGITS)] == '\0';
 }
 
-/* group:adm:r-x, to which star and bsdtar add the number. Newlines fill what it leaves. */
+/* Rewrites an entry such as group:adm:r-x with a numeric id, which star and bsdtar append as a
+ * fourth field. Pads the rest with newlines. */
 static void change_entry(TarAcls *acls, char *entry, size_t length)
 {
     g_autofree char *text = g_strndup(entry, length);
@@ -69,7 +70,7 @@ static void change_acl(TarAcls *acls, char *text, size_t length)
     for (size_t begin = 0, end = 0; begin < length; begin = ++end) {
         while (end < length && text[end] != '\n' && text[end] != ',')
             end++;
-        /* No comma may be left without an entry in front of it. */
+        /* Replace the comma, which must not be left without a preceding entry. */
         if (end < length)
             text[end] = '\n';
         change_entry(acls, text + begin, end - begin);
@@ -130,7 +131,8 @@ static void end_member(TarAcls *acls, const char *head)
     g_clear_pointer(&acls->size, g_free);
 }
 
-/* Of what follows the head. GNU's old sparse files have more heads than that says. */
+/* Reads the size of the data after a header. Fails for old GNU sparse files, whose extra
+ * headers the size does not count. */
 static gboolean read_size(const TarAcls *acls, const char *head, guint64 *size)
 {
     const char type = head[TYPE_AT];

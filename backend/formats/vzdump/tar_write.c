@@ -1,5 +1,5 @@
-/* Files as members of a pax archive. An extended header says all that does not fit the old one,
- * and attributes as GNU tar writes them. */
+/* Writes files as members of a pax archive. An extended header holds whatever does not fit the
+ * ustar header, and attributes in GNU tar's format. */
 #include "backend/formats/vzdump/tar.h"
 
 #include <string.h>
@@ -17,7 +17,7 @@ G_STATIC_ASSERT(sizeof(Head) == BLOCK);
 
 static const guint8 zeros[2 * BLOCK];
 
-/* A number that does not fit is 0 here, and stands in the extended header. */
+/* A number that does not fit is written as 0; the extended header has the real value. */
 #define PUT_NUMBER(field, value) put_number(field, sizeof(field), (guint64)(value))
 
 static void put_number(char *field, size_t size, guint64 value)
@@ -95,7 +95,8 @@ static void add_text(GString *records, const char *key, const char *format, ...)
     add_record(records, key, text, strlen(text));
 }
 
-/* From the kernel's form, rows of tag, permissions and id, to that of acl(5). */
+/* Converts an ACL from the kernel's format (entries of tag, permissions and id) to the text of
+ * acl(5). */
 static void add_acl(GString *records, const char *key, const guint8 *value, size_t length)
 {
     enum { HEAD = 4, ROW = 8, USER = 2, GROUP = 8, MASK = 16 };
@@ -170,8 +171,8 @@ typedef struct {
     guint64 offset, length;
 } Part;
 
-/* What of a file is no hole, in whole blocks as tar reads them. The last part ends where the
- * file does, so it may be empty. */
+/* Returns the file's data extents, in whole blocks as tar reads them. The last extent ends at
+ * the end of the file, so it may be empty. */
 static GArray *find_parts(const Tree *tree, guint64 size)
 {
     GArray *parts = g_array_new(FALSE, FALSE, sizeof(Part));
@@ -189,8 +190,8 @@ static GArray *find_parts(const Tree *tree, guint64 size)
     return parts;
 }
 
-/* GNU's sparse format 1.0: the member is a list of the parts, and their bytes. Returns that
- * list, which is empty for a file without holes, and sets the member's size. */
+/* GNU sparse format 1.0: the member is a map of the data extents followed by their bytes.
+ * Returns the map, which is empty for a file without holes, and sets the member's size. */
 static GString *map_parts(const GArray *parts, const char *path, GString *records,
                           guint64 *size)
 {
@@ -250,7 +251,7 @@ static gboolean write_entry(Tree *tree, const char *top, const char *path,
         add_text(records, "linkpath", "%s", entry.target);
     g_autoptr(GArray) parts = find_parts(tree, entry.size);
     g_autoptr(GString) map = map_parts(parts, path, records, &entry.size);
-    if (entry.size >> 33) /* the old header has 11 octal digits */
+    if (entry.size >> 33) /* ustar has 11 octal digits */
         add_text(records, "size", "%" G_GUINT64_FORMAT, entry.size);
     add_text(records, "uid", "%u", entry.uid);
     add_text(records, "gid", "%u", entry.gid);
@@ -269,7 +270,7 @@ gboolean tar_write_tree(const TarWriter *writer, ArchiveReader *reader, const ch
 {
     g_autofree guint8 *piece = g_malloc(PIECE);
     g_autofree char *top = g_build_filename(".", path, "/", NULL);
-    g_autoptr(GString) directory = g_string_new(top); /* with its last slash */
+    g_autoptr(GString) directory = g_string_new(top); /* with trailing slash */
     Tree tree = {writer, reader, piece, archive_ids_simple(writer->first_id, writer->id_count)};
     ArchiveEvent event;
     const ArchiveEntry *entry;

@@ -2,7 +2,7 @@
 #include "backend/base/error.h"
 #include "backend/formats/vzdump/vma_format.h"
 
-/* Proxmox's writer stays below 512 KiB, and may end with an extent that has no cluster. */
+/* Proxmox's headers stay below 512 KiB, and its archives may end with an empty extent. */
 enum { HEADER_MAX = 1 << 20, EMPTY_EXTENTS_MAX = 16 };
 
 struct VmaReader {
@@ -11,11 +11,11 @@ struct VmaReader {
     guint8 *header;
     const guint8 *blobs;
     size_t blobs_size;
-    guint8 *is_blob; /* for each byte of blobs, whether one begins there */
+    guint8 *is_blob; /* for each byte of blobs, whether a blob starts there */
     VmaDevice devices[VMA_DEVICES];
     guint8 *seen[VMA_DEVICES]; /* a bit for each cluster */
-    guint64 missing;           /* clusters that have not come yet */
-    guint empty;               /* extents that had none */
+    guint64 missing;           /* clusters not yet read */
+    guint empty;               /* count of empty extents */
 };
 
 static guint64 number(const guint8 *at, size_t length)
@@ -45,7 +45,7 @@ static size_t blob_length(const guint8 *blob)
     return blob[0] | (size_t)blob[1] << 8;
 }
 
-/* The blob whose position stands at that place of the header, or NULL. */
+/* Returns the blob whose position is stored at header offset `place`, or NULL. */
 static const char *blob_at(const VmaReader *reader, size_t place, size_t *length)
 {
     guint64 position = number(reader->header + place, 4);
@@ -192,7 +192,7 @@ static gboolean mark_cluster(VmaReader *reader, guint device, guint64 cluster, G
     return TRUE;
 }
 
-/* The blocks that the mask has, and zeros for the others. */
+/* Reads the blocks that are set in mask, and zero-fills the others. */
 static gboolean take_cluster(const VmaReader *reader, guint mask, guint8 *data, GError **error)
 {
     for (size_t from = 0, to = 0; from < VMA_BLOCKS; from = to) {

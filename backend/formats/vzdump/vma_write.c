@@ -17,7 +17,7 @@ static void put_number(guint8 *at, size_t length, guint64 value)
         at[--length] = (guint8)value;
 }
 
-/* Appends it, and puts its position at that place of the header. */
+/* Appends a blob, and stores its position at header offset `place`. */
 static void add_blob(GByteArray *header, size_t place, const char *data, size_t length)
 {
     const guint8 size[] = {(guint8)length, (guint8)(length >> 8)};

@@ -22,7 +22,7 @@ typedef struct {
 typedef struct {
     BackupStore base;
     int directory;
-    GArray *entries; /* as they were when it was opened: by group, the newest first */
+    GArray *entries; /* listed when the store was opened; by group, newest first */
 } Dumps;
 
 static gboolean split(const char *name, char **group, gint64 *time)
@@ -77,7 +77,8 @@ static int directory_of(const BackupStore *store)
     return ((const Dumps *)store)->directory;
 }
 
-/* The log is named after the archive without its endings, the others after all of it. */
+/* Returns a companion file's name. ".log" replaces the archive's extensions; other endings are
+ * appended. */
 static char *beside(const char *name, const char *ending)
 {
     int length = (int)(g_str_equal(ending, ".log") ? strcspn(name, ".") : strlen(name));
@@ -99,7 +100,8 @@ static json_t *word_after(const char *head, const char *label)
     return length ? json_stringn(text, length) : NULL;
 }
 
-/* BackupInfo, from the log: the archive has the name too, but would have to be unpacked. */
+/* Reads BackupInfo from the log: the archive has the guest's name too, but would have to be
+ * unpacked. */
 static json_t *read_info(const BackupStore *store, const char *name)
 {
     char head[LOG_HEAD + 1] = "";

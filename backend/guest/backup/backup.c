@@ -18,7 +18,7 @@ gboolean guest_backup_kind(const char *group, GuestKind *kind, GError **error)
                      "the backups of %s are not of a VM or a container", group);
 }
 
-/* A container's root and cloud-init's seed are what the guest can't come back without. */
+/* A container's root and the cloud-init seed cannot be excluded: a restore needs them. */
 static gboolean can_stay_out(const GuestDiskSpec *disk)
 {
     return disk && disk->own && disk->name && !disk->seed && g_strcmp0(disk->path, "/") != 0;
@@ -41,7 +41,7 @@ void guest_backup_exclude(GuestBackup *backup, const GuestSpec *spec)
     if (own > 0 && json_array_size(backup->excluded) == own)
         job_warn(backup->job,
                  "all its disks are excluded: the backup contains only its definition");
-    /* A job's lists are for all its guests. */
+    /* No warning in a backup job, whose exclusion lists apply to all its guests. */
     const char *level = backup->info.job ? "" : JOB_WARNING;
     for (gsize i = 0; (name = wire_strings_at(backup->exclude_disks, i)); i++)
         if (!can_stay_out(guest_spec_disk(spec, name)))

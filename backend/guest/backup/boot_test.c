@@ -44,7 +44,7 @@ static BootTest test_at(const GuestSettings *settings, const char *path)
                       .line = g_string_new(NULL)};
 }
 
-/* ---- watching the copy ---- */
+/* ---- watching the test guest ---- */
 
 void boot_test_decide(BootTest *test, gboolean passed, const char *what)
 {
@@ -54,7 +54,7 @@ void boot_test_decide(BootTest *test, gboolean passed, const char *what)
             (BootVerdict){passed, g_strdup_printf("%s after %d s", what, (int)seconds)};
 }
 
-/* "login: " or "HOST login: ", as getty asks. */
+/* Looks for getty's prompt: "login: " or "HOST login: ". */
 static void take_byte(BootTest *test, char byte)
 {
     GString *line = test->line;
@@ -92,7 +92,7 @@ gboolean boot_test_goes_on(BootTest *test)
     return !test->verdict.text && job_continue(test->job, NULL);
 }
 
-/* ---- its job: ends before the scratch storage is full ---- */
+/* ---- the job wrapper, which cancels before the scratch storage is full ---- */
 
 typedef struct {
     BootTest *test;
@@ -102,7 +102,8 @@ typedef struct {
     gboolean booting;
 } Run;
 
-/* Bytes that may still be taken. Guests that have their disks there need the rest. */
+/* Returns the bytes that the test may still use. The rest is reserved for guests with disks
+ * there. */
 static guint64 spare_space(const char *path)
 {
     struct statvfs status;
@@ -128,7 +129,7 @@ static void on_progress(double percent, const char *doing, gpointer user)
     job_progress(((const Run *)user)->job, percent, doing);
 }
 
-/* What a restore warns of is no matter for a copy that is deleted. */
+/* Logs restore warnings as plain lines: they do not matter for a temporary copy. */
 static void on_log(const char *line, gpointer user)
 {
     job_log(((const Run *)user)->job, "the copy: %s",
@@ -156,7 +157,7 @@ static gboolean make_image(const char *path, guint64 size)
     return made;
 }
 
-/* Only the container's root gets to its files, some of which are setuid. */
+/* Only the container's root may access the files, some of which are setuid. */
 static gboolean make_tree(const BootTest *test, const char *path, const VolumeSpec *volume)
 {
     return chown(test->path, 0, volume->gid) == 0 && chmod(test->path, 0710) == 0 &&

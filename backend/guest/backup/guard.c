@@ -9,13 +9,13 @@ struct GuestGuard {
     void (*let_go)(gpointer user);
     gpointer user;
     GThread *thread;
-    GMutex mutex; /* over stopped */
+    GMutex mutex; /* protects stopped */
     GCond stopping;
     gboolean stopped;
-    gboolean acted; /* the thread's own until it has ended */
+    gboolean acted; /* owned by the thread until it has ended */
 };
 
-/* Whether the guard is still needed after that time. */
+/* Sleeps for one interval. Returns FALSE if the guard was stopped. */
 static gboolean rest(GuestGuard *guard)
 {
     gint64 until = g_get_monotonic_time() + LOOK_US;
@@ -30,7 +30,7 @@ static gboolean rest(GuestGuard *guard)
 static gpointer run(gpointer data)
 {
     GuestGuard *guard = data;
-    /* Of this thread alone: a guest waits for it, however nice the backup is. */
+    /* Reset this thread's nice value: a guest depends on it, whatever the backup's priority. */
     (void)setpriority(PRIO_PROCESS, 0, 0);
     for (int due = 0; !guard->acted && rest(guard);) {
         due = guard->is_due(guard->user) ? due + 1 : 0;

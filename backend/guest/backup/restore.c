@@ -11,7 +11,7 @@
 
 #include <unistd.h>
 
-/* A disk that comes back, and what it is written through. */
+/* A disk being restored, and its writer. */
 typedef struct {
     const GuestDiskSpec *saved; /* the source's */
     GuestDiskSpec *disk;        /* the restored guest's */
@@ -46,8 +46,8 @@ static void drop_boot_entries(GuestSpec *spec)
         spec->boot = wire_strings(left);
 }
 
-/* What the spec names of the place where it was means nothing here, so disks get an address at
- * which nothing is, until their volumes are made. */
+/* The spec's disk locations are meaningless on this node, so the disks get a nonexistent
+ * address until their volumes are created. */
 static void detach_disks(const GuestRestore *restore, const GuestDriver *driver)
 {
     GuestSource *source = restore->source;
@@ -95,7 +95,7 @@ gboolean guest_restore_describe(const GuestRestore *restore, GError **error)
             restore->imported ? "where it comes from" : "the backup");
     drop_boot_entries(spec);
     spec->name = restore->name;
-    if (spec->genid) { /* which tells the system that it may have gone back in time */
+    if (spec->genid) { /* tells the guest OS that it may have gone back in time */
         spec->genid = guest_spec_take(spec, g_uuid_string_random());
         guest_source_change(source, "it gets a new VM generation ID");
     }
@@ -112,7 +112,8 @@ gboolean guest_restore_describe(const GuestRestore *restore, GError **error)
     return spec->definition != NULL;
 }
 
-/* Whoever can write to the storage may have put it there, so a person must trust it. */
+/* Requires --trust for a privileged definition: anyone who can write to the storage could have
+ * planted it. */
 static gboolean check_trust(const GuestRestore *restore, const GuestRestorer *restorer,
                             const char *definition, GError **error)
 {
@@ -123,7 +124,7 @@ static gboolean check_trust(const GuestRestore *restore, const GuestRestorer *re
                                     restore->source->name, what);
 }
 
-/* A guest that takes another's place gets that one's, NIC by NIC. */
+/* A guest that replaces another inherits its MAC addresses, NIC by NIC. */
 static void choose_macs(const GuestRestore *restore, GuestSpec *spec, const GuestSpec *present)
 {
     if (restore->same_macs && !present)
@@ -247,8 +248,8 @@ static gboolean comes_back(const GuestRestore *restore, const GuestDiskSpec *sav
             (saved->label && wire_strings_contain(restore->disks, saved->label)));
 }
 
-/* The restored guest must neither write to another's disk, nor fail to start for want of a CD.
- */
+/* Handles a disk that is not restored. The guest must neither write to another guest's disk,
+ * nor fail to start because of a missing CD. */
 static void leave_out(const Restoring *restoring, GuestDiskSpec *disk)
 {
     const Job *job = restoring->restore->job;
@@ -289,8 +290,8 @@ static gboolean resize(const GuestRestore *restore, const StorageAddress *addres
            handle.driver->resize(&handle, size, error);
 }
 
-/* Where a storage has less free space than the disk's size, the data must fit. QEMU refuses to
- * write past the page cache to a raw file that does not end at a block's end. */
+/* If the storage has less free space than the disk's size, retries with space for the data
+ * only. Raw files are rounded up to whole blocks, which QEMU requires for direct I/O. */
 static gboolean make_image(const Restoring *restoring, Volume *volume, GError **error)
 {
     const GuestRestore *restore = restoring->restore;
@@ -341,8 +342,8 @@ static gboolean open_volume(const Restoring *restoring, Volume *volume, double f
     return TRUE;
 }
 
-/* After its files are there: they may take more space than they did, without compression or
- * shared extents. */
+/* Sets the size limit only after the files are restored: without compression or shared extents
+ * they may take more space than before. */
 static void limit_tree(const GuestRestore *restore, const Volume *volume)
 {
     const guint64 limit = (guint64)volume->saved->size;
@@ -354,7 +355,7 @@ static void limit_tree(const GuestRestore *restore, const Volume *volume)
              size, failure->message);
 }
 
-/* Afterwards its content is on the disk. */
+/* Flushes the volume's content to disk. */
 static gboolean close_volume(const GuestRestore *restore, Volume *volume, GError **error)
 {
     if (volume->writer)
@@ -407,9 +408,9 @@ static gboolean restore_disks(Restoring *restoring, GError **error)
     return TRUE;
 }
 
-/* ---- the whole ---- */
+/* ---- the whole restore ---- */
 
-/* What the old disks are worth is for a person to say. */
+/* The old disks are kept; the user decides whether to delete them. */
 static void log_old_disks(const Job *job, const GuestSpec *present, const GuestSpec *spec)
 {
     for (const GuestDiskSpec *old = present ? present->disks : NULL; old; old = old->next) {
@@ -453,8 +454,8 @@ gboolean guest_restore(const GuestRestore *restore, GError **error)
         return FALSE;
     if (restore->use)
         return restore->use(restore, spec, error);
-    /* A new volume may have the path that the saved one had, and is another all the same: of
-     * another format, and on no other image. */
+    /* Make each new volume count as changed: it may have the backed-up volume's path, but
+     * another format and no backing image. */
     for (guint i = 0; i < volumes->len; i++)
         guest_spec_disk(saved, g_array_index(volumes, Volume, i).disk->name)->source = "";
     choose_macs(restore, spec, present);

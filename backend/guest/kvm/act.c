@@ -1,4 +1,4 @@
-/* Acts on a domain: the quick ones, and what all have in common, their recovery too. */
+/* Operations on a domain: the quick ones, and the dispatch and recovery that all share. */
 #include "backend/guest/kvm/act.h"
 #include "backend/guest/kvm/keys.h"
 #include "backend/guest/kvm/migration/move.h"
@@ -27,7 +27,7 @@ gboolean kvm_act_permitted(const KvmAct *act, GError **error)
                      guest_act_participle(act->act), refusal);
 }
 
-/* libvirt's result as ours. */
+/* Converts a libvirt return value into a gboolean and a GError. */
 static gboolean check(const KvmAct *act, int result, GError **error)
 {
     if (result >= 0)
@@ -98,9 +98,9 @@ static gboolean act_nmi(const KvmAct *act, GError **error)
     return check(act, virDomainInjectNMI(act->domain, 0), error);
 }
 
-/* libvirt finds the variables of a firmware that it chose itself by the domain's name: they get
- * the new one beside the old, until it is clear which holds. Both stay NULL when there are
- * none, or when the definition says where they are. */
+/* Hard-links the NVRAM file to its new name until the outcome of the rename is known: for
+ * auto-selected firmware, libvirt finds the file by the domain's name. `before` and `after`
+ * stay NULL if there is no such file, or if the definition gives its path. */
 static gboolean link_variables(const KvmAct *act, const char *name, char **before, char **after,
                                GError **error)
 {
@@ -178,8 +178,8 @@ static gboolean (*const handlers[GUEST_ACT_COUNT])(const KvmAct *, GError **) = 
     [GUEST_ACT_SNAPSHOT_SET] = kvm_act_snapshot_set,
 };
 
-/* When libvirt refused because somebody else was faster, the new state says so
- * better than its message does. */
+/* If libvirt refused because another client changed the domain's state first, replaces its
+ * error with a clearer one about the new state. */
 static void explain(const KvmAct *act, GError **error)
 {
     g_autoptr(GError) now = NULL;

@@ -1,5 +1,5 @@
-/* Clones of a domain: where its disks are read, and a copy of its definition with a name, an
- * identity and addresses of its own. */
+/* Cloning a domain: finds the sources of its disks, and copies its definition with a new name,
+ * identity and addresses. */
 #include "backend/guest/backup/guard.h"
 #include "backend/guest/kvm/backup/frozen.h"
 #include "backend/guest/kvm/disk.h"
@@ -45,9 +45,9 @@ gboolean kvm_volumes(const GuestSettings *settings, const char *native, GuestVol
     return TRUE;
 }
 
-/* ---- a snapshot, or a VM that runs ---- */
+/* ---- cloning from a snapshot or a running VM ---- */
 
-/* Takes the volumes of a definition's disks over. */
+/* Opens the volumes of a definition's disks. The returned origins own them. */
 static GArray *open_origins(const KvmAct *act, const KvmXml *xml, const char *tag,
                             GError **error)
 {
@@ -105,7 +105,8 @@ static void let_go(gpointer frozen)
     (void)kvm_frozen_end(frozen, FALSE, NULL);
 }
 
-/* A disk that the VM has only from its next start on is at rest. */
+/* Points the origins at the frozen NBD exports. A disk that is only attached at the next start
+ * is not in use, and needs none. */
 static void point_to_frozen(const KvmFrozen *frozen, const GuestSpec *saved,
                             const GuestSpec *live, GArray *origins)
 {
@@ -124,7 +125,7 @@ static void point_to_frozen(const KvmFrozen *frozen, const GuestSpec *saved,
     }
 }
 
-/* As a backup reads it, but one that does not count: the backups' list of changes goes on. */
+/* Reads a running VM the way a backup does, but leaves the backups' dirty bitmap intact. */
 gboolean kvm_read_running(const KvmAct *act, const char *scratch, GuestOriginsRead read,
                           gpointer user, GError **error)
 {
@@ -163,8 +164,8 @@ gboolean kvm_read_running(const KvmAct *act, const char *scratch, GuestOriginsRe
 
 /* ---- the definition ---- */
 
-/* The boot entries of the original are those of its disks, so they are copied: from the file
- * `then` of a snapshot, or from the original's own. */
+/* Copies the NVRAM, whose boot entries belong to the disks: from the snapshot's file `then`, or
+ * else from the original VM's file. */
 static gboolean copy_variables(KvmXml *xml, const char *before, const char *after,
                                const char *then, GError **error)
 {
@@ -189,7 +190,7 @@ static gboolean copy_variables(KvmXml *xml, const char *before, const char *afte
                      failure->message);
 }
 
-/* What says who the original is, and is no part of a spec. */
+/* Removes data that identifies the original VM and is not part of a spec. */
 static void forget_identity(xmlNode *domain)
 {
     xmlNode *metadata = kvm_edit_find(domain, "metadata");

@@ -147,9 +147,9 @@ void kvm_domain_error_set(GError **error, KvmDomain *domain, const char *before,
     virFreeError(last);
 }
 
-/* A libvirtd that was killed while it started a VM leaves word of that. The next one (seen with
- * 9.0) takes the VM for one that is starting, without a process, and waits for the end of what
- * the other did whenever it is to do something with it. */
+/* Detects a VM whose start was interrupted by the death of libvirtd, which leaves a status
+ * file. The next libvirtd (seen with 9.0) regards the VM as starting, without a process, and
+ * makes every operation on it wait for the old job. */
 static gboolean is_stuck(KvmDomain *domain)
 {
     int state = VIR_DOMAIN_NOSTATE, reason = 0;

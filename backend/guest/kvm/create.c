@@ -1,4 +1,4 @@
-/* Defining a VM that did not exist. */
+/* Defining a new VM. */
 #include "backend/guest/kvm/kvm.h"
 #include "backend/guest/kvm/spec/cpu.h"
 #include "backend/guest/kvm/spec/spec.h"

@@ -1,17 +1,16 @@
-/* Deleting a domain, and the disks that were named.
+/* Deleting a domain and the selected disks.
  *
- * Everything is checked before anything is changed: the domain does not run, each
- * disk to go is a writable file that nobody else uses (removal.c). Then a note is made of the
- * files by path and inode, the definition is removed, the note says so, and the
- * files go. A crash in between is rolled forward from the note:
+ * Everything is checked before anything is changed: the domain is not running, and each disk to
+ * delete is a writable file with no other user (removal.c). Then the files are journaled by
+ * path and inode, the definition is removed, the journal is updated, and the files are deleted.
+ * A crash in between is rolled forward from the journal:
  *
  *   {"step": "undefine" or "files", "name": S, "keep_tpm": B,
  *    "files": [{"target": S, "path": S, "device": N, "inode": N}]}
  *
- * A file that is not the one of the note any more, or that somebody uses by then,
- * is kept; and so is a domain that runs again, or that was defined anew after the
- * note said that it was removed.
- */
+ * Recovery keeps a file that no longer matches the journal or is now in use. It also keeps a
+ * domain that is running again, or that was redefined after the journal recorded its
+ * removal. */
 #include "backend/guest/file.h"
 #include "backend/guest/kvm/act.h"
 
@@ -20,7 +19,7 @@
 
 #include <string.h>
 
-/* The firmware's variables are among the files. */
+/* KEEP_NVRAM: the NVRAM file is handled with the other files. */
 #define UNDEFINE_FLAGS                                                                         \
     (VIR_DOMAIN_UNDEFINE_MANAGED_SAVE | VIR_DOMAIN_UNDEFINE_SNAPSHOTS_METADATA |               \
      VIR_DOMAIN_UNDEFINE_KEEP_NVRAM | VIR_DOMAIN_UNDEFINE_CHECKPOINTS_METADATA)
@@ -34,7 +33,7 @@ static GuestFile file_of(const json_t *entry)
                        (ino_t)wire_get_integer(entry, "inode", 0)};
 }
 
-/* A disk that is kept is worth little without the TPM that has its keys. */
+/* keep_tpm: a disk that is kept may be useless without the TPM that holds its keys. */
 static gboolean undefine(const KvmAct *act, gboolean keep_tpm, GError **error)
 {
     unsigned tpm = keep_tpm ? VIR_DOMAIN_UNDEFINE_KEEP_TPM : VIR_DOMAIN_UNDEFINE_TPM;
@@ -44,7 +43,7 @@ static gboolean undefine(const KvmAct *act, gboolean keep_tpm, GError **error)
     return kvm_fail(error, "the definition of vm %s can't be removed", act->name);
 }
 
-/* Through the pool that has it, so that the pool knows; else directly. */
+/* Deletes through the file's libvirt pool, so that the pool stays up to date; else directly. */
 static gboolean delete_file(const KvmAct *act, const json_t *entry, GError **error)
 {
     const char *path = wire_get_string(entry, "path", "");
@@ -63,8 +62,8 @@ static gboolean delete_file(const KvmAct *act, const json_t *entry, GError **err
     return guest_file_remove(path, meant, error);
 }
 
-/* Deletes what can be; a file that can't is said, and the others still go. FALSE
- * when one is left. users: who needs which by now. */
+/* Deletes as many files as possible, and logs each failure. Returns FALSE if any file remains.
+ * users, if not NULL, has the current user of each file. */
 static gboolean delete_files(const KvmAct *act, const json_t *files, const GPtrArray *users,
                              GError **error)
 {
@@ -100,7 +99,7 @@ static json_t *note_new(const char *step, const char *name, const json_t *files,
     return journal_from_json(&(Journal){step, name, files, keep_tpm, .given.keep_tpm = true});
 }
 
-/* From the removal of the definition on; the note of that is made already. */
+/* Removes the definition, then the files. The "undefine" step is already journaled. */
 static gboolean finish(const KvmAct *act, const json_t *files, gboolean keep_tpm,
                        const GPtrArray *users, GError **error)
 {
@@ -114,7 +113,7 @@ static gboolean finish(const KvmAct *act, const json_t *files, gboolean keep_tpm
             return FALSE;
     }
     gboolean good = delete_files(act, files, users, error);
-    /* What could not be deleted now will not go better by itself later. */
+    /* Clear the journal even after a failure: a later retry would not do better. */
     return job_note(act->job, NULL, good ? error : NULL) && good;
 }
 
@@ -133,7 +132,7 @@ gboolean kvm_act_delete(const KvmAct *act, GError **error)
     return TRUE;
 }
 
-/* What becomes of the domain in recovery: TRUE when it is to be removed. */
+/* Returns TRUE if recovery should still remove the domain; else sets the outcome. */
 static gboolean is_still_to_go(const KvmAct *act, const char *step, char **outcome)
 {
     if (virDomainIsActive(act->domain) == 1) {
@@ -148,7 +147,7 @@ static gboolean is_still_to_go(const KvmAct *act, const char *step, char **outco
     return TRUE;
 }
 
-/* Who needs the files of the note by now; an error when that is not known. */
+/* Returns the current user of each journaled file, or NULL with an error if that is unknown. */
 static GPtrArray *find_users(const KvmAct *act, const json_t *files, GError **error)
 {
     g_autoptr(GPtrArray) paths = g_ptr_array_new();

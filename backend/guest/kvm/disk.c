@@ -26,7 +26,7 @@ static void put_auth(xmlNode *source, const char *user, const char *storage)
                            "type", "ceph", "usage", usage, NULL);
 }
 
-/* libvirt takes <auth> in either place. */
+/* libvirt accepts <auth> in either <source> or <disk>. */
 static const xmlNode *auth_of(const xmlNode *disk)
 {
     const xmlNode *auth = kvm_xml_child(kvm_xml_child(disk, "source"), "auth");
@@ -66,8 +66,8 @@ void kvm_disk_put_source(xmlNode *disk, const StorageAddress *address)
     case STORAGE_AT_BLOCK:
         kvm_edit_attribute(disk, "type", "block");
         (void)kvm_edit_add(disk, "source", "dev", address->path, NULL);
-        /* What a failed node still has in its cache must not reach a disk that another node's
-         * QEMU has by then. */
+        /* A failed node must not flush its cache to a disk that QEMU on another node has taken
+         * over. */
         if (storage_device_is_shared(address->path) &&
             !kvm_xml_attribute(kvm_xml_child(disk, "driver"), "cache"))
             kvm_edit_attribute(kvm_edit_element(disk, "driver"), "cache", "none");

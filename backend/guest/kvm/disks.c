@@ -1,5 +1,5 @@
-/* The disks of a VM that is there: GuestDisks. Off, its definition changes; running, QEMU is
- * told first, and the saved definition follows. */
+/* Disk operations on an existing VM: GuestDisks. If the VM is off, only its definition changes;
+ * if it is running, QEMU is updated first, then the saved definition. */
 #include "backend/guest/disks.h"
 #include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/image.h"
@@ -21,7 +21,7 @@
 
 enum { RELEASE_SECONDS = 60, POLL = 200 /* ms */ };
 
-/* A domain with the definitions that count. */
+/* A domain with its live and saved definitions. */
 typedef struct {
     KvmConnection *connection;
     KvmDomain *domain;
@@ -77,7 +77,7 @@ static unsigned affected(const Subject *subject)
            (subject->saved ? VIR_DOMAIN_AFFECT_CONFIG : 0);
 }
 
-/* ---- what there is ---- */
+/* ---- listing ---- */
 
 static guint64 size_of(KvmDomain *domain, const char *target)
 {
@@ -160,7 +160,7 @@ static gboolean disks_find(const GuestSettings *settings, const char *native, co
     return TRUE;
 }
 
-/* ---- larger ---- */
+/* ---- resizing ---- */
 
 static gboolean disks_resize(const GuestSettings *settings, const char *native,
                              const GuestDisk *disk, guint64 size, GError **error)
@@ -174,7 +174,7 @@ static gboolean disks_resize(const GuestSettings *settings, const char *native,
     return kvm_fail(error, "cannot resize the disk %s of vm %s", disk->name, subject.name);
 }
 
-/* ---- elsewhere ---- */
+/* ---- moving ---- */
 
 static gboolean disks_movable(const GuestSettings *settings, const char *native,
                               const GuestDisk *disk, gboolean *history, GError **error)
@@ -194,7 +194,7 @@ static gboolean disks_movable(const GuestSettings *settings, const char *native,
     return TRUE;
 }
 
-/* The saved definition, where the disk is still at the old place; and its snapshots. */
+/* Points the disk at its new address in the saved definition, and in its snapshots. */
 static gboolean redefine(Subject *subject, const GuestDisk *disk, const StorageAddress *to,
                          GError **error)
 {
@@ -214,7 +214,7 @@ static gboolean redefine(Subject *subject, const GuestDisk *disk, const StorageA
     return defined != NULL;
 }
 
-/* Until both are the same; what is written meanwhile goes to both. */
+/* Waits until the copy is in sync; QEMU mirrors writes to both sides meanwhile. */
 static gboolean follow_copy(const Subject *subject, const char *name, const Job *job,
                             GError **error)
 {
@@ -240,7 +240,7 @@ static gboolean follow_copy(const Subject *subject, const char *name, const Job 
     return FALSE;
 }
 
-/* libvirt answers that the copy is not ready for a moment after it has reached its end. */
+/* For a moment after the copy reaches its end, libvirt still reports it as not ready. */
 static gboolean pivot(const Subject *subject, const char *name, const Job *job, GError **error)
 {
     Waiter waiter = wait_seconds(job, RELEASE_SECONDS, POLL * G_TIME_SPAN_MILLISECOND);
@@ -254,7 +254,7 @@ static gboolean pivot(const Subject *subject, const char *name, const Job *job, 
     return TRUE;
 }
 
-/* What the VM has written until now. */
+/* Redirects the VM's writes to an overlay, and copies the data written before that. */
 static gboolean copy_below_overlay(const Subject *subject, const GuestSettings *settings,
                                    const GuestDisk *disk, const StorageAddress *to,
                                    const Job *job, GError **error)
@@ -317,7 +317,7 @@ static gboolean disks_move(const GuestSettings *settings, const char *native,
            (!disk->overlay || kvm_overlay_remove(subject.domain, disk->overlay, error));
 }
 
-/* Where the VM writes now is where it must start from next time. */
+/* Updates the saved definition to the source that the running VM writes to. */
 static gboolean follow_live(Subject *subject, const char *name, GError **error)
 {
     g_autoptr(GuestSpec) live = subject->live ? kvm_spec_read(subject->live) : NULL;
@@ -331,7 +331,7 @@ static gboolean follow_live(Subject *subject, const char *name, GError **error)
     return redefine(subject, &disk, &disk.address, error);
 }
 
-/* Only one layer down: below that may be a template's disk. */
+/* Commits only the top layer: a lower one may be a template's disk. */
 static gboolean merge_live(Subject *subject, const char *name, GError **error)
 {
     if (virDomainBlockCommit(subject->domain, name, NULL, NULL, 0,
@@ -345,7 +345,7 @@ static gboolean merge_live(Subject *subject, const char *name, GError **error)
            read_definitions(subject, error);
 }
 
-/* The question for a job waits for whatever libvirt still does for the killed task. */
+/* The block job query waits until libvirt has finished any call of the killed task. */
 static gboolean settle_live(Subject *subject, const char *name, const char *overlay,
                             GError **error)
 {
@@ -375,7 +375,7 @@ static gboolean disks_settle(const GuestSettings *settings, const char *native,
 
 /* ---- snapshots ---- */
 
-/* Borrows from the subject. */
+/* The result borrows its pointers from the subject. */
 static KvmAct act_on(const Subject *subject, const GuestSettings *settings, const char *native,
                      const Job *job)
 {

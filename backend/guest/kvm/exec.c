@@ -18,11 +18,11 @@
 enum {
     AGENT_TIMEOUT = 10,   /* seconds for one answer */
     TIMEOUT_DEFAULT = 60, /* seconds for the program */
-    LOOK_FIRST = 20,      /* milliseconds between looks at it, growing */
+    LOOK_FIRST = 20,      /* milliseconds between polls, growing */
     LOOK_MAX = 500,
 };
 
-/* One command of the agent; what it returned, a new reference. */
+/* Runs one guest agent command. Returns a new reference to its result. */
 static json_t *ask_agent(KvmDomain *domain, const char *command, json_t *arguments,
                          GError **error)
 {
@@ -79,7 +79,7 @@ static gboolean write_output(const GuestStreamRequest *request, const json_t *st
     return io_write_all(request->data, bytes, length);
 }
 
-/* Waits so long, or less when the peer hangs up: FALSE then. */
+/* Sleeps for the given time. Returns FALSE early if the peer hangs up. */
 static gboolean pause_or_hangup(int data, int milliseconds)
 {
     struct pollfd wait = {data, 0, 0};
@@ -111,7 +111,7 @@ gboolean kvm_exec(KvmDomain *domain, const GuestStreamRequest *request, int *exi
             (void)(write_output(request, status, "out-data") &&
                    write_output(request, status, "err-data"));
             gint64 signal = wire_get_integer(status, "signal", 0);
-            /* As a shell has it: 128 and the signal. */
+            /* Shell convention: 128 plus the signal number. */
             *exit_status =
                 (int)(signal ? 128 + signal : wire_get_integer(status, "exitcode", 0));
             return TRUE;

@@ -9,7 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Looked at before it is opened: to open a device or a pipe may be an act by itself. */
+/* Checks the file type before the real open: opening a device or a pipe can have side
+ * effects. */
 static int open_regular(const char *path)
 {
     struct stat info;

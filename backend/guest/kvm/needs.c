@@ -27,7 +27,7 @@ StorageAddress kvm_disk_address(KvmConnection *connection, const GuestDiskSpec *
     }
     if (pool)
         (void)virStoragePoolFree(pool);
-    /* A Ceph disk without <auth> is reached with the key of the storage that has its pool. */
+    /* A Ceph disk without <auth> uses the key of the storage that has its pool. */
     const char *config = wire_get_string(address.network, "config", NULL);
     g_autofree char *user = NULL;
     g_autofree char *storage =
@@ -42,7 +42,7 @@ StorageAddress kvm_disk_address(KvmConnection *connection, const GuestDiskSpec *
     return address;
 }
 
-/* An image and what its header says that it stands on. */
+/* Adds an image and its backing chain, as read from the image headers. */
 static void add_chain(GuestNeeds *needs, const char *path, const char *format)
 {
     g_autofree char *next = g_strdup(path), *kind = g_strdup(format);
@@ -68,7 +68,7 @@ void kvm_needs_disk(GuestNeeds *needs, KvmConnection *connection, const GuestDis
         add_chain(needs, address.path, disk->format);
     else if (disk->source)
         guest_needs_add(needs, disk->source);
-    if (address.network && disk->source) { /* a question has pool/image as the end of a path */
+    if (address.network && disk->source) { /* queries match pool/image as a path suffix */
         g_autofree char *image = g_path_get_basename(disk->source);
         guest_needs_add(needs, image);
     }
@@ -77,15 +77,15 @@ void kvm_needs_disk(GuestNeeds *needs, KvmConnection *connection, const GuestDis
             guest_needs_add(needs, below->source);
 }
 
-/* What people write about a guest is no path of it. */
+/* Free text about a guest is not searched for paths. */
 static gboolean is_prose(const xmlNode *node)
 {
     return strcmp((const char *)node->name, "description") == 0 ||
            strcmp((const char *)node->name, "title") == 0;
 }
 
-/* Firmware and its variables, kernels, media, shared directories, arguments for QEMU: each
- * value that holds a path. */
+/* Adds each value that holds a path: firmware, NVRAM, kernels, media, shared directories and
+ * QEMU arguments. */
 static void add_values(GuestNeeds *needs, const xmlNode *node, int depth)
 {
     for (; node && depth < DEPTH_MAX; node = node->next) {
@@ -93,7 +93,7 @@ static void add_values(GuestNeeds *needs, const xmlNode *node, int depth)
             guest_needs_add_value(needs, (const char *)node->content);
         if (node->type != XML_ELEMENT_NODE || is_prose(node))
             continue;
-        /* An image of Ceph, also in the definition that a snapshot keeps. */
+        /* A Ceph image, including one in a snapshot's saved definition. */
         if (kvm_xml_attribute(node, "protocol") && kvm_xml_attribute(node, "name"))
             guest_needs_add(needs, kvm_xml_attribute(node, "name"));
         for (const xmlAttr *one = node->properties; one; one = one->next)
@@ -103,7 +103,7 @@ static void add_values(GuestNeeds *needs, const xmlNode *node, int depth)
     }
 }
 
-/* All that is in a directory of this node that it writes to is the VM's. */
+/* Marks the whole tree of each writable shared directory as used by the VM. */
 static void add_shared(GuestNeeds *needs, const xmlNode *root)
 {
     XML_EACH (one, root, "devices/filesystem") {
@@ -130,7 +130,7 @@ gboolean kvm_definition_needs(const char *definition, GuestNeeds *needs, GError 
     return xml != NULL;
 }
 
-/* ---- what is reached ---- */
+/* ---- unreachable disks ---- */
 
 gboolean kvm_unreached(const GuestSettings *settings, const GuestNeeds *here,
                        const char *definition, GPtrArray *disks, GError **error)
@@ -179,8 +179,8 @@ static void add_snapshot(const xmlNode *root, gpointer needs)
     add_values(needs, root, 0);
 }
 
-/* The definition within tells the disks as they were when it was taken: what was written to
- * then, and is a layer below now. */
+/* Adds the writable disks of the snapshot's embedded definition. They were the top layers when
+ * it was taken, and are backing layers now. */
 static void add_layers(const xmlNode *root, gpointer layers)
 {
     const xmlNode *devices = kvm_xml_child(kvm_xml_child(root, "domain"), "devices");
@@ -209,7 +209,7 @@ static gboolean add_saved(GuestNeeds *needs, KvmConnection *connection, KvmDomai
         add_definition(needs, connection, xml);
         return TRUE;
     }
-    /* One that has just gone needs nothing any more. */
+    /* A domain that has just been removed references nothing. */
     if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND))
         return TRUE;
     return wire_pass(error, &failure);

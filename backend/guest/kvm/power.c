@@ -1,4 +1,4 @@
-/* Acts that wait for the guest: shut down, reboot, stop. */
+/* Operations that wait for the guest: shutdown, reboot, stop. */
 #include "backend/guest/kvm/act.h"
 #include "backend/guest/kvm/spec/xml.h"
 #include "backend/wire/params/guest.h"
@@ -9,10 +9,10 @@
 
 enum {
     TIMEOUT_DEFAULT = 180,              /* seconds */
-    ASK_JOB_EVERY = G_USEC_PER_SEC / 5, /* whether to stop */
+    ASK_JOB_EVERY = G_USEC_PER_SEC / 5, /* checks for cancellation */
 };
 
-/* Hears what becomes of one domain. */
+/* Receives the lifecycle and reboot events of one domain. */
 typedef struct {
     GMutex lock;
     GCond news;
@@ -57,16 +57,16 @@ typedef struct {
     Ear *ear;
     int identifiers[2];
     gint64 deadline;
-    gboolean reboot; /* what is waited for: a reboot, else the stop */
+    gboolean reboot; /* TRUE: wait for a reboot; FALSE: for the stop */
 } Wait;
 
-/* Of a shutdown or a reboot, in seconds. */
+/* Returns the timeout of a shutdown or a reboot, in seconds. */
 static gint64 timeout_of(const KvmAct *act)
 {
     return WIRE_OR(guest_shutdown_params(act->params), timeout, TIMEOUT_DEFAULT);
 }
 
-/* Subscribes before anything is asked for, so that no answer is missed. */
+/* Subscribes to events before any request is sent, so that none is missed. */
 static void wait_begin(Wait *wait, const KvmAct *act, gboolean reboot)
 {
     wait->act = act;
@@ -96,7 +96,7 @@ static void wait_end(Wait *wait)
     ear_unref(wait->ear);
 }
 
-/* TRUE: it happened. FALSE without an error: not until then. */
+/* Returns TRUE if the event arrived, or FALSE without an error on timeout. */
 static gboolean wait_until(const Wait *wait, gint64 until, GError **error)
 {
     Ear *ear = wait->ear;
@@ -141,8 +141,8 @@ static int ask(const Wait *wait, Way way)
                                                          : VIR_DOMAIN_SHUTDOWN_ACPI_POWER_BTN);
 }
 
-/* Asks the agent, where there is one, for half of the time, then by ACPI. TRUE:
- * it happened. FALSE without an error: the time is over. */
+/* Tries the guest agent, if connected, for half of the timeout, then ACPI. Returns TRUE if the
+ * guest complied, or FALSE without an error on timeout. */
 static gboolean ask_and_wait(const Wait *wait, GError **error)
 {
     const KvmAct *act = wait->act;
@@ -171,7 +171,7 @@ static gboolean ask_and_wait(const Wait *wait, GError **error)
     job_progress(act->job, -1,
                  wait->reboot ? "waiting for the reboot" : "waiting for the guest");
     if (ask(wait, WAY_ACPI) < 0) {
-        /* It may have gone down in this very moment. */
+        /* The VM may have stopped just now. */
         if (wait_until(wait, g_get_monotonic_time() + ASK_JOB_EVERY, NULL))
             return TRUE;
         if (!asked)
@@ -225,8 +225,9 @@ gboolean kvm_act_reboot(const KvmAct *act, GError **error)
     return FALSE;
 }
 
-/* First so that QEMU can flush its disks, which libvirt gives up on after a while;
- * then in any case. Where libvirt was kept from it by what else it does, it would be again. */
+/* Stops gracefully first, so that QEMU can flush its disks; libvirt gives up on that after a
+ * while. Then kills QEMU, unless another libvirt job blocked the first attempt and would block
+ * this one too. */
 gboolean kvm_act_stop(const KvmAct *act, GError **error)
 {
     job_log(act->job, "stopping %s", act->name);

@@ -1,8 +1,8 @@
-/* What of a domain's files goes when it is deleted, and what stays though somebody may think
- * that it goes.
+/* Plans which of a domain's files are deleted with it, and which are kept although the user
+ * might expect otherwise.
  *
- * A disk is all of its layers: those that the domain's own snapshots have left below it go
- * along. An image that it merely stands on (a template) is not its own, and stays. */
+ * A disk includes the backing layers that the domain's own snapshots created. Any other backing
+ * image (a template) does not belong to it, and is kept. */
 #include "backend/guest/file.h"
 #include "backend/guest/kvm/act.h"
 #include "backend/guest/kvm/image.h"
@@ -18,7 +18,7 @@
 
 enum { CHAIN_MAX = 64 };
 
-/* Those of guest.delete, and "leave": see agent/guest/disks/removal.h. */
+/* The parameters of guest.delete, plus "leave": see agent/guest/disks/removal.h. */
 #define REMOVAL_PARAMS(X) X(STRINGS, disks) X(BOOLEAN, all_disks) X(STRINGS, leave)
 WIRE_STRUCT(RemovalParams, removal_params, REMOVAL_PARAMS)
 
@@ -110,8 +110,9 @@ static void plan_layers(const Removal *removal, const GuestDiskSpec *disk, const
 
 /* ---- disks ---- */
 
-/* No file: only the storage that has it can remove it, which it does once the guest is gone
- * (agent/guest/delete.h). Whoever names one wants to know that it goes, so that is refused. */
+/* Handles a disk that is not a file. Only its storage can remove it, and does so after the
+ * guest is deleted (agent/guest/delete.h). Naming such a disk is refused, since its deletion
+ * cannot be guaranteed here. */
 static gboolean leave_to_storage(const Removal *removal, const GuestDiskSpec *disk,
                                  const char *where, const char *why, GError **error)
 {
@@ -193,9 +194,9 @@ static gboolean plan_disks(const Removal *removal, GError **error)
     return TRUE;
 }
 
-/* ---- who needs them ---- */
+/* ---- other users of the files ---- */
 
-/* Each of its files with whoever needs it: other guests, or a disk of its own that stays. */
+/* Returns the user of each planned file: another guest, or a disk of this VM that is kept. */
 static GPtrArray *find_users(const Removal *removal, GError **error)
 {
     g_autoptr(GPtrArray) paths = g_ptr_array_new();
@@ -217,8 +218,8 @@ static GPtrArray *find_users(const Removal *removal, GError **error)
     return users;
 }
 
-/* A disk that others need is refused: nobody gets less than was asked for without knowing. A
- * layer below, which nobody named, just stays. */
+/* Fails if a disk is used elsewhere, rather than silently deleting less than requested. A
+ * backing layer in use, which the user did not name, is simply kept. */
 static gboolean sort_out(const Removal *removal, GError **error)
 {
     g_autoptr(GPtrArray) users = find_users(removal, error);
@@ -251,7 +252,7 @@ static gboolean keeps_disk(const Removal *removal)
     return FALSE;
 }
 
-/* The firmware's variables are worth what its disks are. */
+/* The NVRAM file is kept if any disk is kept, and deleted otherwise. */
 static void plan_firmware(const Removal *removal, const KvmXml *xml, gboolean disk_kept)
 {
     g_autofree char *path = kvm_xml_nvram(xml, removal->act->name);
@@ -261,7 +262,7 @@ static void plan_firmware(const Removal *removal, const KvmXml *xml, gboolean di
         add_file(removal, "nvram", path, TRUE);
 }
 
-/* Memory and variables that snapshots have are worth nothing without the disks. */
+/* The snapshots' memory and NVRAM files are useless without the disks. */
 static void plan_snapshots(const Removal *removal, gboolean disk_kept)
 {
     g_autoptr(GPtrArray) files = kvm_snapshot_files(removal->act->domain);

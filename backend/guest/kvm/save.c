@@ -1,9 +1,8 @@
 /* Managed save: libvirt writes the guest's memory to a file and stops it.
  *
- * The save is libvirtd's work, not ours: it goes on when this process is killed,
- * and it can't be given up any more once all memory is written. So a note is left
- * before it begins, and what became of the guest is read from libvirt in the end,
- * not concluded from who asked for what. */
+ * The save runs in libvirtd: it continues if this process is killed, and cannot be aborted once
+ * all memory is written. So a journal is written first, and the outcome is read from libvirt at
+ * the end, not inferred from the requests that were made. */
 #include "backend/guest/kvm/act.h"
 #include "backend/guest/passthrough.h"
 
@@ -13,7 +12,7 @@
 enum {
     ASK_PROGRESS_EVERY = G_USEC_PER_SEC / 2,
     ASK_JOB_EVERY = G_USEC_PER_SEC / 5,
-    ABORT_SECONDS = 120, /* for the end of a save nobody wants */
+    ABORT_SECONDS = 120, /* for an aborted save to end */
 };
 
 typedef struct {
@@ -55,7 +54,7 @@ static void report_save(const KvmAct *act)
     virTypedParamsFree(parameters, count);
 }
 
-/* Until libvirt is through with it. TRUE when it was told to give up. */
+/* Waits until libvirt has finished the save. Returns TRUE if an abort was requested. */
 static gboolean wait_for_save(Saving *saving)
 {
     const KvmAct *act = saving->act;

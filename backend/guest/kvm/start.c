@@ -1,4 +1,4 @@
-/* Starting a VM, and repairing what Gantry 0.1.0 defined in a way that does not start. */
+/* Starting a VM, and repairing definitions from Gantry 0.1.0 that do not start. */
 #include "backend/guest/kvm/act.h"
 #include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/snapshot/snapshots.h"
@@ -12,7 +12,8 @@
 
 #include <string.h>
 
-/* Whether the saved definition was changed. Whatever fails here, the start says why. */
+/* Returns whether the saved definition was changed. Errors are ignored: the start reports
+ * them. */
 static gboolean repair(const KvmAct *act, gboolean (*change)(xmlNode *domain), const char *what)
 {
     g_autoptr(KvmXml) xml =
@@ -26,8 +27,9 @@ static gboolean repair(const KvmAct *act, gboolean (*change)(xmlNode *domain), c
     return defined != NULL;
 }
 
-/* libvirt's hook has done it, unless libvirtd has run since before Gantry was installed. A VM
- * must not run in the wrong network. */
+/* Sets the VLAN tags, and stops the VM on failure, since it must not run in the wrong network.
+ * libvirt's hook has already set them, unless libvirtd was started before Gantry was
+ * installed. */
 static gboolean tag_ports(const KvmAct *act, GError **error)
 {
     g_autoptr(KvmXml) live = kvm_domain_xml(act->domain, 0, NULL);
@@ -77,8 +79,8 @@ gboolean kvm_act_start(const KvmAct *act, GError **error)
     g_clear_error(&failure);
     if (create(act, paused, &failure))
         return TRUE;
-    /* Only after QEMU has failed to connect: a VM whose QEMU may read the keyring stays as it
-     * is, and so can still move to a node with 0.1.0, which has no libvirt secret. */
+    /* Repair only after QEMU has failed to connect: a VM whose QEMU can read the keyring stays
+     * unchanged, and so can still migrate to a 0.1.0 node, which has no libvirt secret. */
     if (!saved && strstr(failure->message, "error connecting") &&
         repair(act, kvm_disks_add_auth, "its Ceph disks take their key from libvirt"))
         return create(act, paused, error);

@@ -1,14 +1,12 @@
-/* A VM's serial console, joined to a descriptor.
+/* Connects a VM's serial console to a file descriptor.
  *
- * Two threads copy, one each way, with blocking calls: who does not take bytes
- * holds up the one that brings them, back to libvirt's daemon and the guest, and
- * nothing is lost. For that the process must not run libvirt's event loop, which
- * would read ahead into memory, and no keepalive may end a console whose reader
- * pauses: the connection here has neither.
+ * Two threads copy, one in each direction, with blocking calls. A slow reader thus applies
+ * backpressure as far as libvirtd and the guest, and nothing is lost. This requires a
+ * connection without libvirt's event loop, which would read ahead into memory, and without
+ * keepalive, which would end a console whose reader pauses.
  *
- * The threads and the caller, which only waits, tell each other of the end by an
- * eventfd that stays readable.
- */
+ * The threads and the caller, which only waits, signal the end to each other with an eventfd
+ * that stays readable. */
 #include "backend/guest/kvm/stream.h"
 #include "backend/base/io.h"
 #include "backend/guest/kvm/spec/xml.h"
@@ -21,21 +19,21 @@
 
 enum {
     PIECE = 16384,
-    STUCK_MS = 300,                /* after which a sending is taken for stuck */
+    STUCK_MS = 300,                /* after which a send counts as stuck */
     END_PATIENCE = G_USEC_PER_SEC, /* for the threads to end */
 };
 
 typedef struct {
-    KvmConnection *connection; /* the stream holds it */
+    KvmConnection *connection; /* kept alive by the stream */
     virStreamPtr stream;
-    gint sends; /* atomic: counts their beginnings and ends, so it is odd during one */
+    gint sends; /* atomic: incremented before and after each send, so odd during one */
     int data;   /* the caller's descriptor, a copy */
     int end;    /* eventfd */
     GMutex lock;
     GCond ended;
     int threads;
-    gboolean ending; /* by the caller's side: what the stream says then is no news */
-    GError *failure; /* the stream broke; a guest that stops ends it without */
+    gboolean ending; /* the caller is closing: stream errors are expected and ignored */
+    GError *failure; /* set if the stream broke, but not if the guest stopped */
 } Console;
 
 static void console_clear(gpointer pointer)
@@ -119,9 +117,9 @@ static gpointer copy_to_guest(gpointer pointer)
     return NULL;
 }
 
-/* The thread that waits in libvirt for the guest's bytes also writes those of the other one.
- * libvirt 9.0 fails to wake it if it was just going to sleep, and then no key arrives until the
- * guest says something. Any further call wakes it. */
+/* Wakes the thread that is blocked in libvirt reading the guest's output, which also writes the
+ * other thread's input. libvirt 9.0 fails to wake it if it was just going to sleep, and then no
+ * key arrives until the guest prints something. Any further call wakes it. */
 static gpointer wake_reader(gpointer pointer)
 {
     Console *console = pointer;
@@ -131,8 +129,8 @@ static gpointer wake_reader(gpointer pointer)
     return NULL;
 }
 
-/* Waits for either side to end: a thread that does, or the caller's peer hanging
- * up while both threads wait for something else. */
+/* Waits until a thread ends, or until the caller's peer hangs up while both threads are blocked
+ * on something else. */
 static void wait_for_end(Console *console)
 {
     struct pollfd wait[] = {{console->data, 0, 0}, {console->end, POLLIN, 0}};
@@ -143,7 +141,7 @@ static void wait_for_end(Console *console)
         int sends = g_atomic_int_get(&console->sends);
         stuck = sends % 2 && sends == before ? stuck + 1 : 0;
         before = sends;
-        /* Ever more rarely: a guest that takes no input holds a sending, too. */
+        /* Back off exponentially: a guest that reads no input also blocks a send. */
         if (stuck > 0 && (stuck & (stuck - 1)) == 0)
             g_thread_unref(
                 g_thread_new("console-wake", wake_reader, g_atomic_rc_box_acquire(console)));
@@ -151,8 +149,8 @@ static void wait_for_end(Console *console)
     (void)eventfd_write(console->end, 1);
 }
 
-/* Ends the stream and the threads. One that still waits for its side is left; it
- * ends with the process. The failure that ended the stream, or NULL. */
+/* Aborts the stream and waits for the threads. One that is still blocked is abandoned, and ends
+ * with the process. Returns the error that ended the stream, or NULL. */
 static GError *end_console(Console *console)
 {
     gint64 until = g_get_monotonic_time() + END_PATIENCE;
@@ -172,18 +170,18 @@ static gboolean has_console(KvmDomain *domain)
 {
     g_autoptr(KvmXml) xml = kvm_domain_xml(domain, 0, NULL);
     if (!xml)
-        return TRUE; /* opening it will say what is wrong */
+        return TRUE; /* opening it will report the error */
     const xmlNode *devices = kvm_xml_child(kvm_xml_root(xml), "devices");
     return kvm_xml_child(devices, "console") || kvm_xml_child(devices, "serial");
 }
 
-/* libvirt has no code of its own for a console that somebody has. */
+/* libvirt has no specific error code for a console that is in use. */
 static gboolean is_in_use(void)
 {
     return virGetLastErrorCode() == VIR_ERR_OPERATION_FAILED;
 }
 
-/* Whether somebody has the console now; asked after ours broke. */
+/* Returns whether another client has the console now. Called after our stream broke. */
 static gboolean was_taken_over(KvmConnection *connection, KvmDomain *domain)
 {
     virStreamPtr stream = virStreamNew(connection, 0);

@@ -59,7 +59,7 @@ static const char *mac_of(const xmlNode *nic)
     return kvm_xml_attribute(kvm_xml_child(nic, "mac"), "address");
 }
 
-/* Open vSwitch has a <virtualport>, and every libvirt tags its ports. Trunks stay too. */
+/* Skips trunks, and Open vSwitch ports (<virtualport>), which every libvirt version can tag. */
 gboolean kvm_vlans_pack(xmlNode *domain)
 {
     gboolean moved = FALSE;

@@ -22,23 +22,22 @@
 #include <unistd.h>
 
 enum {
-    ANSWER_SECONDS = 10, /* for a monitor to say its state */
+    ANSWER_SECONDS = 10, /* for a monitor to report its state */
     SHUTDOWN_SECONDS = 180,
-    CLEANUP_SECONDS = 30, /* between the end of init and that of its monitor: hooks run */
-    SLICE = 200,          /* milliseconds between looks at a cancellation */
+    CLEANUP_SECONDS = 30, /* from init's exit to its monitor's, while hooks run */
+    SLICE = 200,          /* milliseconds between checks for cancellation */
     LOG_MAX = 65536,
     LOG_MESSAGES = 3,
 };
 
-/* ---- liblxc's reasons ---- */
+/* ---- liblxc's error messages ---- */
 
-/* Where the log was when this process, which does one act, opened the container: what stands
- * before is of other days. */
+/* The log's size when this process, which performs one operation, opened the container. Earlier
+ * content is from other operations. */
 static off_t log_begin;
 
-/* liblxc says why only in its log. Unless the configuration names a file for it,
- * the errors go to one in memory, for as long as this process and the container's
- * monitor live. */
+/* liblxc reports the cause of a failure only in its log. Unless the configuration names a log
+ * file, errors go to a memfd that lasts as long as this process and the container's monitor. */
 static void keep_log(LxcHandle *handle)
 {
     struct stat status;
@@ -77,7 +76,7 @@ void lxc_act_fail(LxcHandle *handle, const char *what, GError **error)
     if (log >= 0) {
         struct stat status;
         off_t size = fstat(log, &status) == 0 ? status.st_size : 0;
-        off_t begin = log_begin <= size ? log_begin : 0; /* it was begun anew */
+        off_t begin = log_begin <= size ? log_begin : 0; /* the log was truncated */
         ssize_t length = pread(log, text, sizeof text - 1, MAX(size - LOG_MAX + 1, begin));
         text[MAX(length, 0)] = '\0';
         close(log);
@@ -87,7 +86,7 @@ void lxc_act_fail(LxcHandle *handle, const char *what, GError **error)
                    what, reasons ? reasons : "liblxc does not say why");
 }
 
-/* ---- the state now ---- */
+/* ---- the current state ---- */
 
 typedef struct {
     char *path, *name;
@@ -107,8 +106,8 @@ static gpointer find_state(gpointer data)
     return NULL;
 }
 
-/* In a thread, because a stopped monitor never answers; then the thread is left
- * behind, and ends with this process. */
+/* Queries the state in a thread, because a stopped monitor never answers. On timeout the thread
+ * is abandoned, and ends with this process. */
 static gboolean ask_state(const char *path, const char *name, GuestState *state)
 {
     g_autoptr(GAsyncQueue) answer = g_async_queue_new();
@@ -123,13 +122,13 @@ static gboolean ask_state(const char *path, const char *name, GuestState *state)
         g_thread_unref(thread);
         return FALSE;
     }
-    g_thread_join(thread); /* liblxc forks, and a process with threads forks badly */
+    g_thread_join(thread); /* liblxc forks, which is unsafe with other threads running */
     *state = (GuestState)(GPOINTER_TO_INT(found) - 1);
     return TRUE;
 }
 
-/* Whether nothing that is done to /proc/self/exe harms the program on disk: it is a copy in
- * memory that can't be written, or a file without a name. */
+/* Returns whether /proc/self/exe is a sealed memfd or an unlinked file, so that nothing done to
+ * it can harm the program on disk. */
 static gboolean runs_from_copy(void)
 {
     struct stat status;
@@ -170,8 +169,8 @@ LxcHandle *lxc_act_open(const char *path, const char *name, GuestAct act, GError
 
 /* ---- waiting ---- */
 
-/* Until the process ends, the deadline (monotonic microseconds) passes or somebody
- * cancels. WIRE_ERROR_CANCELLED, WIRE_ERROR_TIMEOUT (without a message of use). */
+/* Waits until the process exits. Fails with WIRE_ERROR_CANCELLED, or with WIRE_ERROR_TIMEOUT
+ * (and a placeholder message) at the deadline, in monotonic microseconds. */
 static gboolean wait_end(int process, gint64 deadline, const Job *job, GError **error)
 {
     struct pollfd end = {.fd = process, .events = POLLIN};
@@ -190,7 +189,7 @@ static gint64 in_seconds(gint64 seconds)
     return g_get_monotonic_time() + seconds * G_USEC_PER_SEC;
 }
 
-/* Until the monitor is gone too, with the hooks that it runs after the end. */
+/* Waits until the monitor has exited too, after running its stop hooks. */
 static gboolean wait_monitor(const char *path, const char *name, GError **error)
 {
     Waiter waiter = wait_seconds(NULL, CLEANUP_SECONDS, SLICE * (gint64)100);
@@ -208,13 +207,13 @@ void lxc_act_settle(const char *path, const char *name)
     g_autoptr(LxcHandle) handle = lxc_handle_open(path, name, NULL);
     if (!handle)
         return;
-    /* A monitor answers only once its start has ended, well or badly. */
+    /* A monitor answers only after its start has succeeded or failed. */
     GuestState state = lxc_state_parse(handle->state(handle));
     if (state != GUEST_STATE_RUNNING && state != GUEST_STATE_PAUSED)
         (void)wait_monitor(path, name, NULL);
 }
 
-/* ---- acts ---- */
+/* ---- operations ---- */
 
 static gboolean activate_volumes(const GuestSettings *settings, const GuestSpec *spec,
                                  GError **error)
@@ -225,7 +224,7 @@ static gboolean activate_volumes(const GuestSettings *settings, const GuestSpec 
     return TRUE;
 }
 
-/* What is wrong with the configuration itself, the start says. */
+/* An unreadable configuration is ignored here; the start reports it. */
 static gboolean prepare_hardware(const GuestSettings *settings, const char *native,
                                  const Job *job, GError **error)
 {
@@ -333,7 +332,7 @@ static gboolean shut_down(const char *path, const char *name, const json_t *para
     return stop_now(path, handle, error);
 }
 
-/* The old init is gone: until another one runs. */
+/* Waits for a new init to run, after the old one has exited. */
 static gboolean wait_running(const char *path, LxcHandle *handle, pid_t before, gint64 deadline,
                              const Job *job, GError **error)
 {
@@ -391,9 +390,8 @@ static gboolean reboot(const char *path, const char *name, const json_t *params,
     return wait_running(path, handle, before, deadline, job, error);
 }
 
-/* When a process is killed while it freezes a container, that stays "freezing" for liblxc,
- * whose unfreeze() then does nothing and says that it has worked. Frozen once more, it can be
- * thawed. */
+/* If a process is killed while it freezes a container, liblxc keeps the state FREEZING, in
+ * which unfreeze() does nothing but reports success. Freezing it again makes the thaw work. */
 gboolean lxc_act_thaw(LxcHandle *handle)
 {
     if (g_strcmp0(handle->state(handle), "FREEZING") == 0)

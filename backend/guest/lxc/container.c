@@ -12,8 +12,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-/* Nothing is ever here: lxc_container_new() on it loads no configuration, and so
- * neither prints to stderr nor removes half-made containers. */
+/* A path that never holds containers: lxc_container_new() on it loads no configuration, and so
+ * neither prints to stderr nor removes partially created containers. */
 #define NO_SUCH_PATH "/run/lxc/gantry"
 
 void lxc_silence(void)
@@ -84,7 +84,7 @@ int lxc_directory_open(const char *path, const char *name, GError **error)
     return directory;
 }
 
-/* NULL with *refused when it is the text's fault. */
+/* Returns NULL on failure, and sets *refused if liblxc rejected the text. */
 static LxcHandle *load_text(const char *config, size_t length, gboolean *refused)
 {
     int file = memfd_create("config", MFD_CLOEXEC);
@@ -98,8 +98,9 @@ static LxcHandle *load_text(const char *config, size_t length, gboolean *refused
     return ready && !*refused ? g_steal_pointer(&handle) : NULL;
 }
 
-/* liblxc tells only its log which line it refuses, so the shortest refused beginning is
- * searched. The value is not quoted: it may be a secret. The caller frees the result. */
+/* Describes the line that liblxc rejects. liblxc only logs it, so this bisects for the shortest
+ * rejected prefix. The value is not quoted, since it may be a secret. The caller frees the
+ * result. */
 static char *find_refused(const char *config)
 {
     g_auto(GStrv) lines = g_strsplit(config, "\n", -1);
@@ -241,7 +242,7 @@ gboolean lxc_monitor_listens(const char *path, const char *name)
         return FALSE;
     socklen_t size = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + (gsize)length);
     int connected = connect(probe, (struct sockaddr *)&address, size);
-    /* A full queue is a monitor that listens and does not answer. */
+    /* EAGAIN means a full backlog: the monitor listens, but does not answer. */
     gboolean listens = connected == 0 || errno == EAGAIN;
     close(probe);
     return listens;

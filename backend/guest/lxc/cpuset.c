@@ -96,7 +96,7 @@ static void choose(int cores, const LxcCpus *cpus, cpu_set_t *chosen)
 
 /* ---- the configuration ---- */
 
-/* The number in the comment, if the list is still the one that it names; else 0. */
+/* Returns the core count recorded in the comment if the CPU list still matches it, else 0. */
 static int recorded_cores(const char *config, const char *list)
 {
     g_autofree char *comment = lxc_comment_find(config, LXC_CORES_COMMENT);
@@ -107,8 +107,8 @@ static int recorded_cores(const char *config, const char *list)
     return (int)cores;
 }
 
-/* 0.1.0 wrote single numbers with commas, nearly always 0,1,2... Other such lists may be the
- * administrator's, and are only given up where they can't work. */
+/* Detects a list written by 0.1.0: single numbers with commas, nearly always 0,1,2... Other
+ * such lists may be the administrator's, and are replaced only if they name a missing CPU. */
 static gboolean is_legacy(const char *config, const char *list, const LxcCpus *cpus)
 {
     cpu_set_t set;
@@ -180,7 +180,7 @@ void lxc_cpuset_prepare_start(const char *path, const char *name, const Job *job
 {
     int directory = lxc_directory_open(path, name, NULL);
     if (directory < 0)
-        return; /* the start itself says why */
+        return; /* the start reports the error */
     LxcCpus cpus;
     g_autoptr(GError) error = NULL;
     g_autofree char *before = lxc_config_read(directory, NULL);

@@ -1,4 +1,4 @@
-/* Making a container: its root file system from a template, then its configuration. */
+/* Creating a container: its root file system from a template, then its configuration. */
 #include "backend/guest/lxc/act.h"
 #include "backend/guest/lxc/identity.h"
 #include "backend/guest/lxc/network.h"
@@ -31,7 +31,7 @@ static gboolean storage_failure(const char *native, GError **error)
                      native, g_strerror(errno));
 }
 
-/* The file is whole when it gets its name, and with it there is a container. */
+/* Writes a draft and renames it to "config", which makes the container appear atomically. */
 gboolean lxc_config_create(const char *native, const char *text, GError **error)
 {
     g_autofree char *path = g_build_filename(native, "config", NULL);

@@ -1,11 +1,10 @@
 /* guest/lxc_delete - deleting a container: see act.h.
  *
- * With its files: its snapshots, its root file system (of whatever backing) and then its
- * directory. Once that began there is no way back, so a crash in the middle is rolled forward.
+ * Deleting with files removes its snapshots, its root file system (of any backing type) and
+ * then its directory. That cannot be undone, so a crash in the middle is rolled forward.
  *
- * A root outside of the container's directory may hold other people's files. It goes here only
- * when it is named; one that is a volume of the guest is released by its storage afterwards.
- */
+ * A root outside the container's directory may hold unrelated files. It is deleted here only if
+ * named explicitly; one that is a volume of the guest is released by its storage afterwards. */
 #include "backend/guest/lxc/act.h"
 
 #include "backend/base/error.h"
@@ -26,7 +25,7 @@
 
 enum { NAMES_SHOWN = 30 };
 
-/* Those of guest.delete, and "leave": see agent/guest/disks/removal.h. */
+/* The parameters of guest.delete, plus "leave": see agent/guest/disks/removal.h. */
 #define DELETE_PARAMS(X)                                                                       \
     X(STRING, confirm) X(STRINGS, disks) X(BOOLEAN, all_disks) X(STRINGS, leave)
 WIRE_STRUCT(DeleteParams, delete_params, DELETE_PARAMS)
@@ -64,10 +63,9 @@ static gboolean check_clones(LxcHandle *handle, int directory, GError **error)
                      handle->name);
 }
 
-/* ---- what goes ---- */
+/* ---- what is deleted ---- */
 
-/* What its root file system has for its own, of a value such as dir:/a or
- * overlay:/lower:/upper. */
+/* Adds the container's own directory from a value such as dir:/a or overlay:/lower:/upper. */
 static void add_root(GPtrArray *paths, LxcHandle *handle)
 {
     g_autofree char *value = lxc_handle_item(handle, "lxc.rootfs.path");
@@ -79,7 +77,7 @@ static void add_root(GPtrArray *paths, LxcHandle *handle)
         g_ptr_array_add(paths, g_strdup(value));
 }
 
-/* What it has for its own, but for its snapshots. */
+/* Returns the container's directory and its root, without the snapshots. */
 static GPtrArray *find_paths(LxcHandle *handle, const char *native)
 {
     GPtrArray *paths = g_ptr_array_new_with_free_func(g_free);
@@ -95,7 +93,7 @@ static void add_snapshots(GPtrArray *paths, const char *native)
         g_ptr_array_extend_and_steal(paths, lxc_snapshot_files(native, snapshots->pdata[i]));
 }
 
-/* Whether nobody else needs anything of that, or of its snapshots. */
+/* Adds the snapshots to paths, and checks that nothing else uses any of them. */
 static gboolean may_go(const GuestSettings *settings, const char *native, const char *name,
                        GPtrArray *paths, GError **error)
 {
@@ -124,11 +122,11 @@ static void name_snapshots(const char *native, json_t *files)
 }
 
 typedef struct {
-    gboolean files; /* its directory and its snapshots go */
-    gboolean root;  /* and its root file system */
+    gboolean files; /* delete its directory and its snapshots */
+    gboolean root;  /* delete its root file system too */
 } Extent;
 
-/* By where links lead: liblxc follows a root that is one, and empties what it finds. */
+/* Compares resolved paths: liblxc follows a root that is a symlink, and empties its target. */
 static gboolean is_within(const char *native, const char *path)
 {
     g_autofree char *real = guest_needs_avoids(path) ? NULL : realpath(path, NULL);
@@ -152,7 +150,7 @@ static gboolean read_extent(LxcHandle *handle, const GPtrArray *paths, DeletePar
     return TRUE;
 }
 
-/* "; it holds bin, etc, photos", or "" where it can't be read. The caller frees it. */
+/* Returns "; it holds bin, etc, photos", or "" if it cannot be read. The caller frees it. */
 static char *describe_content(const char *path)
 {
     g_autoptr(GDir) listing = guest_needs_avoids(path) ? NULL : g_dir_open(path, 0, NULL);
@@ -212,7 +210,7 @@ json_t *lxc_removal(const GuestSettings *settings, const char *native, const jso
 
 /* ---- deleting ---- */
 
-/* Only the definition goes. */
+/* Removes only the definition, by renaming the configuration file. */
 static gboolean put_aside(int directory, const char *path, const char *name, json_t **result,
                           GError **error)
 {
@@ -230,8 +228,8 @@ static gboolean put_aside(int directory, const char *path, const char *name, jso
     return TRUE;
 }
 
-/* liblxc gives up at append-only files and at long paths, so a plain directory is removed here;
- * unless a hook is to see it first. */
+/* liblxc fails on append-only files and long paths, so a plain directory is removed here,
+ * unless a destroy hook must see it first. */
 static gboolean remove_files(const GuestSettings *settings, LxcHandle *handle,
                              const char *native, gboolean with_root, const Job *job,
                              GError **error)
@@ -253,8 +251,8 @@ static gboolean remove_files(const GuestSettings *settings, LxcHandle *handle,
     return FALSE;
 }
 
-/* The directory itself stands in the note: after a crash somebody may have made
- * another container of that name. */
+/* Journals the directory's device and inode: after a crash, another container of the same name
+ * may have been created. */
 static gboolean destroy(const GuestSettings *settings, LxcHandle *handle, const char *native,
                         int directory, gboolean with_root, const Job *job, GError **error)
 {

@@ -1,5 +1,5 @@
-/* The disks of a container: GuestDisks. One is a directory of the node, mounted inside by a
- * line of the configuration; "/" is its root file system. */
+/* The disks of a container: GuestDisks. Each is a directory of the node that a configuration
+ * line mounts inside; "/" is the root file system. */
 #include "backend/guest/disks.h"
 #include "backend/guest/lxc/act.h"
 #include "backend/guest/lxc/needs.h"
@@ -40,7 +40,7 @@ static gboolean subject_open(Subject *subject, const GuestSettings *settings,
     return subject->config != NULL;
 }
 
-/* ---- what there is ---- */
+/* ---- listing ---- */
 
 static void add_disk(json_t *list, const char *name, const char *where)
 {
@@ -87,7 +87,7 @@ static gboolean disks_find(const GuestSettings *settings, const char *native, co
                            subject.name, name);
 }
 
-/* ---- elsewhere ---- */
+/* ---- moving ---- */
 
 static gboolean disks_movable(const GuestSettings *settings, const char *native,
                               const GuestDisk *disk, gboolean *history, GError **error)

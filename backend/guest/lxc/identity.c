@@ -33,7 +33,7 @@ static gboolean is_same_host(const char *a, const char *b)
     return length > 0 && length == strcspn(b, ".") && strncmp(a, b, length) == 0;
 }
 
-/* Appends the line's other names to aliases. Whether it is the line of the host itself. */
+/* Returns whether this is the host's own line, and if so appends its other names to aliases. */
 static gboolean take_own_line(const char *line, const char *old, const char *new,
                               GString *aliases)
 {
@@ -49,7 +49,8 @@ static gboolean take_own_line(const char *line, const char *old, const char *new
     return TRUE;
 }
 
-/* The name gets a loopback address, as on Debian: that holds whatever the network does. */
+/* Maps the name to a loopback address, as on Debian, so it resolves regardless of the
+ * network. */
 static gboolean write_hosts(const LxcRootfs *root, const char *old, const char *new,
                             GError **error)
 {
@@ -75,7 +76,7 @@ static gboolean write_hosts(const LxcRootfs *root, const char *old, const char *
     return lxc_rootfs_write(root, "etc/hosts", 0644, text->str, error);
 }
 
-/* The Red Hat family has it here too. On openSUSE the path is a directory. */
+/* The Red Hat family stores the host name here too. On openSUSE the path is a directory. */
 static gboolean write_sysconfig(const LxcRootfs *root, const char *name, GError **error)
 {
     static const char path[] = "etc/sysconfig/network";
@@ -94,7 +95,7 @@ static char *read_hostname(const LxcRootfs *root, GError **error)
     return text ? g_strstrip(text) : NULL;
 }
 
-/* /etc/hostname comes last: until then it tells the old name to a second attempt. */
+/* Writes /etc/hostname last, so that a retry can still read the old name from it. */
 static gboolean write_hostname(const LxcRootfs *root, const char *old, const char *new,
                                const Job *job, GError **error)
 {
@@ -122,8 +123,8 @@ gboolean lxc_identity_rename(const LxcRootfs *root, const char *old, const char 
 
 /* ---- machine ID and host keys ---- */
 
-/* Not left empty or "uninitialized": systemd would take the start for a first boot, ask
- * questions on the console and enable every service that is installed. */
+/* Writes a real ID. With an empty or "uninitialized" one, systemd would assume a first boot,
+ * prompt on the console and enable every installed service. */
 static gboolean renew_machine_id(const LxcRootfs *root, GError **error)
 {
     g_autofree char *uuid = g_uuid_string_random();
@@ -138,9 +139,9 @@ static gboolean renew_machine_id(const LxcRootfs *root, GError **error)
            lxc_rootfs_remove(root, "var/lib/systemd/random-seed", error);
 }
 
-/* Root in a user namespace has the capabilities that these units ask for, but the kernel
- * refuses them, and systemd would call every container degraded. Nothing else depends on it, so
- * a failure is no error. */
+/* Root in a user namespace has the capabilities that these units require, but the kernel
+ * refuses them, so systemd would report every container as degraded. Nothing else depends on
+ * the masking, so failures are ignored. */
 static void mask_kernel_units(const LxcRootfs *root)
 {
     static const char *const units[] = {"etc/systemd/system/sys-kernel-config.mount",
@@ -218,7 +219,7 @@ gboolean lxc_identity_renew(const LxcRootfs *root, const char *name, const Job *
            lxc_rootfs_remove(root, "etc/ssh/ssh_host_dsa_key.pub", error);
 }
 
-/* ---- who may log in ---- */
+/* ---- login credentials ---- */
 
 static gboolean write_password(const LxcRootfs *root, const char *hash, GError **error)
 {
@@ -233,8 +234,9 @@ static gboolean write_password(const LxcRootfs *root, const char *hash, GError *
     return after && lxc_rootfs_write(root, "etc/shadow", 0600, after, error);
 }
 
-/* Without PAM, as on Alpine, sshd refuses even a key for a locked account. "*" is no password
- * either, and no lock. A lock in front of a real password is somebody's decision, and stays. */
+/* Without PAM, as on Alpine, sshd refuses even a key for a locked account. "*" allows no
+ * password login either, but is not a lock. A lock on a real password is deliberate, and is
+ * kept. */
 static gboolean unlock_for_keys(const LxcRootfs *root, GError **error)
 {
     g_autofree char *shadow = lxc_rootfs_read(root, "etc/shadow", NULL);

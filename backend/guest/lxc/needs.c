@@ -59,9 +59,9 @@ static void add_include(Reading *reading, const char *path)
     }
 }
 
-/* A line of fstab(5), which writes a blank as \040: source, place, kind and options, such as
- * lowerdir=/a. All that is in the source is the container's, unless it only reads there (as one
- * that makes backups does) or was given the whole machine. */
+/* Adds an fstab(5) line: source, target, type and options such as lowerdir=/a, with spaces
+ * written as \040. The source's whole tree counts as used by the container, unless the mount is
+ * read-only (as in a backup container) or the source is "/". */
 static void add_mount(GuestNeeds *needs, const char *entry)
 {
     g_auto(GStrv) words = g_strsplit_set(entry, " \t", -1);
@@ -132,7 +132,7 @@ gboolean lxc_definition_needs(const char *definition, GuestNeeds *needs, GError 
     return TRUE;
 }
 
-/* A root file system that is no directory is this machine's alone. Of several directories the
+/* A root file system that is not a directory is local to one node. Of several directories, the
  * last is the container's own, and the others may be shared. */
 gboolean lxc_unreached(const GuestSettings *settings, const GuestNeeds *here,
                        const char *definition, GPtrArray *disks, GError **error)
@@ -175,7 +175,7 @@ static gboolean add_container(GuestNeeds *needs, const char *path, const char *n
     g_autofree char *native = g_build_filename(path, name, NULL);
     int directory = lxc_directory_open(path, name, NULL);
     if (directory < 0)
-        return TRUE; /* none, or none any more */
+        return TRUE; /* not a container, or just removed */
     g_autofree char *text = lxc_config_read(directory, &failure);
     (void)close(directory);
     if (guest_needs_begin(needs, GUEST_KIND_CT, native, name)) {

@@ -15,12 +15,12 @@
 /* ---- which network manager ---- */
 
 typedef struct {
-    const char *signs[2]; /* files that are all there when this is the one */
+    const char *signs[2]; /* files that must all exist to detect this manager */
     const LxcNetworkFormat *format;
     const char *link, *service; /* the link that enables it; NULL: it needs none */
 } Manager;
 
-/* The first that matches: one that is enabled, then one that is only installed. */
+/* The first match wins. Enabled managers come before those that are only installed. */
 static const Manager managers[] = {
     {{"sbin/ifup", "etc/alpine-release"},
      &lxc_format_alpine,
@@ -67,8 +67,8 @@ gboolean lxc_network_manages_resolver(const LxcRootfs *root)
 static const char *const address_keys[] = {"ipv4.address", "ipv6.address"};
 static const char *const gateway_keys[] = {"ipv4.gateway", "ipv6.gateway"};
 
-/* An IPv4 address is followed by its broadcast address, which LXC 5.0.2 computes wrongly. A
- * subnet of one or two addresses has none. The caller frees it; NULL of NULL. */
+/* Appends the broadcast address to an IPv4 address, since LXC 5.0.2 computes it wrongly. A /31
+ * or /32 has none. Returns NULL for NULL. The caller frees the result. */
 static char *with_broadcast(const char *address)
 {
     g_auto(GStrv) halves = g_strsplit(address ? address : "", "/", 2);
@@ -106,8 +106,8 @@ static void put_lxc_addresses(const GuestSpec *before, const GuestSpec *after, G
         }
 }
 
-/* Takes out the addresses that Gantry had LXC assign before it knew the container's network
- * manager. Whether there were any. */
+/* Removes the addresses that Gantry had LXC assign before it supported the container's network
+ * manager. Returns whether there were any. */
 static gboolean drop_lxc_addresses(const GuestSpec *before, GString *config)
 {
     gboolean dropped = FALSE;
@@ -137,7 +137,8 @@ static const char *text_of(GHashTable *files, const char *path)
     return text ? text->str : "";
 }
 
-/* An ifcfg file as templates have it: it asks for DHCP, and says nothing else of weight. */
+/* Detects a template's default ifcfg file, which enables DHCP and sets nothing else
+ * important. */
 static gboolean is_template_default(const char *text)
 {
     return g_regex_match_simple(
@@ -161,7 +162,7 @@ static GPtrArray *find_changed(GHashTable *old, GHashTable *new, gboolean all)
     return paths;
 }
 
-/* own: the texts that Gantry may have written, ended by NULL. */
+/* own: the NULL-terminated list of texts that Gantry may have written. */
 static gboolean check_unedited(const LxcRootfs *root, const char *path, const char *const *own,
                                GError **error)
 {
@@ -203,7 +204,8 @@ static gboolean write_files(const LxcRootfs *root, const Manager *manager,
 
 /* ---- DNS ---- */
 
-/* Only the lines that change. A link to a resolver that would not learn of them gives way. */
+/* Rewrites only the lines that change. Replaces a symlink to a resolver that would not get the
+ * new settings. */
 static gboolean write_resolver(const LxcRootfs *root, const GuestSpec *before,
                                const GuestSpec *after, GError **error)
 {

@@ -39,7 +39,8 @@ static const char *by_dhcp(const LxcNic *nic, const char *none, const char *v4, 
 
 /* ---- ifupdown: Debian, Devuan, Alpine ---- */
 
-/* Not every ifup reaches a gateway outside the subnet by itself. slaac: the method for that. */
+/* Not every ifup adds a route to a gateway outside the subnet. slaac: the method name for
+ * SLAAC. */
 static void add_stanzas(const LxcNic *nic, const char *slaac, GHashTable *files)
 {
     const char *const methods[] = {
@@ -69,7 +70,7 @@ static void add_ifupdown(const LxcNic *nic, GHashTable *files)
     add_stanzas(nic, "auto", files);
 }
 
-/* Alpine's ifup has no method for it: the kernel does SLAAC on any link that is up. */
+/* Alpine's ifup has no SLAAC method: the kernel does SLAAC on any link that is up. */
 static void add_alpine(const LxcNic *nic, GHashTable *files)
 {
     add_stanzas(nic, "manual", files);
@@ -199,7 +200,7 @@ static void add_wicked(const LxcNic *nic, GHashTable *files)
     }
 }
 
-/* ---- all of them ---- */
+/* ---- all formats ---- */
 
 const LxcNetworkFormat lxc_format_ifupdown = {add_ifupdown, INTERFACES, LOOPBACK, .mode = 0644};
 const LxcNetworkFormat lxc_format_alpine = {add_alpine, INTERFACES, LOOPBACK, .mode = 0644};

@@ -12,11 +12,11 @@ enum { SECONDS = 60 };
 
 #define RUN(error, ...) program_run((const char *[]){__VA_ARGS__, NULL}, SECONDS, NULL, error)
 
-/* megabytes: in a second; 0: no limit. */
+/* megabytes: per second; 0: no limit. */
 static gboolean set_rate(const char *port, gint64 megabytes, GError **error)
 {
-    /* tc's "bps" are bytes. A burst is a tenth of a second, which TCP needs to keep its pace.
-     */
+    /* tc's "bps" means bytes per second. The burst is a tenth of a second of traffic, which TCP
+     * needs to sustain the rate. */
     g_autofree char *rate = g_strdup_printf("%" G_GINT64_FORMAT "bps", megabytes << 20);
     g_autofree char *burst =
         g_strdup_printf("%" G_GINT64_FORMAT "kb", MIN(megabytes * 100, 1 << 18));
@@ -31,7 +31,8 @@ static gboolean set_rate(const char *port, gint64 megabytes, GError **error)
                               "burst", burst, "mtu", "64kb", "drop"));
 }
 
-/* A thread of its own, whose namespace ends with it. Returns the error, or NULL. */
+/* Tests rate limiting in a thread with a temporary network namespace. Returns a GError or
+ * NULL. */
 static gpointer try_rate(gpointer unused)
 {
     GError *failure = NULL;
@@ -57,7 +58,7 @@ gboolean lxc_ports_check(const GuestSpec *old, const GuestSpec *spec, GError **e
     return TRUE;
 }
 
-/* old: as the port is; NULL: that is not known. */
+/* old: the port's current settings, or NULL if unknown. */
 static gboolean set_port(const char *port, const GuestNicSpec *old, const GuestNicSpec *nic,
                          GError **error)
 {
@@ -69,7 +70,7 @@ static gboolean set_port(const char *port, const GuestNicSpec *old, const GuestN
 gboolean lxc_ports_start(const GuestSpec *spec, pid_t init, GError **error)
 {
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
-        /* The peer of another kind would be the node's own interface. */
+        /* For any type but veth, the peer would be the node's own interface. */
         if ((!nic->rate && !nic->disconnect) || g_strcmp0(nic->connection, "veth") != 0)
             continue;
         char port[IF_NAMESIZE];
@@ -81,7 +82,8 @@ gboolean lxc_ports_start(const GuestSpec *spec, pid_t init, GError **error)
                              "cannot rate-limit or disconnect net%d: the container has no "
                              "network of its own",
                              (int)nic->index);
-        /* After a reboot from inside, it still lacks a NIC that waits for the next start. */
+        /* After a reboot from inside, a NIC that is pending until the next start is still
+         * missing. */
         if (if_indextoname(lxc_net_peer(net, nic->mac), port) &&
             !set_port(port, &(GuestNicSpec){0}, nic, error))
             return FALSE;

@@ -16,7 +16,7 @@ gboolean lxc_process_parse(const char *text, LxcProcess *process)
     const char *open = strchr(text, '('), *close = strrchr(text, ')');
     if (!open || !close || close < open)
         return FALSE;
-    /* fields[0] is the third of proc(5). */
+    /* fields[0] is field 3 in proc(5). */
     g_auto(GStrv) fields = g_strsplit(close + 1 + (close[1] == ' '), " ", FIELDS_MAX);
     if (g_strv_length(fields) < 22 || !*fields[0])
         return FALSE;
@@ -123,7 +123,7 @@ static void add_processes(int directory, GArray *pids, guint limit)
     (void)fclose(procs);
 }
 
-/* Takes the descriptor over. */
+/* Takes ownership of the descriptor. */
 static void walk(int directory, GArray *pids, guint limit, int depth)
 {
     DIR *listing = fdopendir(directory);

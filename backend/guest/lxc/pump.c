@@ -23,11 +23,11 @@ typedef struct {
 typedef struct {
     LxcPump *pump;
     Buffer in, out;     /* to the program, from it */
-    gboolean in_ended;  /* the person will send no more */
+    gboolean in_ended;  /* the client will send no more */
     gboolean out_ended; /* the program will write no more */
-    gboolean gone;      /* the person takes no more */
+    gboolean gone;      /* the client no longer reads */
     gboolean eof_sent;  /* to its terminal */
-    gboolean ended;     /* the program is over */
+    gboolean ended;     /* the program has exited */
     char line[LINE_MAX_BYTES];
     gsize line_length;
 } Pumping;
@@ -45,7 +45,7 @@ static gboolean is_empty(const Buffer *buffer)
     return buffer->begin == buffer->end;
 }
 
-/* FALSE at the end of what can be read. */
+/* Returns FALSE at end of file or on an error. */
 static gboolean fill(int from, Buffer *buffer)
 {
     ssize_t got = read(from, buffer->bytes, sizeof buffer->bytes);
@@ -56,7 +56,7 @@ static gboolean fill(int from, Buffer *buffer)
     return got > 0;
 }
 
-/* FALSE when nobody takes it any more. */
+/* Returns FALSE if the reader has gone. */
 static gboolean drain(int to, Buffer *buffer)
 {
     ssize_t put = write(to, buffer->bytes + buffer->begin, buffer->end - buffer->begin);
@@ -91,7 +91,7 @@ static void take_control(Pumping *state)
         } else if (state->line_length < sizeof state->line - 1) {
             state->line[state->line_length++] = bytes[i];
         } else {
-            state->line_length = sizeof state->line; /* too long: left out */
+            state->line_length = sizeof state->line; /* too long: discarded */
         }
     }
 }
@@ -129,7 +129,7 @@ static int prepare(const Pumping *state, struct pollfd *polled)
         state->out_ended || !is_empty(&state->out) ? -1 : pump->output, POLLIN, 0};
     polled[END] = (struct pollfd){state->ended ? -1 : pump->end, POLLIN, 0};
     if (state->ended && is_empty(&state->out))
-        return DRAIN; /* a child that it left may hold the other end for ever */
+        return DRAIN; /* a leftover child may keep the other end open forever */
     if (!pump->deadline)
         return -1;
     gint64 left = (pump->deadline - g_get_monotonic_time()) / 1000 + 1;
@@ -151,7 +151,7 @@ static void move(Pumping *state, const struct pollfd *polled)
     if (polled[DATA].revents & over && (state->in_ended || !(polled[DATA].revents & POLLIN)))
         state->gone = TRUE;
     if (polled[INPUT].revents && !drain(pump->input, &state->in)) {
-        state->in.begin = state->in.end; /* the program does not want it */
+        state->in.begin = state->in.end; /* the program no longer reads */
         state->in_ended = TRUE;
     }
     if (state->in_ended && is_empty(&state->in))
@@ -190,8 +190,9 @@ LxcPumpEnd lxc_pump_run(LxcPump *pump)
             (void)fcntl(descriptors[i], F_SETFL, flags[i] | O_NONBLOCK);
     }
     LxcPumpEnd end = pump_all(state);
-    /* A console's terminal is shared with its monitor and comes to others later. In
-     * reverse, because what is both input and output was found changed by itself. */
+    /* Restore the flags: a console's terminal is shared with its monitor and later clients. In
+     * reverse order, because a descriptor that is both input and output was already nonblocking
+     * when its flags were read the second time. */
     for (gsize i = G_N_ELEMENTS(descriptors); i-- > 0;)
         if (flags[i] >= 0 && (i != 1 || pump->input >= 0))
             (void)fcntl(descriptors[i], F_SETFL, flags[i]);

@@ -1,14 +1,13 @@
 /* guest/lxc_rename - renaming a container: see act.h.
  *
- * liblxc renames by copying the whole root file system and destroying the first.
- * Here the directory is renamed, in three steps:
+ * liblxc renames by copying the whole root file system and destroying the original. Here the
+ * directory is renamed instead, in three steps:
  *   1. OLD/config.renamed is written: the configuration with the new paths
- *   2. OLD becomes NEW (one step, and refused when NEW exists)
+ *   2. OLD becomes NEW (atomically; fails if NEW exists)
  *   3. NEW/config.renamed becomes NEW/config
- * A crash before 2 is undone, one after it is finished. The same holds for files in the
- * directory that the configuration names and that name paths of it: each is FILE.renamed until
- * then.
- */
+ * A crash before step 2 is rolled back, and one after it is rolled forward. Files in the
+ * directory that the configuration references, and that contain its path, are handled the same
+ * way, as FILE.renamed. */
 #include "backend/guest/lxc/act.h"
 #include "backend/wire/params/guest.h"
 
@@ -33,7 +32,7 @@ static gboolean refuse(GError **error, const char *name, const char *why)
                      why);
 }
 
-/* Snapshots and overlay clones hold the path of what they were made from. */
+/* Snapshots and overlay clones store the path of their origin. */
 static gboolean check_relations(int directory, const char *name, GError **error)
 {
     struct stat status;
@@ -42,16 +41,16 @@ static gboolean check_relations(int directory, const char *name, GError **error)
     if (faccessat(directory, "lxc_rdepends", F_OK, AT_SYMLINK_NOFOLLOW) == 0)
         return refuse(error, name,
                       "is a clone that shares another container's root file system");
-    /* An empty directory of snapshots means nothing, and goes. */
+    /* An empty snapshot directory is simply removed. */
     if (fstatat(directory, "snaps", &status, AT_SYMLINK_NOFOLLOW) == 0 &&
         unlinkat(directory, "snaps", AT_REMOVEDIR) < 0)
         return refuse(error, name, "has snapshots; delete them first");
     return TRUE;
 }
 
-/* ---- files of its own that its configuration names ---- */
+/* ---- files in the directory that the configuration references ---- */
 
-/* Puts the new text of each in its place, or drops it. */
+/* Renames each FILE.renamed to FILE if `keep`, else removes it. */
 static void settle_named(int directory, const json_t *files, gboolean keep)
 {
     for (size_t i = 0; i < json_array_size(files); i++) {
@@ -81,7 +80,7 @@ static gboolean prepare_one(int directory, const char *name, const char *path, c
     return lxc_config_prepare(directory, renamed, moved, error);
 }
 
-/* Tables of mounts and included files in its directory name paths of it, too. */
+/* fstab files and includes in the container's directory may contain its path too. */
 static gboolean prepare_named(int directory, const char *config, const char *old,
                               const char *new, json_t *files, GError **error)
 {

@@ -40,15 +40,16 @@ void lxc_rootfs_free(LxcRootfs *root)
     g_free(root);
 }
 
-/* Links are followed as if the root were /. */
+/* Symlinks are resolved as if the container's root were /. */
 static int open_in(const LxcRootfs *root, const char *path, int flags, mode_t mode)
 {
-    /* With O_PATH the kernel takes no flag that is for opening. */
+    /* With O_PATH, openat2() rejects the other open flags. */
     int more = flags & O_PATH ? O_CLOEXEC : O_CLOEXEC | O_NONBLOCK | O_NOCTTY;
     struct open_how how = {.flags = (guint64)(flags | more),
                            .mode = flags & O_CREAT ? mode : 0,
                            .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
-    /* A rename or mount anywhere on the node makes the kernel give up a path with "..". */
+    /* A concurrent rename or mount anywhere on the node makes a lookup with ".." fail with
+     * EAGAIN. */
     int file, tries = 0;
     do
         file = (int)syscall(SYS_openat2, root->directory, path, &how, sizeof how);
@@ -56,9 +57,8 @@ static int open_in(const LxcRootfs *root, const char *path, int flags, mode_t mo
     return file;
 }
 
-/* A privileged container may put a device of the node in a file's place, at any moment. So
- * the very file that was looked at is opened, or a new one that belongs to the container's
- * root. */
+/* A privileged container can replace a file with a device node at any time. So this reopens
+ * exactly the file that was checked, or creates a new one owned by the container's root. */
 static int open_file_in(const LxcRootfs *root, const char *path, int flags, mode_t mode)
 {
     struct stat status;
@@ -79,7 +79,7 @@ static int open_file_in(const LxcRootfs *root, const char *path, int flags, mode
     return file;
 }
 
-/* Closes the descriptor, if it is one, and reports errno unless all went well. */
+/* Closes the descriptor if it is valid, and reports errno unless `good`. */
 static gboolean finish(int file, gboolean good, const char *path, const char *participle,
                        GError **error)
 {
@@ -158,7 +158,7 @@ static void make_directory(const LxcRootfs *root, const char *path)
         (void)close(parent);
 }
 
-/* A failure shows when the path is used. */
+/* Errors are reported when the path is used. */
 static void make_parents(const LxcRootfs *root, const char *path)
 {
     for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
@@ -171,7 +171,7 @@ gboolean lxc_rootfs_write(const LxcRootfs *root, const char *path, mode_t mode,
                           const char *text, GError **error)
 {
     make_parents(root, path);
-    /* The file is cut afterwards: a full disk must not leave it empty. */
+    /* Truncate only after writing, so that a full disk cannot leave the file empty. */
     int file = open_file_in(root, path, O_WRONLY | O_CREAT, mode);
     gboolean written = file >= 0 && io_write_text(file, text) &&
                        ftruncate(file, (off_t)strlen(text)) == 0 && fsync(file) == 0;

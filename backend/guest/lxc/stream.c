@@ -53,7 +53,7 @@ static int open_console(LxcHandle *handle, int number, gboolean take, int *termi
     }
 }
 
-/* What /dev/console wrote before anybody looked, where a buffer is configured. */
+/* Sends the earlier output of /dev/console, if a buffer is configured. */
 static void show_log(LxcHandle *handle, int data)
 {
     guint64 length = 0;
@@ -61,7 +61,7 @@ static void show_log(LxcHandle *handle, int data)
     if (handle->console_log(handle, &log) != 0 || !log.data)
         return;
     (void)io_write_all(data, log.data, length);
-    free(log.data); /* liblxc's */
+    free(log.data); /* allocated by liblxc */
 }
 
 static gboolean run_console(const char *path, const char *name,
@@ -72,7 +72,8 @@ static gboolean run_console(const char *path, const char *name,
         return FALSE;
     int number = has_ttys(handle) ? 1 : 0, terminal = -1;
     int hold = open_console(handle, number, request->take, &terminal);
-    /* systemd always has a login on /dev/console, but on tty1 only if the template asks. */
+    /* systemd always runs a getty on /dev/console, but on tty1 only if the template enables
+     * one. */
     if (hold >= 0 && number == 1 && tcgetsid(terminal) < 0 && runs_systemd(handle)) {
         close(terminal);
         close(hold);
@@ -107,8 +108,8 @@ typedef struct {
     gboolean terminal;
 } Program;
 
-/* Between attaching and the program's start: a process in the container's
- * namespaces, made by fork from one without threads. */
+/* Runs between attach and exec, in the container's namespaces, in a process forked from a
+ * single-threaded one. */
 static void become_program(const Program *program)
 {
     for (int i = 1; i < NSIG; i++)
@@ -121,7 +122,7 @@ static void become_program(const Program *program)
         (void)ioctl(STDIN_FILENO, TIOCSCTTY, 0);
     else
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    /* Nothing of the host goes along. */
+    /* Leak no descriptor of the host. */
     (void)syscall(SYS_close_range, STDERR_FILENO + 1, ~0U, 0);
 }
 
@@ -190,8 +191,8 @@ static int run_program(void *payload)
 
 /* ---- terminals and pipes ---- */
 
-/* A terminal of the container's own devpts, so that its name means something
- * there; of the host's where that is not to be had (lxc.pty.max). */
+/* Opens a pty on the container's own devpts, so that its name is valid there. Falls back to the
+ * host's if that is unavailable (lxc.pty.max). */
 static gboolean open_terminal(LxcHandle *handle, int *master, int *slave)
 {
     int devpts = handle->devpts_fd(handle);
@@ -278,8 +279,7 @@ static pid_t attach(LxcHandle *handle, const Program *program, const Ends *ends)
     return handle->attach(handle, run_program, &copy, &options, &process) == 0 ? process : -1;
 }
 
-/* The program's exit status. One that does not end by itself is killed, with all
- * of its session. */
+/* Returns the program's exit status. If it does not exit by itself, kills its process group. */
 static int reap(pid_t process, int watch, gboolean kill_now)
 {
     struct pollfd end = {.fd = watch, .events = POLLIN};
@@ -346,7 +346,7 @@ gboolean lxc_stream(const GuestSettings *settings, const char *native,
     if (request->kind == GUEST_STREAM_SHELL && request->rows < 1)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "rows",
                                "a shell needs a terminal's size");
-    (void)signal(SIGPIPE, SIG_IGN); /* a person who left is an end, not a death */
+    (void)signal(SIGPIPE, SIG_IGN); /* a client that disconnects must not kill us */
     if (request->kind != GUEST_STREAM_CONSOLE)
         return run_attached(path, name, request, exit_status, error);
     if (!run_console(path, name, request, error))

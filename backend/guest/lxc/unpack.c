@@ -1,4 +1,4 @@
-/* Unpacking a template, and the users that it is unpacked as: see root.h. */
+/* Unpacking a template, and the ID mapping that it is unpacked with: see root.h. */
 #include "backend/guest/lxc/root.h"
 
 #include "backend/base/error.h"
@@ -18,7 +18,8 @@ enum { MAPPED = 65536, FIRST_MIN = 100000, SAID_MAX = 4096, USERMOD_SECONDS = 30
 
 /* ---- users ---- */
 
-/* The part of root's in a file of lines USER:FIRST:COUNT, and where nobody's begins. */
+/* Returns the start of root's range in a file of USER:FIRST:COUNT lines, or 0. Raises *free to
+ * the end of the highest range. */
 static guint64 read_parts(const char *path, guint64 *free)
 {
     g_autofree char *text = NULL;
@@ -83,7 +84,7 @@ gboolean lxc_root_user(const Job *job, uid_t *user, GError **error)
 
 /* ---- tar ---- */
 
-/* tar can't look at what it reads from a descriptor, so it is told. */
+/* tar cannot detect the compression of its standard input, so it is passed as an option. */
 static const char *compression(int archive)
 {
     guint8 head[STORAGE_IMAGE_HEAD];
@@ -171,9 +172,9 @@ static gboolean tar_check(Tar *tar, const Job *job, GError **error)
     return TRUE;
 }
 
-/* ---- where the system is in the archive ---- */
+/* ---- locating the root directory in the archive ---- */
 
-/* "./" counts as a directory for tar, but is no level. */
+/* "./" counts as a path component for tar, but not as a nesting level. */
 static int count_directories(const char *prefix, gboolean with_dots)
 {
     int count = 0;
@@ -183,8 +184,9 @@ static int count_directories(const char *prefix, gboolean with_dots)
     return count;
 }
 
-/* The shallowest directory that holds one of a system's own: "", "./" or "debian/rootfs/". The
- * usual template shows it in its first members, and is not read to its end. */
+/* Returns the shallowest directory that holds bin, etc, sbin or usr: "", "./" or
+ * "debian/rootfs/". A typical template shows it in its first members, and is not read to its
+ * end. */
 static char *read_prefix(FILE *members, const Job *job)
 {
     g_autoptr(GRegex) system = g_regex_new(
@@ -218,8 +220,7 @@ static char *find_prefix(const char *archive, const LxcMapping *mapping, const J
     const int output = tar.child.pipes[STDOUT_FILENO];
     FILE *members = fdopen(output, "r");
     g_autofree char *prefix = members ? read_prefix(members, job) : NULL;
-    (void)(members ? fclose(members)
-                   : close(output)); /* which ends a tar that has more to say */
+    (void)(members ? fclose(members) : close(output)); /* ends a tar that is still writing */
     if (!job_continue(job, error) || (!prefix && !tar_check(&tar, NULL, error)))
         return NULL;
     if (!prefix)
@@ -249,7 +250,7 @@ gboolean lxc_root_unpack(const char *root, const char *archive, const LxcMapping
     g_autofree char *devices = exclude_devices(prefix);
     g_autofree char *strip =
         g_strdup_printf("--strip-components=%d", nested ? count_directories(prefix, TRUE) : 0);
-    /* Not every attribute: trusted.* and SELinux's labels are for the node to set. */
+    /* Only some xattrs: trusted.* and SELinux labels are for the node to set. */
     const char *const options[] = {"--extract",
                                    "--numeric-owner",
                                    "--preserve-permissions",

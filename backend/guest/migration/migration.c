@@ -131,7 +131,7 @@ gboolean migration_disk_is_within(const MigrationOffer *offer, const MigrationDi
     X(STRING, volume) X(INTEGER, limit) X(STRINGS, snapshots) X(BOOLEAN, replicated)
 WIRE_STRUCT(DiskForm, disk_form, DISK_FORM)
 
-/* network_disks stand apart, since 0.1.0 would take them for files. */
+/* network_disks are a separate list, since 0.1.0 would treat them as files. */
 #define OFFER_FORM(X)                                                                          \
     X(INTEGER, version) X(STRING, id) X(STRING, kind) X(INTEGER, number) X(STRING, name)       \
     X(STRING, native) X(STRING, from) X(STRING, mode) X(BOOLEAN, with_disks)                   \
@@ -141,7 +141,7 @@ WIRE_STRUCT(DiskForm, disk_form, DISK_FORM)
     X(JSON, disks) X(JSON, network_disks) X(JSON, snapshots) X(BOOLEAN, streams)
 WIRE_STRUCT(OfferForm, offer_form, OFFER_FORM)
 
-/* at or network: the address of a copy that is made. */
+/* at or network: the address of a copy that has been created. */
 #define DESTINATION_FORM(X)                                                                    \
     X(STRING, target) X(BOOLEAN, copy) X(STRING, path) X(STRING, storage) X(STRING, name)      \
     X(STRING, kind) X(STRING, format) X(STRING, at) X(BOOLEAN, block) X(JSON, network)         \
@@ -328,7 +328,7 @@ static gboolean read_guest(MigrationOffer *offer, const OfferForm *form, GError 
     offer->definition = g_strdup(form->definition);
     offer->live = g_strdup(form->live);
     offer->memory = (guint64)form->memory;
-    /* An older agent does not tell of versions: then they are not compared. */
+    /* An older agent sends no versions; they are then not compared. */
     offer->libvirt = (guint64)MAX(form->libvirt, 0);
     offer->qemu = (guint64)MAX(form->qemu, 0);
     offer->lxc = is_word(form->lxc) ? g_strdup(form->lxc) : NULL;

@@ -54,7 +54,8 @@ gboolean guest_replicas_let_start(const char *native, gboolean starting, GError 
         const ReplicaClaim claim = replica_claim(json_array_get(claims, i));
         g_autofree char *open = replica_path(REPLICA_RUN, (int)claim.number, "open");
         g_autofree char *rest = replica_path(REPLICA_RUN, (int)claim.number, "rest");
-        /* Beside a replica, a container with the same path is another guest. */
+        /* On a node that holds only a replica, a container with the same path is a different
+         * guest. */
         if (g_strcmp0(claim.native, native) != 0 || (!claim.source && *native == '/'))
             continue;
         if (access(open, F_OK) != 0)

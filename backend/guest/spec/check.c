@@ -49,7 +49,7 @@ static void inherit(GuestSpec *spec, const GuestSpecPart *part, const char *cons
     }
 }
 
-/* Gives them their rows' initial values, unless the guest has done without. */
+/* Sets unset fields to their defaults, unless the old spec left them unset too. */
 static void fill(GuestSpec *spec, const GuestSpecPart *part, const char *const *names,
                  const void *old, void *object)
 {
@@ -68,7 +68,7 @@ static void fill(GuestSpec *spec, const GuestSpecPart *part, const char *const *
 static void complete_disk(GuestSpec *spec, GuestDiskSpec *disk, const GuestSpec *old)
 {
     const GuestDiskSpec *before = guest_spec_disk_before(old, disk);
-    if (!before && guest_spec_disk(old, disk->name)) /* it takes that one's place */
+    if (!before && guest_spec_disk(old, disk->name)) /* it replaces that disk */
         disk->boot_order = guest_spec_disk(old, disk->name)->boot_order;
     if (disk->path)
         disk->name = disk->path;
@@ -212,7 +212,7 @@ static gboolean check_nic(const GuestSpec *spec, const GuestSpec *old, const Gue
     g_autofree char *item = g_strdup_printf("net%" G_GINT64_FORMAT, nic->index);
     if (guest_spec_nic(spec, nic->index) != nic)
         return refuse(item, "index", "two NICs have this index", error);
-    /* A new one does without a bridge by naming the connection that needs none. */
+    /* A new NIC may omit the bridge if it names the connection type that needs none. */
     const GuestNicSpec fresh = {.connection = spec->kind == GUEST_KIND_VM ? "user" : "veth"};
     gboolean alone = !before && is_same(nic->connection, fresh.connection);
     if (!nic->bridge && before && before->bridge)
@@ -235,7 +235,7 @@ static gboolean check_nic(const GuestSpec *spec, const GuestSpec *old, const Gue
                         nic, item, error);
 }
 
-/* What a disk that is new, or has a new label, has in common with another one. */
+/* Checks a new or relabelled disk for conflicts with the other disks. */
 static gboolean check_unique(const GuestSpec *spec, const GuestDiskSpec *disk, const char *item,
                              GError **error)
 {
@@ -259,8 +259,8 @@ static gboolean check_new_disk(const GuestSpec *spec, const GuestDiskSpec *disk,
     if (spec->kind == GUEST_KIND_CT && !disk->path)
         return refuse(item, "path",
                       "give its mount point in the container, such as --path=/srv", error);
-    /* GLib keeps two slashes in front, as POSIX allows; LXC would mount that on the node's
-     * side. */
+    /* GLib keeps two leading slashes, as POSIX allows; LXC would mount such a path on the
+     * node. */
     if (disk->path && (!is_same(disk->path, clean) || g_str_has_prefix(clean, "//")))
         return refuse(item, "path",
                       "its mount point must be a canonical absolute path, such as /srv", error);
@@ -408,7 +408,7 @@ static gboolean check_device(const GuestSpec *spec, const GuestSpec *old,
     return !device->target || check_target(spec, device, error);
 }
 
-/* QEMU would only say so at the next start. */
+/* QEMU would report this only at the next start. */
 static gboolean check_pages(const GuestSpec *spec, GError **error)
 {
     gint64 unit = guest_spec_page_size(spec) * (spec->numa ? MAX(spec->sockets, 1) : 1);

@@ -13,8 +13,8 @@ static void put(json_t *files, const char *name, const char *first_line, const j
     free(text);
 }
 
-/* A system without bash, such as Alpine, may have doas in the place of sudo. cloud-init's own
- * key for that is newer than many images. */
+/* A system without bash, such as Alpine, may have doas instead of sudo. cloud-init's own key
+ * for doas is newer than many images. */
 static void permit_doas(json_t *data, const char *user)
 {
     static const char script[] =
@@ -23,7 +23,7 @@ static void permit_doas(json_t *data, const char *user)
                         json_pack("[[s,s,s,o]]", "sh", "-c", script, wire_string(user)));
 }
 
-/* The image's own user ("debian"), unless another is named. */
+/* Configures the image's default user ("debian"), unless the spec names another. */
 static json_t *user_data(const GuestSpec *spec)
 {
     const char *user = spec->user, *password = spec->password, *shell = spec->shell;
@@ -44,8 +44,9 @@ static json_t *user_data(const GuestSpec *spec)
     json_t *who = json_pack("{s:o,s:s,s:s,s:b}", "name", wire_string(user), "shell",
                             shell ? shell : "/bin/bash", "sudo", "ALL=(ALL) NOPASSWD:ALL",
                             "lock_passwd", password == NULL);
-    /* useradd refuses to make the user's group if the image has one of that name, as Ubuntu has
-     * admin and Debian has staff. Named in both keys, it is made only if it is missing. */
+    /* useradd refuses to create the user's group if the image already has it, like admin on
+     * Ubuntu or staff on Debian. If named in both keys, the group is created only when
+     * missing. */
     json_object_set_new(who, "primary_group", wire_string(user));
     json_object_set_new(who, "groups", wire_string(user));
     if (password)
@@ -56,10 +57,10 @@ static json_t *user_data(const GuestSpec *spec)
     return data;
 }
 
-/* The disk of a clone has the original's machine id and SSH host keys. It gets new ones once
- * for each guest, as early as cloud-init can. By itself cloud-init would make new keys for each
- * new seed, and everybody's SSH would warn of an attack after a change of the name server.
- * An imported guest has its own already. */
+/* A clone's disk has the original's machine ID and SSH host keys. Regenerates them once per
+ * guest, as early as cloud-init can. By default cloud-init would create new keys for each new
+ * seed, so that even a name server change would make SSH clients warn of an attack. An imported
+ * guest keeps its identity. */
 static void renew_identity(json_t *user_data, const GuestSpec *spec, const char *native)
 {
     static const char script[] =
@@ -80,9 +81,9 @@ static void put_list(json_t *object, const char *key, const char *text)
         json_object_set_new(object, key, wire_array_of(words));
 }
 
-/* The first NIC asks for an address unless it is told one; the others are left alone then.
- * The route is spelled out: Debian 12's cloud-init fails on "default", and 13's warns of
- * gateway4. */
+/* Without a configured address, the first NIC uses DHCP and the others stay unconfigured. The
+ * default route is written as a prefix: Debian 12's cloud-init fails on "default", and 13's
+ * warns about gateway4. */
 static json_t *nic_config(const GuestSpec *spec, const GuestNicSpec *nic)
 {
     GuestIp ips[] = {guest_nic_ip(nic, GUEST_IPV4), guest_nic_ip(nic, GUEST_IPV6)};
@@ -108,7 +109,7 @@ static json_t *nic_config(const GuestSpec *spec, const GuestNicSpec *nic)
     }
     if (json_array_size(addresses) > 0)
         json_object_set(config, "addresses", addresses);
-    if (json_array_size(addresses) > 0 && nic->mtu) /* no DHCP server tells it */
+    if (json_array_size(addresses) > 0 && nic->mtu) /* not supplied by DHCP */
         json_object_set_new(config, "mtu", json_integer(nic->mtu));
     if (json_array_size(routes) > 0)
         json_object_set(config, "routes", routes);
@@ -154,7 +155,7 @@ json_t *cloud_init_files_with(const GuestSpec *spec, const char *native, const j
     JSON_MEMBERS (name, text, texts)
         json_object_set(files, name, text);
     g_autofree char *said = json_dumps(files, JSON_SORT_KEYS);
-    /* Snippets are the same for all clones, and say nothing of the name. */
+    /* Snippets are the same for all clones and omit the name, so hash the UUID and name too. */
     g_autofree char *all = json_object_size(texts) > 0
                                ? g_strdup_printf("%s %s %s", said, native, spec->name)
                                : g_strdup(said);

@@ -92,7 +92,7 @@ static json_t *meta_data(const GuestSpec *spec, const json_t *files)
         spec->snippet_network ? json_pack("{s:s}", "content_path", "/content/0000") : NULL);
 }
 
-/* Takes content over. */
+/* Takes ownership of content. */
 static void put_json(json_t *drive, const char *name, json_t *content)
 {
     g_autofree char *text = json_dumps(content, JSON_INDENT(1) | JSON_ENCODE_ANY);

@@ -96,7 +96,7 @@ gboolean guest_nic_defaults_to_dhcp(const GuestNicSpec *nic)
     return nic->index == 0 && !nic->address && !guest_nic_ip(nic, GUEST_IPV6).address;
 }
 
-/* ---- the forms of values ---- */
+/* ---- validating values ---- */
 
 static gboolean is_host(const char *text)
 {
@@ -128,9 +128,9 @@ static gboolean are_servers(const char *text)
     return TRUE;
 }
 
-/* A wrong key shows only when the guest lets nobody in. The message does not repeat the line,
- * which may be part of a private key. For the format see sshd(8), AUTHORIZED_KEYS FILE FORMAT.
- */
+/* Validates the keys, since a bad one would show only when login fails. The message does not
+ * quote the line, which may be part of a private key. For the format see sshd(8),
+ * AUTHORIZED_KEYS FILE FORMAT. */
 static gboolean check_keys(WireStrings keys, GError **error)
 {
     static const char line[] =
@@ -145,7 +145,7 @@ static gboolean check_keys(WireStrings keys, GError **error)
     return TRUE;
 }
 
-/* cloud-init passes over user data whose first line it does not know, and says nothing. */
+/* cloud-init silently ignores user data whose first line it does not recognize. */
 static gboolean check_user_data(const char *text, GError **error)
 {
     static const char known[] =
@@ -169,7 +169,7 @@ static gboolean are_vlans(const char *text)
     return guest_vlans_parse(text, &(GuestVlans){0});
 }
 
-/* Which keys there are, liblxc says. */
+/* Checks the syntax only; liblxc validates the keys. */
 static gboolean check_lxc_lines(const char *text, GError **error)
 {
     g_auto(GStrv) lines = g_strsplit(text ? text : "", "\n", -1);
@@ -200,7 +200,7 @@ gboolean guest_fields_check(const json_t *fields, GError **error)
     static const struct {
         const char *name, *example;
         gboolean (*fits)(const char *text);
-        const char *pattern; /* where there is no function */
+        const char *pattern; /* used if fits is NULL */
     } forms[] = {
         {"address", "192.0.2.5/24, or dhcp", is_address},
         {"gateway", "192.0.2.1", is_host},
@@ -208,7 +208,7 @@ gboolean guest_fields_check(const json_t *fields, GError **error)
         {"gateway6", "2001:db8::1", is_host6},
         {"nameserver", "192.0.2.1", are_servers},
         {"uuid", "0c5e8f2a-6a35-4d0c-9d55-0123456789ab", g_uuid_string_is_valid},
-        /* The lowest bit of the first byte would make it the address of a group. */
+        /* The lowest bit of the first byte would make it a multicast address. */
         {"mac", "52:54:00:12:34:56",
          .pattern = "^(?![0:]*$)[0-9a-f][02468ace](:[0-9a-f]{2}){5}$"},
         {"user", "anna", .pattern = "^[a-z0-9_][a-z0-9_.@$-]*$"},
@@ -262,7 +262,8 @@ char *guest_mac_new(void)
 
 /* ---- from a spec ---- */
 
-/* only: the method whose parameters are wanted, or NULL. A VM's switches are always there. */
+/* only: the method whose parameters are wanted, or NULL. Unset booleans of a VM's disks, NICs
+ * and devices are included as false. */
 static void add_part(json_t *fields, const GuestSpec *spec, const GuestSpecPart *part,
                      const void *object, const char *prefix, const char *only)
 {
@@ -275,7 +276,7 @@ static void add_part(json_t *fields, const GuestSpec *spec, const GuestSpecPart 
         if (!value && field->type == WIRE_MEMBER_BOOLEAN && spec->kind == GUEST_KIND_VM &&
             object != spec)
             value = json_false();
-        /* Else every definition would get metadata for it. */
+        /* Omit these when false, or every definition would get metadata for them. */
         if (json_is_false(value) &&
             (g_strv_contains((const char *const[]){"no_backup", "no_firewall", "primary",
                                                    "config_drive", NULL},
@@ -403,7 +404,7 @@ static void remove_nic(GuestSpec *spec, int index)
             nic->index--;
 }
 
-/* The fields that guest.configure lacks go with those that it has. */
+/* Adjusts fields that guest.configure lacks to match the changed ones that they depend on. */
 static void follow(GuestSpec *spec, const GuestSpec *before, const json_t *changes)
 {
     if (spec->memory != before->memory && !json_object_get(changes, "balloon"))
@@ -416,7 +417,7 @@ static void follow(GuestSpec *spec, const GuestSpec *before, const json_t *chang
         GUEST_UNSET(spec, vcpus);
         GUEST_UNSET(spec, threads);
     }
-    /* A version says its chipset. Without one, libvirt pins the newest. */
+    /* A machine version implies its chipset. Without a version, libvirt pins the newest. */
     if (spec->machine_type && g_strcmp0(spec->machine_type, before->machine_type) != 0)
         spec->machine = strstr(spec->machine_type, "q35") ? "q35" : "pc";
     else if (g_strcmp0(spec->machine, before->machine) != 0)
@@ -448,9 +449,10 @@ gboolean guest_fields_apply(GuestSpec *spec, const json_t *changes, GError **err
     return TRUE;
 }
 
-/* ---- kept in a definition ---- */
+/* ---- fields stored in a definition ---- */
 
-/* Those of the fields, which are taken over, that are kept or are not. A new object. */
+/* Returns a new object with the fields for which is_kept() equals `kept`. Takes ownership of
+ * fields. */
 static json_t *filter(json_t *fields, GuestFieldFilter is_kept, gboolean kept)
 {
     json_t *chosen = json_object();

@@ -51,7 +51,8 @@ static GArray *pair_up(const GuestSpec *running, const GuestSpec *saved)
     return pairs;
 }
 
-/* The others are measured, or follow from a field that is listed. */
+/* Returns whether the field has a pending change. Skips fields that are measured, or derived
+ * from a listed one. */
 static gboolean waits(const Pair *pair, const WireMember *field)
 {
     static const char *const passed[] = {"size",    "format",     "nvram",   "id",
@@ -74,7 +75,7 @@ static json_t *show_field(const Pair *pair, const WireMember *field, const void 
     return text ? wire_string(row->secret ? GUEST_PASSWORD_HIDDEN : text) : NULL;
 }
 
-/* What it is connected to. */
+/* Describes a whole disk, NIC or device by its source. */
 static json_t *show_whole(const Pair *pair, const void *object)
 {
     static const char *const names[] = {"mapping", "source", "volume", "bridge", "network"};
@@ -114,7 +115,7 @@ json_t *guest_pending(const GuestSpec *running, const GuestSpec *saved)
     return list;
 }
 
-/* ---- taking back ---- */
+/* ---- reverting ---- */
 
 static gboolean is_chosen(WireStrings items, const char *name, GHashTable *met)
 {
@@ -133,7 +134,7 @@ static void put_back(GuestSpec *spec, const Pair *pair)
         GuestNicSpec *nic = guest_spec_add_nic(spec, 0);
         *nic = *(const GuestNicSpec *)pair->now;
         nic->next = NULL;
-        /* That is only read, and what a new NIC on a bridge gets anyway. */
+        /* The connection is read-only, and these are the defaults for a new NIC on a bridge. */
         if (g_strcmp0(nic->connection, "veth") == 0 ||
             g_strcmp0(nic->connection, "bridge") == 0)
             nic->connection = NULL;

@@ -208,7 +208,8 @@ GuestNicSpec *guest_spec_nic_before(const GuestSpec *old, const GuestSpec *spec,
                                     const GuestNicSpec *nic)
 {
     GuestNicSpec *there = guest_spec_nic(old, nic->index);
-    /* A container's NIC is its index. Two NICs of a VM may have one address. */
+    /* A container's NIC is identified by its index. Two NICs of a VM may have the same MAC
+     * address. */
     if (spec->kind == GUEST_KIND_CT || (there && g_strcmp0(there->mac, nic->mac) == 0))
         return there;
     GuestNicSpec *same = guest_spec_nic_by_mac(old, nic->mac);
@@ -226,7 +227,7 @@ void guest_spec_set_address(GuestSpec *spec, GuestDiskSpec *disk, const StorageA
     disk->volume = disk->source;
 }
 
-/* ---- fields by their rows ---- */
+/* ---- table-driven field access ---- */
 
 const WireMember *guest_spec_field(const GuestSpecPart *part, const char *name)
 {

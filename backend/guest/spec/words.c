@@ -4,7 +4,7 @@
 
 /* ---- command lines ---- */
 
-/* Moves *text behind the word. FALSE: it ends in a quotation, or after a backslash. */
+/* Advances *text past the word. Returns FALSE on an unclosed quote or a trailing backslash. */
 static gboolean read_word(const char **text, GString *word)
 {
     const char *c = *text;

@@ -14,8 +14,8 @@ void files_close(BackupFiles *files)
 
 /* ---- names ---- */
 
-/* The byte that \xNN at the start of a text stands for, or 0. Only what files_escape() writes
- * counts, so that names such as systemd's a\x2db.mount stay as they are. */
+/* Returns the byte that a leading \xNN encodes, or 0. Only escapes that files_escape() writes
+ * count, so that names such as systemd's a\x2db.mount stay unchanged. */
 static char escaped_byte(const char *text)
 {
     if (text[0] != '\\' || text[1] != 'x' || !g_ascii_isxdigit(text[2]) ||
@@ -94,7 +94,7 @@ void files_listing_add(FilesListing *listing, const BackupFile *file)
     listing->bytes += ROW_BYTES + 2 * (strlen(name) + (target ? strlen(target) : 0));
 }
 
-/* ---- refusals ---- */
+/* ---- errors ---- */
 
 gboolean files_fail(GError **error, int code, const char *path, const char *what)
 {

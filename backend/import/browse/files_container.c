@@ -24,14 +24,14 @@ typedef struct {
     BackupFiles base;
     const GuestSource *source;
     GPtrArray *volumes; /* the root first */
-    TarWriter tar;      /* only its IDs */
+    TarWriter tar;      /* used only for its ID range */
 } Files;
 
-/* What a path leads to. */
+/* The result of a path lookup. */
 typedef struct {
-    Volume *volume; /* NULL: a directory that only leads to a mount point */
+    Volume *volume; /* NULL: a synthetic parent directory of a mount point */
     ArchiveSpan span;
-    gsize length; /* of its path, which has no links */
+    gsize length; /* of its path, with symlinks resolved */
 } Node;
 
 static void volume_free(gpointer data)
@@ -45,7 +45,7 @@ static void volume_free(gpointer data)
     g_free(volume);
 }
 
-/* ---- finding ---- */
+/* ---- path lookup ---- */
 
 static const ArchiveEntry *entry_of(const Node *node, GError **error)
 {
@@ -65,7 +65,8 @@ static Node root_of(Volume *volume, gsize length)
     return (Node){volume, {0, chunk_reader_size(volume->metadata)}, length};
 }
 
-/* path: the child's. LXC makes mount points at the first start, so they may be missing. */
+/* Looks up a child by its full path. LXC creates mount points at the first start, so the
+ * archive may lack them. */
 static gboolean find_child(const Files *files, const Node *parent, const GString *path,
                            Node *child, GError **error)
 {
@@ -91,7 +92,8 @@ static gboolean find_child(const Files *files, const Node *parent, const GString
                                             "is not in the backup"));
 }
 
-/* As the kernel does it. real gets the path without links; that of the root is "". */
+/* Resolves a path as the kernel does. real receives the path without symlinks; the root is
+ * "". */
 static const ArchiveEntry *resolve(const Files *files, const char *path, Node *node,
                                    GString *real, GError **error)
 {
@@ -133,7 +135,8 @@ static const ArchiveEntry *resolve(const Files *files, const char *path, Node *n
     }
 }
 
-/* A directory that looks empty, or a missing file, must not pass for the truth. */
+/* Warns of mounts and paths excluded from the backup, so that an empty directory or a missing
+ * file does not mislead. */
 static void warn_of_gaps(const Files *files, const char *real, gboolean found, gboolean deep,
                          const Job *job)
 {
@@ -165,7 +168,8 @@ static void add_entry(const Files *files, FilesListing *listing, const char *nam
                                     id_inside(files, entry->gid)});
 }
 
-/* The names in a directory that lead to mount points, and that its archive lacks. */
+/* Returns the names in a directory that lead to mount points but are missing from its
+ * archive. */
 static GPtrArray *find_missing(const Files *files, const Node *node, const GString *real)
 {
     GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
@@ -276,7 +280,7 @@ static gboolean get(BackupFiles *base, const char *path, const FilesOutput *outp
                                 : get_file(&node, entry->size, output, error);
 }
 
-/* ---- the whole ---- */
+/* ---- opening and closing ---- */
 
 static void close_files(BackupFiles *base)
 {

@@ -1,6 +1,6 @@
 /* The files of a VM's backup (files.h). Its file systems are mounted by the kernel of
  * libguestfs's appliance, a small VM without network, which reads the disks from
- * backup/disk_export.h. What it writes, to replay a journal, goes to overlays. */
+ * backup/disk_export.h. The appliance's writes, such as journal replays, go to overlays. */
 #include "backend/backup/disk_export.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
@@ -22,15 +22,16 @@ typedef struct {
     GuestfsLibrary lib;
     Guestfs *handle;
     GPtrArray *exports;  /* of DiskExport: the appliance's sda, sdb and so on */
-    GPtrArray *disks;    /* the same, as GuestDiskSpec of the source */
-    GPtrArray *names;    /* of the same disks, in the VM */
+    GPtrArray *disks;    /* the source's GuestDiskSpec for each export */
+    GPtrArray *names;    /* each export's disk name in the VM */
     GStrv filesystems;   /* device, type, device, type... */
-    GStrv system;        /* mount point, device...; NULL: it is not known what "/" is */
+    GStrv system;        /* mount point, device...; NULL: the root is unknown */
     char *mounted;       /* "/" for the system, or the one device; NULL: nothing */
-    GHashTable *missing; /* mount points of the system that can't be mounted, and why */
+    GHashTable *missing; /* mount point -> device, for mounts that failed */
 } Files;
 
-/* A chunk that can't be read is the real reason for whatever the appliance makes of it. */
+/* Reports an unreadable backup chunk, which is the real cause of any resulting appliance
+ * error. */
 static gboolean check_reads(const Files *files, GError **error)
 {
     GError *failure = NULL;
@@ -60,7 +61,7 @@ static gboolean fail(const Files *files, const char *path, GError **error)
 
 /* ---- file systems ---- */
 
-/* "@vda1" of /dev/sda1, "@vg-root" of /dev/vg/root. The caller frees it. */
+/* Returns "@vda1" for /dev/sda1, "@vg-root" for /dev/vg/root. The caller frees it. */
 static char *name_of(const Files *files, const char *device)
 {
     const char *rest =
@@ -77,8 +78,9 @@ static gboolean has_files(const char *type)
     return !g_str_equal(type, "swap") && !g_str_equal(type, "unknown");
 }
 
-/* What to mount for a device of the fstab; guess is libguestfs's, and may name a subvolume too.
- * For a disk that the backup lacks it is a text that no mount takes. The caller frees it. */
+/* Returns the appliance device to mount for an fstab device; guess is libguestfs's, and may
+ * include a subvolume. For a disk missing from the backup, returns a text that cannot be
+ * mounted. The caller frees it. */
 static char *find_device(const Files *files, const GuestSpec *spec, const char *device,
                          const char *guess)
 {
@@ -94,8 +96,8 @@ static char *find_device(const Files *files, const GuestSpec *spec, const char *
     return g_regex_replace_literal(regex, guess, -1, 0, ours, 0, NULL);
 }
 
-/* libguestfs takes /dev/vdb and /dev/sdb alike for its second disk, which is another one where
- * the backup lacks a disk or the VM has two buses. */
+/* libguestfs maps both /dev/vdb and /dev/sdb to its second disk, which is wrong if the backup
+ * lacks a disk or the VM has two buses. */
 static void correct_devices(const Files *files, const GuestSpec *spec, const char *root)
 {
     size_t size = 0;
@@ -114,7 +116,7 @@ static void correct_devices(const Files *files, const GuestSpec *spec, const cha
     }
 }
 
-/* Without exactly one system, a single file system is still the obvious root. */
+/* Unless inspection finds exactly one OS, a sole file system is used as the root. */
 static void find_system(Files *files, const GuestSpec *spec)
 {
     g_auto(GStrv) roots = files->lib.inspect_os(files->handle);
@@ -147,7 +149,7 @@ static gboolean mount_system(Files *files)
     return TRUE;
 }
 
-/* Mounts what the path begins with, and returns the rest of it. */
+/* Mounts the file system that the path's prefix selects, and returns the rest of the path. */
 static const char *mount_for(Files *files, const char *path, GError **error)
 {
     const size_t length = *path == '@' ? strcspn(path, "/") : 0;
@@ -187,7 +189,7 @@ static void warn_of_gaps(const Files *files, const char *path, gboolean deep, co
                      (char *)point, (char *)device);
 }
 
-/* The path in the appliance, without links, to be freed. */
+/* Returns the path in the appliance, with symlinks resolved. The caller frees it. */
 static char *resolve(Files *files, const char *path, gboolean deep, GuestfsStat *status,
                      const Job *job, GError **error)
 {
@@ -285,7 +287,7 @@ static gboolean list(BackupFiles *base, const char *path, FilesListing *listing,
 
 /* ---- reading ---- */
 
-/* libguestfs writes only to files, so a thread takes its bytes from a pipe. */
+/* libguestfs writes only to files, so a thread reads its output from a pipe. */
 typedef struct {
     int pipe;
     const FilesOutput *output;
@@ -376,7 +378,7 @@ static gboolean add_disk(Files *files, const GuestSource *source, const GuestDis
            not_started(files, error);
 }
 
-/* By the backend "direct", since libvirt would show the appliance as a guest. */
+/* Uses the "direct" backend, since libvirt would list the appliance as a guest. */
 static gboolean start(Files *files, const GuestSource *source, const char *sockets,
                       GError **error)
 {
@@ -399,7 +401,7 @@ static gboolean start(Files *files, const GuestSource *source, const char *socke
         !(files->filesystems = lib->list_filesystems(files->handle)))
         return check_reads(files, error) && not_started(files, error);
     find_system(files, source->spec);
-    /* Damage where it has only probed must not fail the first question. */
+    /* Discard read errors from probing, so that they do not fail the first request. */
     (void)check_reads(files, NULL);
     return TRUE;
 }

@@ -28,7 +28,7 @@ static gboolean is_counted(const GuestDiskSpec *disk, gboolean virtio)
     return !drive && virtio == (g_strcmp0(disk->bus, "virtio") == 0);
 }
 
-/* A spec of Proxmox's has only its keys. */
+/* Disks in a spec from Proxmox have no names, only their keys as labels. */
 static const char *name_of(const GuestDiskSpec *disk)
 {
     return disk->name ? disk->name : disk->label ? disk->label : "";
@@ -56,7 +56,7 @@ const GuestDiskSpec *fstab_disk(const GuestSpec *spec, const char *device)
         g_ptr_array_add(disks, disk);
     }
     g_ptr_array_sort(disks, compare_disks);
-    guint number = 0; /* 1: a */
+    guint number = 0; /* 1 is the letter a */
     for (const char *letter = strchr(device + strlen("/dev/"), 'd') + 1;
          g_ascii_islower(*letter) && number <= disks->len; letter++)
         number = number * 26 + (guint)(*letter - 'a' + 1);

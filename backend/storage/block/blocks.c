@@ -20,8 +20,8 @@ typedef struct {
     ImageServer server;
     struct nbd_handle *nbd; /* NULL: no disk, which reads as zeros */
     guint64 size;
-    GArray *extents; /* NULL: QEMU is asked for its holes */
-    guint64 run_end; /* of the run of data or of zeros that was asked about last */
+    GArray *extents; /* NULL: query QEMU for the holes */
+    guint64 run_end; /* end of the run of data or zeros that was queried last */
     gboolean run_is_zero;
 } Disk;
 
@@ -91,7 +91,8 @@ static int take_run(void *user, const char *context, uint64_t offset, uint32_t *
     return 0;
 }
 
-/* Up to where the disk is known to have zeros from offset on. Offsets only grow. */
+/* Returns the end of the known zeros that start at offset. Offsets must increase between
+ * calls. */
 static guint64 zeros_end(Disk *disk, guint64 offset)
 {
     if (offset >= disk->size)
@@ -99,7 +100,7 @@ static guint64 zeros_end(Disk *disk, guint64 offset)
     if (disk->extents)
         return storage_extents_next(disk->extents, offset);
     if (offset >= disk->run_end) {
-        disk->run_is_zero = FALSE; /* if it does not tell */
+        disk->run_is_zero = FALSE; /* in case the query fails */
         (void)nbd_block_status(disk->nbd, MIN(disk->size - offset, STATUS_MAX), offset,
                                (nbd_extent_callback){.callback = take_run, .user_data = disk},
                                LIBNBD_CMD_FLAG_REQ_ONE);
@@ -107,7 +108,7 @@ static guint64 zeros_end(Disk *disk, guint64 offset)
     return disk->run_is_zero ? disk->run_end : offset;
 }
 
-/* Past its end it has zeros. */
+/* Reads an extent. Bytes beyond the end of the disk read as zeros. */
 static gboolean disk_read(const Disk *disk, guint8 *bytes, Extent extent, GError **error)
 {
     guint64 there = MIN(extent.length, disk->size - MIN(extent.offset, disk->size));
@@ -189,8 +190,8 @@ static gboolean write_zeros(const Disk *disk, Extent extent, GError **error)
     return TRUE;
 }
 
-/* The block around offset keeps the content that it reads as: see StorageAddress.stale_block.
- * *last: the end of the block that this was done for before. */
+/* Allocates the block around offset by writing back its current content: see
+ * StorageAddress.stale_block. *last is the end of the previously allocated block. */
 static gboolean provision(const Disk *disk, guint64 block, guint64 offset, guint64 *last,
                           GError **error)
 {

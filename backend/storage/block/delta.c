@@ -10,7 +10,7 @@
 enum { CHUNK = STORAGE_DELTA_CHUNK, DIGEST = 16, BLOCK = 64 << 10, STATUS_MAX = 1 << 30 };
 enum { DIGESTS_AT_ONCE = 4096 };
 
-/* The head of a frame, as in blocks.h. */
+/* A frame header, as in blocks.h. */
 typedef struct {
     guint64 offset, length;
 } Extent;
@@ -19,8 +19,8 @@ typedef struct {
     struct nbd_handle *nbd;
     const char *what;
     guint64 size;
-    guint64 run_end; /* of the run that was asked about last, */
-    guint32 flags;   /* and its state in the one context that the connection has */
+    guint64 run_end; /* end of the run that was queried last */
+    guint32 flags;   /* that run's state in the connection's only metadata context */
 } Reader;
 
 static void reader_clear(Reader *reader)
@@ -43,7 +43,7 @@ static gboolean reader_open(Reader *reader, const StorageDelta *delta, GError **
                                    ? g_strconcat("qemu:dirty-bitmap:", delta->bitmap, NULL)
                                    : g_strdup(LIBNBD_CONTEXT_BASE_ALLOCATION);
     gint64 size;
-    (void)!sodium_init(); /* it only chooses a faster hash function here */
+    (void)!sodium_init(); /* only needed here to select a faster hash implementation */
     reader->nbd = nbd_create();
     if (!reader->nbd || nbd_add_meta_context(reader->nbd, context) < 0 ||
         nbd_set_export_name(reader->nbd, delta->name) < 0 ||
@@ -66,7 +66,7 @@ static int take_run(void *user, const char *context, uint64_t offset, uint32_t *
     return 0;
 }
 
-/* Makes the run the one that offset is in. Offsets only grow. */
+/* Updates reader to the run that contains offset. Offsets must increase between calls. */
 static gboolean find_run(Reader *reader, guint64 offset, GError **error)
 {
     const nbd_extent_callback callback = {.callback = take_run, .user_data = reader};
@@ -82,7 +82,7 @@ static gboolean is_zero(const guint8 *bytes, size_t length)
     return !*bytes && memcmp(bytes, bytes + 1, length - 1) == 0;
 }
 
-/* Reads the chunk at offset, unless it is a hole. Its digest is all zero if the chunk is. */
+/* Reads a chunk, unless it is a hole. An all-zero chunk gets an all-zero digest. */
 static gboolean read_chunk(Reader *reader, Extent chunk, guint8 *bytes, gboolean *zero,
                            guint8 *digest, GError **error)
 {
@@ -151,7 +151,7 @@ GByteArray *storage_digests_receive(guint64 size, StorageStream *stream, GError 
     return g_steal_pointer(&digests);
 }
 
-/* ---- what is lacking ---- */
+/* ---- sending the differences ---- */
 
 static gboolean put_extent(StorageStream *stream, Extent extent, const guint8 *data,
                            GError **error)
@@ -164,7 +164,7 @@ static gboolean put_extent(StorageStream *stream, Extent extent, const guint8 *d
                               error);
 }
 
-/* Blocks of zeros go without their bytes; not at all to a copy that has them. */
+/* Sends a piece. Zero blocks are sent without data, or skipped if the copy has_zeros there. */
 static gboolean put_piece(StorageStream *stream, Extent piece, const guint8 *bytes,
                           gboolean has_zeros, GError **error)
 {
@@ -212,7 +212,8 @@ static gboolean send_different(Reader *reader, const StorageDelta *delta, guint8
         guint64 place = at / CHUNK * DIGEST;
         guint8 digest[DIGEST];
         gboolean zero;
-        /* What the copy gets by growing is not known: a device may show old data there. */
+        /* If the copy grows, the new range has unknown content: a device may show stale data
+         * there. */
         gboolean told = digests && (place + DIGEST < digests->len || !delta->grows) &&
                         place + DIGEST <= digests->len;
         gboolean has_zeros = !digests || (told && is_zero(digests->data + place, DIGEST));

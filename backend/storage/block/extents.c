@@ -9,7 +9,7 @@
 #include <string.h>
 
 enum {
-    BLOCK = 64 << 10, /* one of zeros is not written */
+    BLOCK = 64 << 10, /* all-zero blocks are not written */
     PIECE = 2 << 20,
     COPIERS = 6, /* enough to keep the disks of a Ceph cluster busy; qemu-nbd serves 8 */
 };
@@ -58,7 +58,7 @@ guint64 storage_extents_bytes(const GArray *extents)
     return bytes;
 }
 
-/* The first that ends after offset, or NULL. */
+/* Returns the first extent that ends after offset, or NULL. */
 static const StorageExtent *find_from(const GArray *extents, guint64 offset)
 {
     guint low = 0, high = extents->len;
@@ -100,9 +100,9 @@ typedef struct {
     guint64 total; /* bytes */
     JobLimit limit;
     const Job *job;
-    GMutex lock; /* of the rest */
+    GMutex lock; /* protects the fields below */
     guint64 next, taken;
-    GError *failure; /* the first */
+    GError *failure; /* the first error */
 } Copy;
 
 typedef struct nbd_handle Connection;

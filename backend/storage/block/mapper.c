@@ -65,7 +65,7 @@ dev_t mapper_device(const char *word)
                : 0;
 }
 
-/* In a child of a process with threads, so it makes only system calls. */
+/* Runs in the forked child of a multithreaded process, so it makes only system calls. */
 static int replace(dev_t origin, Request *delete, Request *create)
 {
     Request suspend = request_for(origin, DM_SUSPEND_FLAG), resume = request_for(origin, 0);

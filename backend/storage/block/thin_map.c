@@ -13,14 +13,15 @@
 
 enum { SECTOR = 512 };
 
-/* The metadata of a pool in use is read from a snapshot, which the pool keeps until it is told.
- * So this runs to its end even when its caller is killed. Its arguments are numbers. */
+/* The metadata of an active pool is read from a metadata snapshot, which the pool holds until
+ * it is released. So this script runs to completion even if its caller is killed. Its arguments
+ * are numbers. */
 static const char dump_script[] =
     "dmsetup message -j ${1%:*} -m ${1#*:} 0 reserve_metadata_snap || exit; "
     "thin_dump --metadata-snap --dev-id $2 /dev/dm-$3; status=$?; "
     "dmsetup message -j ${1%:*} -m ${1#*:} 0 release_metadata_snap; exit $status";
 
-/* Of the attribute in that line; G_MAXUINT64: it has none. */
+/* Returns the value of the attribute in line, or G_MAXUINT64 if it is missing. */
 static guint64 number_of(const char *line, const char *attribute)
 {
     g_autofree char *start = g_strconcat(" ", attribute, "=\"", NULL);
@@ -49,7 +50,7 @@ GArray *thin_map_parse(const char *dump)
     return g_steal_pointer(&extents);
 }
 
-/* A device with an external origin has one more word in its table, and data in its holes. */
+/* A device with an external origin has an extra field in its table, and data in its holes. */
 GArray *thin_map_read(const char *device)
 {
     struct stat status;

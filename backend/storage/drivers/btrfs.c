@@ -1,13 +1,12 @@
-/* Storages of the kind `btrfs`: a directory on btrfs, whose volumes are subvolumes, so that a
- * snapshot or a copy of any size is made at once.
+/* Storages of the kind `btrfs`: a directory on btrfs whose volumes are subvolumes, so snapshots
+ * and copies are instant at any size.
  *
- *   images/vm-101-disk-0/disk.raw   disks of VMs, always raw
- *   rootdir/ct-102-disk-0/          root file systems of containers
- *   images/vm-101-disk-0@before/    the snapshot `before`, which nobody can write to
+ *   images/vm-101-disk-0/disk.raw   VM disks, always raw
+ *   rootdir/ct-102-disk-0/          container root file systems
+ *   images/vm-101-disk-0@before/    the read-only snapshot `before`
  *
- * Everything else in it is as in a storage of the kind dir, whose functions serve it. The names
- * are Proxmox VE's but for the folder of the guest.
- */
+ * All other content is laid out as in a dir storage and handled by that driver. The names are
+ * Proxmox VE's, except for the per-guest directory. */
 #include "backend/base/error.h"
 #include "backend/storage/drivers/files.h"
 #include "backend/storage/handle.h"
@@ -81,7 +80,7 @@ static gboolean is_subvolume(const StorageHandle *volume)
            g_str_has_suffix(volume->address.path, "/" DISK);
 }
 
-/* The caller frees these paths. */
+/* The caller frees the paths that these functions return. */
 static char *subvolume_of(const StorageHandle *volume)
 {
     return g_str_has_suffix(volume->address.path, "/" DISK)
@@ -184,7 +183,7 @@ static int set_limit(const char *path, guint64 bytes)
     return close_with(subvolume, subvolume < 0 ? errno : subvolume_limit(subvolume, bytes));
 }
 
-/* An empty one, or a read-only snapshot of from. */
+/* Creates an empty subvolume or, if from is given, a read-only snapshot of from. */
 static int make_subvolume(const char *path, const char *from)
 {
     g_autofree char *above = g_path_get_dirname(path), *name = g_path_get_basename(path);
@@ -201,9 +200,9 @@ static int give_name(const char *from, const char *to)
                : storage_files_sync_name(to);
 }
 
-/* ---- making ---- */
+/* ---- creating volumes ---- */
 
-/* With those that were begun, and the stage of a rollback. */
+/* Removes a volume's snapshots, including incomplete ones and a staged rollback. */
 static gboolean remove_snapshots(const char *path, GError **error)
 {
     g_autofree char *above = g_path_get_dirname(path), *name = g_path_get_basename(path);
@@ -220,7 +219,7 @@ static gboolean remove_snapshots(const char *path, GError **error)
     return tree_unstage(path, 0, error);
 }
 
-/* Snapshots without their volume are of a commit or a release that was not finished. */
+/* Snapshots without a volume are leftovers of an interrupted commit or release. */
 static gboolean btrfs_sweep(const StoragePlace *place, const char *volume, GError **error)
 {
     if (!storage_files_check(place, volume, error) || !btrfs_activate(place, error))
@@ -262,7 +261,7 @@ static gboolean btrfs_begin(const StoragePlace *place, const VolumeSpec *spec,
     return TRUE;
 }
 
-/* The limit comes last: copying takes more space for a moment than a full volume has left. */
+/* The size limit is set last: copying briefly needs more space than a full volume has left. */
 static gboolean btrfs_commit(const StorageHandle *part, const VolumeSpec *spec, GError **error)
 {
     g_autofree char *hidden = subvolume_of(part);
@@ -317,13 +316,13 @@ static GPtrArray *btrfs_snapshots(const StorageHandle *volume, GError **error)
     return tree_snapshots(path, '@');
 }
 
-/* Any name will do that stays in the folder. */
+/* Accepts any snapshot name that does not lead out of the directory. */
 static gboolean check_name(const char *snapshot, GError **error)
 {
     return !strchr(snapshot, '/') || storage_tool_check_snapshot(snapshot, error);
 }
 
-/* Whether a subvolume in the one at path has files; *name is to be freed then. */
+/* Returns whether a subvolume nested in path contains files; if so, the caller frees *name. */
 static gboolean has_nested_files(const char *path, char **name)
 {
     struct btrfs_ioctl_get_subvol_rootref_args nested = {0};
@@ -345,7 +344,7 @@ static gboolean has_nested_files(const char *path, char **name)
     return close_with(top, *name != NULL);
 }
 
-/* One of replication is taken every few seconds, so it must not look at each file. */
+/* Takes a snapshot without walking the files, as replication needs one every few seconds. */
 static gboolean snapshot_at_once(const StorageHandle *volume, const char *path,
                                  const char *copy, GError **error)
 {
@@ -425,9 +424,9 @@ static gboolean btrfs_send(const StorageHandle *volume, const char *snapshot, co
     return storage_stream_from_program(stream, argv, FALSE, error);
 }
 
-/* An increment may come back to the node where its base was taken. btrfs-progs 6.2 finds the
- * source of a cloned extent only among received subvolumes, so the base becomes one, of itself.
- * If that fails, the stream says whether it matters. */
+/* An incremental stream may return to the node where its base was taken. btrfs-progs 6.2 looks
+ * for the source of a cloned extent only among received subvolumes, so mark the base as
+ * received from itself. Errors are ignored: if they matter, receiving the stream fails. */
 static void mark_as_received(const StorageHandle *volume, const char *base)
 {
     static const guint8 none[BTRFS_UUID_SIZE];
@@ -441,13 +440,14 @@ static void mark_as_received(const StorageHandle *volume, const char *base)
         memcpy(received.uuid, info.uuid, sizeof received.uuid);
         (void)ioctl(subvolume, BTRFS_IOC_SET_RECEIVED_SUBVOL, &received);
     }
-    /* Also after a kill in between. */
+    /* Unconditional, in case an earlier run was killed while the base was writable. */
     (void)close_with(subvolume, subvolume_set_read_only(subvolume, TRUE));
 }
 
-/* It arrives under the sender's name, so in a directory of its own. A read-only subvolume can't
- * move out of that, but a read-only snapshot of it is as good a base for the next increment.
- * A replica is its snapshot: its volume is rolled back only when its guest is to start. */
+/* The subvolume arrives under the sender's name, so it is received into a separate directory. A
+ * read-only subvolume cannot be moved out of there, but a read-only snapshot of it is an
+ * equally good base for the next increment. A replica only needs the snapshot: its volume is
+ * rolled back when its guest is about to start. */
 static gboolean btrfs_receive(const StorageHandle *volume, const char *snapshot,
                               const char *base, StorageStream *stream, GError **error)
 {
@@ -472,9 +472,10 @@ static gboolean btrfs_receive(const StorageHandle *volume, const char *snapshot,
             storage_roll_back(volume, snapshot, stream->channel->job, error));
 }
 
-/* ---- the rest of a volume's life ---- */
+/* ---- deleting and resizing ---- */
 
-/* First it gets its hidden name: a half-removed tree is nobody's root file system. */
+/* The volume is first renamed to its hidden name, so a half-removed tree is never used as a
+ * root file system. */
 static gboolean btrfs_release(const StoragePlace *place, const char *volume, GError **error)
 {
     return btrfs_sweep(place, volume, error) && storage_dir_release(place, volume, error) &&
@@ -496,7 +497,7 @@ static gboolean btrfs_resize(const StorageHandle *volume, guint64 size, GError *
     return !problem || fail(place, "limit", volume->volume, problem, error);
 }
 
-/* ---- the table ---- */
+/* ---- driver table ---- */
 
 enum {
     STOPPED = STORAGE_CAN_CREATE | STORAGE_CAN_RESIZE | STORAGE_CAN_SNAPSHOT |

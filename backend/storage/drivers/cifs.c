@@ -1,11 +1,9 @@
-/* Storages of the kind `cifs`: a share of an SMB server, or a directory in one, mounted on
- * every node by the kernel (remote.h). Its volumes are those of the kind dir, but for
- * containers'.
+/* Storages of the kind `cifs`: an SMB share, or a directory in one, mounted on every node by
+ * the kernel (remote.h). It holds the same volumes as a dir storage, except container volumes.
  *
- * SMB's locks are mandatory, and QEMU locks bytes of its images that it also writes. So the
- * share is mounted without them. The backups' directory does need locks that other nodes see,
- * and is a second mount that has them.
- */
+ * SMB locks are mandatory, and QEMU locks bytes of its images that it also writes, so the share
+ * is mounted without byte-range locks. The backup directory needs locks that other nodes see,
+ * so it is a second mount with locks enabled. */
 #include "backend/storage/drivers/files.h"
 #include "backend/storage/drivers/remote.h"
 #include "backend/storage/secret.h"
@@ -45,14 +43,14 @@ static const StorageToolWord known[] = {
 
 /* ---- mounting ---- */
 
-/* SMB has no owners that the node could set: all files are QEMU's, and closed to other users.
- */
+/* The node cannot set file owners on SMB: all files belong to QEMU's user, and other users have
+ * no access. */
 static char *options_of(const Cifs *cifs, gboolean anonymous, gboolean locks)
 {
     struct passwd entry, *qemu = NULL;
     char text[1024];
     (void)getpwnam_r("libvirt-qemu", &entry, text, sizeof text, &qemu);
-    /* With a connection of its own, no other mount's login stands in for this one. */
+    /* Use a separate connection, so that another mount's login is not reused for this one. */
     GString *options = g_string_new("nosharesock,nosuid,nodev,file_mode=0600,dir_mode=0711");
     g_string_append_printf(options, ",uid=%u,forceuid,%s", qemu ? qemu->pw_uid : 0,
                            anonymous ? "guest" : "credentials=/dev/stdin");
@@ -65,7 +63,7 @@ static char *options_of(const Cifs *cifs, gboolean anonymous, gboolean locks)
     return g_string_free(options, FALSE);
 }
 
-/* What mount.cifs reads on its input. The caller frees it. */
+/* Returns the credentials for the stdin of mount.cifs. The caller frees them. */
 static char *read_credentials(const StoragePlace *place, GError **error)
 {
     const Cifs cifs = cifs_of(place->parameters);
@@ -92,7 +90,8 @@ static gboolean mount_one(const StoragePlace *place, const char *source, const c
     return storage_tool_feed(place, known, argv, credentials, MOUNT_SECONDS, NULL, error);
 }
 
-/* A file beside the mount has a digest of the settings that it was made with. */
+/* Returns the path of the file next to the mount point that holds a digest of the mount's
+ * settings. */
 static char *note_of(const StoragePlace *place)
 {
     return g_strdup_printf(STORAGE_MOUNTS "/.%s.settings", place->name);
@@ -114,7 +113,7 @@ static gboolean mount_share(const StoragePlace *place, const char *source, const
     g_autofree char *chunks = g_build_filename(path, ".chunks", NULL);
     if (!credentials || !mount_one(place, source, path, credentials, FALSE, error))
         return FALSE;
-    /* A share that is a datastore of Proxmox Backup Server has its lock at the top. */
+    /* A share that is a Proxmox Backup Server datastore has its lock in the top directory. */
     const char *below = access(chunks, F_OK) == 0 ? "" : "/" BACKUPS;
     g_autofree char *backups = g_strconcat(path, below, NULL);
     g_autofree char *theirs = g_strconcat(source, below, NULL);
@@ -150,8 +149,8 @@ static gboolean cifs_activate(const StoragePlace *place, GError **error)
            remote_mount(place, source, mount_share, error);
 }
 
-/* New settings are mounted on top of the old ones: running VMs keep the files that they have
- * open, and a wrong password changes nothing. */
+/* Mounts the share again on top of the old mount if the settings have changed: running VMs keep
+ * their open files, and a wrong password changes nothing. */
 static gboolean follow_settings(const StoragePlace *place, GError **error)
 {
     g_autofree char *credentials = read_credentials(place, error), *note = note_of(place);
@@ -171,8 +170,8 @@ static gboolean cifs_measure(const StoragePlace *place, StorageRoom *room, GErro
     return follow_settings(place, error) && storage_dir_measure(place, room, error);
 }
 
-/* A share that is in use stays, but loses the mount with locks. Without the note it gets that
- * back when the storage is added again. */
+/* A share in use stays mounted, but loses the second mount with locks. Removing the settings
+ * file restores that mount when the storage is added again. */
 static gboolean cifs_deactivate(const StoragePlace *place, GError **error)
 {
     g_autofree char *note = note_of(place);
@@ -185,7 +184,7 @@ static gboolean cifs_list(const StoragePlace *place, StorageListing *listing, GE
     return cifs_activate(place, error) && storage_dir_list(place, listing, error);
 }
 
-/* ---- the table ---- */
+/* ---- driver table ---- */
 
 const StorageDriver storage_driver_cifs = {
     .kind = "cifs",
@@ -196,7 +195,7 @@ const StorageDriver storage_driver_cifs = {
         STORAGE_IMAGES | STORAGE_ISO | STORAGE_TEMPLATE | STORAGE_IMPORT | STORAGE_BACKUP,
     .shared = TRUE,
     .abilities = storage_dir_abilities,
-    .ability_count = STORAGE_FORMATS - 1, /* trees come last */
+    .ability_count = STORAGE_FORMATS - 1, /* omits STORAGE_TREE, the last row */
     .activate = cifs_activate,
     .deactivate = cifs_deactivate,
     .measure = cifs_measure,

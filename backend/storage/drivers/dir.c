@@ -1,15 +1,15 @@
-/* Storages of the kind `dir`: a directory of files, on whatever file system.
+/* Storages of the kind `dir`: a directory of files on any file system.
  *
- *   images/vm-101-disk-0.qcow2   disks of VMs; .raw likewise
- *   images/101/NAME              the same, in the VM's folder: see
- * backend/wire/values/volume_name.h rootdir/ct-102-disk-0/       root file systems of
- * containers rootdir/ct-102-disk-0.one/   its snapshot `one`: a copy, and a volume of its own
+ *   images/vm-101-disk-0.qcow2   VM disks; .raw likewise
+ *   images/101/NAME              the same, in a per-VM directory: see
+ *                                backend/wire/values/volume_name.h
+ *   rootdir/ct-102-disk-0/       container root file systems
+ *   rootdir/ct-102-disk-0.one/   its snapshot `one`: a copy, and a volume of its own
  *   template/iso/ template/cache/ import/ backup/ snippets/
  *
- * The names of folders are those of Proxmox VE where it has one, so a directory of its can be
- * taken over. A qcow2 file has its snapshots inside. The snapshot of a tree may also be named
- * by the absolute path of any copy of it. How volumes are named and made: files.h.
- */
+ * Directory names follow Proxmox VE where it has an equivalent, so its storage directories can
+ * be adopted. A qcow2 file has internal snapshots. The snapshot of a tree may also be named by
+ * the absolute path of any copy of the tree. For naming and creating volumes, see files.h. */
 #include "backend/base/error.h"
 #include "backend/base/program.h"
 #include "backend/storage/drivers/files.h"
@@ -29,7 +29,7 @@
 
 enum { QUICK = 60 /* seconds for a program that only writes headers */ };
 
-/* ---- reaching it ---- */
+/* ---- activation and status ---- */
 
 static gboolean dir_activate(const StoragePlace *place, GError **error)
 {
@@ -99,7 +99,7 @@ gboolean storage_dir_locate(const StoragePlace *place, const char *volume,
     return TRUE;
 }
 
-/* ---- making volumes ---- */
+/* ---- creating volumes ---- */
 
 char *storage_dir_name(const VolumeSpec *spec)
 {
@@ -113,8 +113,8 @@ char *storage_dir_name(const VolumeSpec *spec)
                        endings[spec->format], NULL);
 }
 
-/* qcow2 with clusters of 1 MiB: a snapshot of a large disk takes a tenth of a second with them,
- * and seconds, for which the guest stands still, with the usual 64 KiB. */
+/* qcow2 images get 1 MiB clusters: a snapshot of a large disk then takes a tenth of a second.
+ * With the default 64 KiB it pauses the guest for seconds. */
 static gboolean make_image(const StoragePlace *place, const VolumeSpec *spec, const char *path,
                            GError **error)
 {
@@ -199,7 +199,7 @@ gboolean storage_dir_allocate(const StoragePlace *place, const VolumeSpec *spec,
     return storage_tool_make(&storage_driver_dir, place, NULL, NULL, spec, NULL, volume, error);
 }
 
-/* ---- the rest of a volume's life ---- */
+/* ---- deleting and resizing ---- */
 
 gboolean storage_dir_sweep(const StoragePlace *place, const char *volume, GError **error)
 {
@@ -216,7 +216,8 @@ gboolean storage_dir_sweep(const StoragePlace *place, const char *volume, GError
     return tree_remove(hidden, error);
 }
 
-/* First it gets a hidden name: a half-removed tree is nobody's root file system. */
+/* The volume is first renamed to a hidden name, so a half-removed tree is never used as a root
+ * file system. */
 gboolean storage_dir_release(const StoragePlace *place, const char *volume, GError **error)
 {
     if (!storage_dir_sweep(place, volume, error))
@@ -229,10 +230,10 @@ gboolean storage_dir_release(const StoragePlace *place, const char *volume, GErr
     if (!tree_remove(hidden, error))
         return FALSE;
     g_autofree char *folder = g_path_get_dirname(path);
-    /* Not the directory of a storage, whatever it is called; that of a mere path has no name.
-     */
+    /* Never remove a storage's own directory, whatever its name. A plain path outside any
+     * storage has no storage name. */
     if (volume_name_folder(*place->name == '/' ? path : volume))
-        (void)rmdir(folder); /* a VM's folder goes with the last thing in it */
+        (void)rmdir(folder); /* removes the per-VM directory once it is empty */
     return TRUE;
 }
 
@@ -351,7 +352,8 @@ gboolean storage_dir_snapshot_locate(const StorageHandle *volume, const char *sn
 
 /* ---- copies ---- */
 
-/* A smaller size than the original's would cut it, so that one is kept. */
+/* If spec->size is smaller than the original, the original's size is kept to avoid
+ * truncation. */
 static gboolean make_copy(const StoragePlace *place, const StorageAddress *from,
                           const char *snapshot, const VolumeSpec *spec, char *path,
                           const Job *job, GError **error)
@@ -382,7 +384,7 @@ gboolean storage_dir_clone(const StoragePlace *place, const StorageAddress *from
     return TRUE;
 }
 
-/* ---- the table ---- */
+/* ---- driver table ---- */
 
 enum {
     EVERY_FORMAT = STORAGE_CAN_CREATE | STORAGE_CAN_CLONE | STORAGE_CAN_MOVE,

@@ -139,7 +139,7 @@ char *storage_files_where(const StoragePlace *place, const char *volume, Storage
     return g_build_filename(top, volume, NULL);
 }
 
-/* Not where the system itself is. */
+/* Returns whether a mount can be offered as a storage; system mounts are excluded. */
 static gboolean is_for_people(const Mount *mount, const char *filesystem)
 {
     return g_str_has_prefix(mount->source, "/dev/") && strcmp(mount->path, "/") != 0 &&
@@ -202,8 +202,8 @@ gboolean storage_files_has_room(const StoragePlace *place, const VolumeSpec *spe
                      g_strerror(errno));
 }
 
-/* Users of the node don't get at a container's files: whoever is root in there can leave a
- * program that makes them root (setuid). Root of the containers gets through, by its group. */
+/* Keeps the node's users out of container files: root in a container could leave a setuid
+ * program that makes them root. The containers' root user gets access through its group. */
 static gboolean shield(const char *parent, const VolumeSpec *spec)
 {
     return (!spec->gid || lchown(parent, (uid_t)-1, spec->gid) == 0) &&
@@ -218,15 +218,16 @@ void storage_files_open_folder(const char *path)
     struct stat status;
     if (directory < 0)
         return;
-    /* Root's alone: another owner or group was chosen to let QEMU in. */
+    /* Only change a root:root directory: any other owner or group was chosen to give QEMU
+     * access. */
     if (fstat(directory, &status) == 0 && !status.st_uid && !status.st_gid &&
         !(status.st_mode & S_IXOTH))
         (void)fchmod(directory, (status.st_mode & ALLPERMS) | search);
     (void)close(directory);
 }
 
-/* QEMU and the users of containers are not root: they must get through it, whatever the agent's
- * umask is. */
+/* QEMU and container users are not root: they need search permission on the directory, whatever
+ * the agent's umask is. */
 gboolean storage_files_make_parent(const char *path, const VolumeSpec *spec, GError **error)
 {
     g_autofree char *parent = g_path_get_dirname(path);
@@ -237,7 +238,7 @@ gboolean storage_files_make_parent(const char *path, const VolumeSpec *spec, GEr
     }
     gboolean made = mkdir(parent, 0755) == 0;
     if (made)
-        (void)storage_files_sync_name(parent); /* a volume in it survives only with it */
+        (void)storage_files_sync_name(parent); /* or a crash could lose its volumes */
     if ((made || errno == EEXIST) &&
         (spec->format == STORAGE_TREE && !spec->volume ? shield(parent, spec)
                                                        : !made || chmod(parent, 0755) == 0))
@@ -246,8 +247,8 @@ gboolean storage_files_make_parent(const char *path, const VolumeSpec *spec, GEr
                      g_strerror(errno));
 }
 
-/* What NFS has instead of RENAME_NOREPLACE: a second name of a file, and a directory that takes
- * the place of an empty one, both of which only one of two can have made. */
+/* Emulates RENAME_NOREPLACE for NFS: hard-links a file, or renames a directory over a new empty
+ * one. In both cases only one of two racing callers succeeds. */
 static int put_plainly(const char *temporary, const char *path)
 {
     struct stat status;

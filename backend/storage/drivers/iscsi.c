@@ -1,10 +1,9 @@
 /* Storages of the kind `iscsi`: the LUNs of a target, each a disk for one VM or the base of an
- * lvm storage. open-iscsi logs in, whenever the storage is asked for something and so also
- * after a reboot; lun.h names the LUNs. Gantry never makes, deletes or wipes one.
+ * lvm storage. open-iscsi logs in on demand whenever the storage is accessed, which also covers
+ * reboots; lun.h names the LUNs. Gantry never creates, deletes or wipes a LUN.
  *
- * Where multipathd runs there is a session to every portal. Elsewhere there is one, to the
- * first portal that answers: LVM refuses a disk that it sees twice.
- */
+ * If multipathd is running, there is a session to every portal. Otherwise there is only one, to
+ * the first portal that answers: LVM rejects a disk that it sees twice. */
 #include "backend/storage/device.h"
 #include "backend/storage/drivers/lun.h"
 #include "backend/storage/drivers/remote.h"
@@ -20,9 +19,10 @@
 #define ISCSI_PARAMETERS(X) X(STRINGS, portals) X(STRING, target) X(STRING, user)
 WIRE_STRUCT(Iscsi, iscsi_of, ISCSI_PARAMETERS)
 
-/* Has a file for each session that Gantry has opened, and so may close. */
+/* Holds a marker file for each session that Gantry opened and therefore may close. */
 #define OWN_SESSIONS STORAGE_DEVICES "/+iscsi"
-/* In each record that Gantry has made. iscsiadm never writes the two next to each other. */
+/* Identifies the node records that Gantry created. iscsiadm never writes these two lines next
+ * to each other. */
 #define OWN_LINES "node.startup = manual\nnode.session.initial_login_retry_max = 1\n"
 
 enum { PORT = 3260, LOOK = STORAGE_TOOL_LOOK };
@@ -57,7 +57,7 @@ static gboolean has_multipath(void)
 
 typedef struct {
     char *address, *port;
-    char *text; /* both, for iscsiadm */
+    char *text; /* address:port, for iscsiadm */
 } Portal;
 
 static void portal_clear(Portal *portal)
@@ -75,7 +75,7 @@ static Portal portal_at(const char *address, const char *port)
                                          : g_strdup_printf("%s:%s", address, port)};
 }
 
-/* iscsiadm would try a dead one for minutes. */
+/* Checks that the portal is reachable: iscsiadm would retry a dead portal for minutes. */
 static gboolean portal_reach(const StoragePlace *place, const char *name, Portal *portal,
                              GError **error)
 {
@@ -96,7 +96,8 @@ static gboolean on_record(const StoragePlace *place, const Portal *portal, const
                target_of(place), "--portal", portal->text, option);
 }
 
-/* The file of a record that `--op=new` has made; its place depends on open-iscsi's version. */
+/* Returns the path of a record created by `--op=new`; the location depends on the open-iscsi
+ * version. */
 static char *find_record(const StoragePlace *place, const Portal *portal)
 {
     static const char *const tops[] = {"/var/lib/iscsi/nodes", "/etc/iscsi/nodes"};
@@ -111,7 +112,8 @@ static char *find_record(const StoragePlace *place, const Portal *portal)
     return NULL;
 }
 
-/* The lines of a record that say who logs in. Of two for one setting the later counts. */
+/* Returns the authentication lines for a record. If a setting appears twice, the later line
+ * wins. */
 static char *read_login(const StoragePlace *place, GError **error)
 {
     const char *user = iscsi_of(place->parameters).user;
@@ -129,9 +131,9 @@ static char *read_login(const StoragePlace *place, GError **error)
                 : g_strdup("");
 }
 
-/* iscsiadm takes a password only among its arguments, which every user of the node can read. So
- * it is written into the record, which only root reads, and where iscsid finds it again when it
- * is restarted. */
+/* iscsiadm accepts a password only on its command line, which every user of the node can read.
+ * So the password is written directly to the record, which only root can read and which iscsid
+ * reloads after a restart. */
 static gboolean write_record(const char *path, const char *text, const char *more,
                              GError **error)
 {
@@ -152,7 +154,7 @@ static gboolean complete_record(const StoragePlace *place, const Portal *portal,
     return write_record(path, text, more, error);
 }
 
-/* Records outlast a reboot, and the marks of sessions do not. */
+/* Records survive a reboot; the session marker files do not. */
 static gboolean has_own_record(const StoragePlace *place, const Portal *portal)
 {
     g_autofree char *path = find_record(place, portal), *text = NULL;
@@ -169,7 +171,7 @@ static gboolean log_in(const StoragePlace *place, const Portal *portal, GError *
     g_autofree char *login = read_login(place, error), *mark = mark_of(place, portal);
     if (!login)
         return FALSE;
-    /* A record that is there may have an administrator's settings, such as mutual CHAP. */
+    /* An existing record may hold an administrator's settings, such as mutual CHAP. */
     gboolean anew = *login || has_own_record(place, portal);
     gboolean own = anew || !on_record(place, portal, NULL, NULL);
     if (anew)
@@ -200,8 +202,8 @@ static guint sessions_wanted(const StoragePlace *place)
     return has_multipath() ? (guint)iscsi_of(place->parameters).portals.count : 1;
 }
 
-/* Opens sessions until there are so many. With none, the error is that of the portal that got
- * furthest. */
+/* Opens sessions until there are `wanted`. If there is none at all, reports the error of the
+ * portal that got furthest. */
 static gboolean open_sessions(const StoragePlace *place, guint wanted, GError **error)
 {
     g_autoptr(GPtrArray) sessions = lun_sessions(target_of(place));
@@ -240,8 +242,8 @@ static guint count_up(const GPtrArray *sessions)
     return count;
 }
 
-/* iscsid mends a session that is down by itself. Until then its LUNs hang, as a timeout says.
- */
+/* iscsid recovers a failed session by itself. Until then its LUNs hang, so a timeout is
+ * reported. */
 static gboolean connect_target(const StoragePlace *place, guint wanted, GError **error)
 {
     if (!g_regex_match_simple("^(iqn|eui|naa)\\.[A-Za-z0-9.:_-]+$", target_of(place),
@@ -266,7 +268,7 @@ static gboolean iscsi_activate(const StoragePlace *place, GError **error)
     return connect_target(place, 1, error);
 }
 
-/* ---- another password ---- */
+/* ---- changing the password ---- */
 
 static char *number_of(const LunSession *session)
 {
@@ -278,8 +280,8 @@ static gboolean has_name(gconstpointer session, gconstpointer name)
     return g_str_equal(((const LunSession *)session)->name, name);
 }
 
-/* With a second session, which looks for no LUNs and is closed at once. The record has the new
- * login afterwards if that works. */
+/* Tests a login with a second session, which scans no LUNs and is closed at once. On success
+ * the record keeps the new login. */
 static gboolean try_login(const StoragePlace *place, const LunSession *session,
                           const char *login, GError **error)
 {
@@ -300,7 +302,7 @@ static gboolean try_login(const StoragePlace *place, const LunSession *session,
     return write_record(path, text, works ? login : "", works ? error : NULL) && works;
 }
 
-/* A session that is open would hide a wrong password until the next reboot. */
+/* Tests the login, as an open session would hide a wrong password until the next reboot. */
 static gboolean iscsi_set_up(const StoragePlace *place, GError **error)
 {
     g_autofree char *login = read_login(place, error);
@@ -316,14 +318,14 @@ static gboolean iscsi_set_up(const StoragePlace *place, GError **error)
     return lock != NULL;
 }
 
-/* ---- its LUNs ---- */
+/* ---- LUNs ---- */
 
 static gboolean wants_maps(const StoragePlace *place)
 {
     return sessions_wanted(place) > 1;
 }
 
-/* By default multipath maps only the LUNs that it has been told of. */
+/* By default multipath maps only the LUNs that were added explicitly. */
 static void add_map(const StoragePlace *place, const Lun *lun)
 {
     g_autofree char *path = g_build_filename("/dev", lun->paths->pdata[0], NULL);
@@ -331,8 +333,8 @@ static void add_map(const StoragePlace *place, const Lun *lun)
         (void)RUN(place, LOOK, NULL, NULL, "multipath", path);
 }
 
-/* Finds the LUNs and links them; an array of Lun. Where there should be a map, a LUN without
- * one gets no link: its guest would lose it with the first path that fails. */
+/* Scans for LUNs and creates their symlinks; returns an array of Lun. If multipath is expected,
+ * a LUN without a map gets no symlink: its guest would lose it on the first path failure. */
 static GPtrArray *read_luns(const StoragePlace *place, gboolean refresh)
 {
     g_autoptr(GPtrArray) sessions = lun_sessions(target_of(place));
@@ -419,7 +421,8 @@ static gboolean iscsi_locate(const StoragePlace *place, const char *volume,
     return TRUE;
 }
 
-/* Only the SAN can do it. Afterwards this finds the new size, and the guest can be told. */
+/* Only the SAN can resize a LUN. This detects the new size afterwards, so the guest can be
+ * notified. */
 static gboolean iscsi_resize(const StorageHandle *volume, guint64 size, GError **error)
 {
     g_autoptr(GPtrArray) luns = read_luns(&volume->place, TRUE);
@@ -432,9 +435,10 @@ static gboolean iscsi_resize(const StorageHandle *volume, guint64 size, GError *
                            volume->place.name, volume->volume, now);
 }
 
-/* ---- leaving, and choosing ---- */
+/* ---- deactivation and discovery ---- */
 
-/* multipath would queue writes to a map without paths for ever. */
+/* Flushes the maps before logging out: multipath would queue writes to a map without paths
+ * forever. */
 static gboolean iscsi_deactivate(const StoragePlace *place, GError **error)
 {
     g_autoptr(GPtrArray) luns = lun_list(target_of(place));
@@ -464,7 +468,7 @@ static gboolean iscsi_deactivate(const StoragePlace *place, GError **error)
     return TRUE;
 }
 
-/* "192.0.2.5:3260,1 iqn.2005-10.org.example:disks" a line. */
+/* Each output line looks like "192.0.2.5:3260,1 iqn.2005-10.org.example:disks". */
 static void iscsi_offer(const StoragePlace *place, json_t *offers)
 {
     const char *name = wire_strings_at(iscsi_of(place->parameters).portals, 0);
@@ -485,7 +489,7 @@ static void iscsi_offer(const StoragePlace *place, json_t *offers)
     json_object_set_new(offers, "target", targets);
 }
 
-/* ---- the table ---- */
+/* ---- driver table ---- */
 
 static const char *iscsi_refusal(StorageAct act)
 {

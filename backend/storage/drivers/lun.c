@@ -27,7 +27,7 @@ enum { IDENTIFIER_MAX = 90, SECTOR = 512, LOOKS = 100, PAUSE_US = 50000, RESIZE_
 
 /* ---- sysfs ---- */
 
-/* "" when it can't be read. The caller frees it. */
+/* Returns the attribute's value, or "" if it cannot be read. The caller frees it. */
 static char *read_word(const char *directory, const char *name, const char *attribute)
 {
     g_autofree char *path = g_build_filename(directory, name, attribute, NULL);
@@ -51,7 +51,7 @@ static void write_word(const char *path, const char *text)
     (void)close(file);
 }
 
-/* The paths that match, sorted. */
+/* Returns the paths that match a glob pattern, sorted. */
 G_GNUC_PRINTF(1, 2) static GStrv find(const char *format, ...)
 {
     va_list arguments;
@@ -113,7 +113,7 @@ static gboolean has_all_disks(const LunSession *session)
     return TRUE;
 }
 
-/* A disk's block device comes a moment after the scan has found it. */
+/* A disk's block device appears shortly after the scan finds the disk. */
 void lun_scan(const LunSession *session)
 {
     g_auto(GStrv) hosts = find(SESSIONS "/%s/device/../scsi_host/host*/scan", session->name);
@@ -136,7 +136,8 @@ static void lun_free(gpointer data)
     g_free(lun);
 }
 
-/* NULL: it has no identifier. Some are free text, with blanks. */
+/* Returns the LUN's name, or NULL if it has no identifier. Some identifiers are free text with
+ * spaces. */
 static char *name_of(const char *disk)
 {
     g_autofree char *wwid = read_word(BLOCK, disk, "device/wwid");
@@ -204,7 +205,7 @@ GPtrArray *lun_list(const char *target)
     return luns;
 }
 
-/* Whoever asks a path that is down waits for it. */
+/* Skips paths that are down: rescanning one would block. */
 void lun_refresh(const Lun *lun)
 {
     guint64 size = 0;
@@ -221,7 +222,7 @@ void lun_refresh(const Lun *lun)
     (void)program_run(argv, RESIZE_SECONDS, NULL, NULL);
 }
 
-/* By the text of the links: to follow them could mean to wait for a dead server. */
+/* Compares the text of the fd symlinks: following them could block on a dead server. */
 static gboolean is_open(const char *device)
 {
     g_auto(GStrv) processes = find("/proc/[0-9]*/fd");
@@ -238,7 +239,7 @@ static gboolean is_open(const char *device)
     return FALSE;
 }
 
-/* The kernel keeps a device for whoever mounts or maps it. QEMU does not ask for that. */
+/* The kernel claims a mounted or mapped device exclusively. QEMU does not claim its devices. */
 static gboolean is_kept(const char *disk)
 {
     g_autofree char *device = g_build_filename("/dev", disk, NULL);
@@ -249,7 +250,8 @@ static gboolean is_kept(const char *disk)
     return FALSE;
 }
 
-/* The partitions of a multipath device are mapped as soon as they are seen. That is no use. */
+/* The partitions of a multipath device are mapped as soon as they are detected, so those
+ * mappings do not count as use. */
 static gboolean is_claimed(const char *disk)
 {
     g_auto(GStrv) holders = find(BLOCK "/%s/holders/*", disk);
@@ -267,7 +269,7 @@ gboolean lun_is_claimed(const char *path)
     return device && is_claimed(last_of(device));
 }
 
-/* A VM that started before there was a map has one of its paths. */
+/* A VM started before the multipath map existed has one of the individual paths open. */
 gboolean lun_is_used(const Lun *lun)
 {
     for (guint i = 0; lun->map && i < lun->paths->len; i++) {
@@ -279,8 +281,8 @@ gboolean lun_is_used(const Lun *lun)
     return is_claimed(device_of(lun)) || is_open(device);
 }
 
-/* Local disks may be SAS too. Only an array has groups of ports (TPGS in SPC's INQUIRY data).
- */
+/* Local disks may be SAS too. Only an array has target port groups (TPGS in SPC's INQUIRY
+ * data). */
 static gboolean is_of_array(const char *disk)
 {
     enum { TPGS_BYTE = 5, TPGS_BITS = 0x30 };
@@ -290,7 +292,8 @@ static gboolean is_of_array(const char *disk)
            (data[TPGS_BYTE] & TPGS_BITS);
 }
 
-/* Its device is a controller; or, with NVMe's own multipath, a subsystem of controllers. */
+/* The disk's sysfs device is a controller or, with native NVMe multipath, a subsystem of
+ * controllers. */
 static gboolean is_on_fabric(const char *disk)
 {
     g_auto(GStrv) own = find("%s/device/transport", disk);
@@ -365,7 +368,7 @@ gboolean lun_is_path(const char *path)
     return path && g_str_has_prefix(path, LUN_LINKS "/");
 }
 
-/* The SAN may have given the LUN's number to another disk since the kernel last asked. */
+/* The SAN may have reassigned the LUN number to another disk since the kernel's last scan. */
 gboolean lun_check_link(const char *path, GError **error)
 {
     g_autofree char *directory = g_path_get_dirname(path);

@@ -1,14 +1,13 @@
-/* Storages of the kind `lvm`: a volume group whose volumes take all their space at once, on one
- * node or on a device that several nodes share.
+/* Storages of the kind `lvm`: a volume group with thick-provisioned volumes, on one node or on
+ * a device that several nodes share.
  *
  *   GROUP/vm-101-disk-0              the volume, at /dev/GROUP/vm-101-disk-0 while it is active
  *   GROUP/vm-101-disk-0.NODE.part    extents that are being zeroed or filled for it
  *
- * LVM's metadata allows one writer, so on a shared group every change is made under the
- * cluster's lock (lock.h). Zeroing and copying are not. lvm_active.h says when a volume is
- * active. Volumes that have neither a guest's number in their name nor LVM_TAG are the node's
- * own, and nobody's business here.
- */
+ * LVM metadata allows only one writer, so every change to a shared group is made under the
+ * cluster lock (lock.h). Zeroing and copying run without the lock. For when a volume is active,
+ * see lvm_active.h. Volumes with neither a guest ID in their name nor LVM_TAG belong to the
+ * node and are ignored. */
 #include "backend/storage/device.h"
 #include "backend/storage/drivers/lun.h"
 #include "backend/storage/drivers/lvm_active.h"
@@ -27,7 +26,7 @@
 #define GROUP_FIELDS  "vg_size,vg_free,vg_extent_size,vg_uuid,vg_tags,vg_missing_pv_count"
 #define HINTS         "/run/lvm/hints"
 
-enum { ZERO_PIECE = 1 << 28 /* bytes; nobody can be killed in the middle of one */ };
+enum { ZERO_PIECE = 1 << 28 /* bytes; zeroing one piece cannot be interrupted */ };
 
 extern const StorageDriver storage_driver_lvm;
 
@@ -38,8 +37,8 @@ static gboolean is_shared(const StoragePlace *place)
 
 /* ---- changing the metadata ---- */
 
-/* The right to change a group. That of a local one is a lock on this node alone, as it takes
- * two commands to grow a volume. */
+/* The lock for changing a group. A local group also needs one, on this node only, because
+ * growing a volume takes two commands. */
 typedef struct {
     const StoragePlace *place;
     StorageLock *lock;
@@ -53,7 +52,7 @@ static void change_end(Change *change)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Change, change_end)
 
-/* A killed holder's command may still run. */
+/* Takes the lock, then waits for any command that a killed lock holder left running. */
 static gboolean change_begin(Change *change, const StoragePlace *place, GError **error)
 {
     g_autofree char *name = g_strconcat("lvm-", lvm_group(place), NULL);
@@ -114,8 +113,8 @@ static json_t *report_group(const StoragePlace *place, GError **error)
     return whole ? json_incref(row) : NULL;
 }
 
-/* Its row, a new reference. LVM reads only the disks that its hints list, and so misses one
- * that another node has made part of a group, until the hints are made anew. */
+/* Returns the group's report row, a new reference. LVM scans only the disks in its hints file,
+ * so it misses a disk that another node added to a group until the hints are regenerated. */
 static json_t *find_group(const StoragePlace *place, GError **error)
 {
     g_autoptr(GError) failure = NULL;
@@ -129,7 +128,7 @@ static json_t *find_group(const StoragePlace *place, GError **error)
     return NULL;
 }
 
-/* Plain ones, also with RAID or a cache; see lv_attr in lvs(8). */
+/* Accepts only plain volumes, including RAID and cached ones; see lv_attr in lvs(8). */
 static gboolean is_volume(const json_t *row)
 {
     const char *name = lvm_text(row, "lv_name"), type = *lvm_text(row, "lv_attr");
@@ -142,7 +141,8 @@ static json_t *read_volumes(const StoragePlace *place, GError **error)
     return lvm_report(place, "lvs", VOLUME_FIELDS, lvm_group(place), error);
 }
 
-/* Two nodes that each take a shared group for their own destroy it. */
+/* Rejects a group on a SAN disk: two nodes that both treat a shared group as local corrupt
+ * it. */
 static gboolean check_local(const StoragePlace *place, GError **error)
 {
     g_autoptr(json_t) rows = lvm_report(place, "vgs", "pv_name", lvm_group(place), error);
@@ -157,10 +157,11 @@ static gboolean check_local(const StoragePlace *place, GError **error)
     return rows != NULL;
 }
 
-/* Without autoactivation the node would come up without its own volumes, or not at all. */
+/* Rejects a group with volumes that the node itself uses: without autoactivation the node would
+ * boot without them, or not at all. */
 static gboolean check_shareable(const StoragePlace *place, GError **error)
 {
-    enum { OPEN = 5 }; /* in lv_attr */
+    enum { OPEN = 5 }; /* index in lv_attr */
     g_autoptr(json_t) rows = read_volumes(place, error);
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
@@ -175,19 +176,19 @@ static gboolean check_shareable(const StoragePlace *place, GError **error)
     return rows != NULL;
 }
 
-/* Each node sees to this itself: the storage may have been added on another, or unchecked. */
+/* Runs on every node: the storage may have been added on another node, or without checks. */
 static gboolean adopt_group(const StoragePlace *place, const json_t *group, GError **error)
 {
     if (!json_object_get(place->parameters, "shared"))
         return check_local(place, error);
-    /* Else each node activates all volumes when it boots. */
+    /* Disable autoactivation, or every node would activate all volumes at boot. */
     return !is_shared(place) || has_tag(group, "vg_tags") ||
            (check_shareable(place, error) &&
             CHANGE(place, error, "vgchange", "--setautoactivation", "n", "--addtag", LVM_TAG,
                    lvm_group(place)));
 }
 
-/* As find_group(), and it records whether the storage works on this node. */
+/* Like find_group(), and also records whether the storage works on this node. */
 static json_t *read_group(const StoragePlace *place, GError **error)
 {
     if (!check_group_name(place, error))
@@ -204,7 +205,7 @@ static gboolean lvm_activate(const StoragePlace *place, GError **error)
     return group != NULL;
 }
 
-/* As that happens all the time, it also deactivates what tasks have left active. */
+/* As this runs periodically, it also deactivates volumes that tasks have left active. */
 static gboolean lvm_measure(const StoragePlace *place, StorageRoom *room, GError **error)
 {
     g_autoptr(json_t) group = read_group(place, error);
@@ -237,7 +238,8 @@ static void lvm_offer(const StoragePlace *place, json_t *offers)
 
 /* ---- a new storage ---- */
 
-/* vgcreate asks before it overwrites anything that it recognises, and gets no answer. */
+/* vgcreate prompts before it overwrites any signature that it recognises, and gets no
+ * answer. */
 static gboolean create_group(const StoragePlace *place, const char *base, GError **error)
 {
     g_autofree char *device = *base == '/' ? g_strdup(base) : lun_path_of_volume(base);
@@ -253,7 +255,7 @@ static gboolean create_group(const StoragePlace *place, const char *base, GError
                   lvm_group(place), link ? link : device);
 }
 
-/* The group is not registered before it has passed: it may be the node's own. */
+/* The group is registered only after it passes the checks: it may be the node's own. */
 static gboolean lvm_set_up(const StoragePlace *place, GError **error)
 {
     const char *base = wire_get_string(place->parameters, "base", NULL);
@@ -268,7 +270,7 @@ static gboolean lvm_set_up(const StoragePlace *place, GError **error)
     return group ? adopt_group(place, group, error) : base && create_group(place, base, error);
 }
 
-/* ---- its volumes ---- */
+/* ---- volumes ---- */
 
 static gboolean lvm_list(const StoragePlace *place, StorageListing *listing, GError **error)
 {
@@ -334,8 +336,8 @@ static gboolean remove_volume(const StoragePlace *place, const char *name, GErro
     return FALSE;
 }
 
-/* With its part go all others that killed processes of this node have left, as no listing shows
- * the space that they take. */
+/* Removes the volume's .part, and all other .part volumes that killed processes on this node
+ * left behind, as no listing shows the space they use. */
 static gboolean clear(const StoragePlace *place, const char *volume, gboolean whole,
                       GError **error)
 {
@@ -368,10 +370,10 @@ static gboolean lvm_release(const StoragePlace *place, const char *volume, GErro
     return clear(place, volume, TRUE, error);
 }
 
-/* ---- making ---- */
+/* ---- creating ---- */
 
-/* The device does it by itself if it can, and without taking space if it is thin. Else the
- * kernel writes zeros. 0, or an errno. */
+/* Zeroes a device. The device does so itself if it can, without allocating space if it is thin;
+ * otherwise the kernel writes zeros. Returns 0 or an errno. */
 static int zero_device(const char *path)
 {
     guint64 size = 0;
@@ -391,7 +393,8 @@ static int zero_device(const char *path)
     return problem;
 }
 
-/* The part of that volume, active and all zeros: its extents were other guests'. */
+/* Creates and activates the volume's .part, and zeroes it: its extents may hold other guests'
+ * data. */
 static gboolean create_part(const StoragePlace *place, const char *volume, guint64 size,
                             GError **error)
 {
@@ -451,8 +454,8 @@ static gboolean lvm_allocate(const StoragePlace *place, const VolumeSpec *spec, 
 
 /* ---- growing ---- */
 
-/* The volume gets exactly the extents of its part, so it never has one that is not zeroed, at
- * whatever moment this is killed. */
+/* Extends the volume with exactly the extents of its .part, so it never has an unzeroed extent,
+ * even if the process is killed. */
 static gboolean append_part(const StoragePlace *place, const char *volume, guint64 size,
                             GError **error)
 {
@@ -489,7 +492,7 @@ static gboolean lvm_resize(const StorageHandle *volume, guint64 size, GError **e
                                "%s:%s is larger than the requested size, and cannot be made "
                                "smaller: the data at its end would be lost",
                                place->name, volume->volume);
-    /* It may have grown before a crash, with the QEMU that has it open still to be told. */
+    /* The volume may have grown before a crash, without its QEMU having been notified. */
     if (size <= now || (create_part(place, volume->volume, size - now, error) &&
                         append_part(place, volume->volume, size, error)))
         return TRUE;
@@ -497,7 +500,7 @@ static gboolean lvm_resize(const StorageHandle *volume, guint64 size, GError **e
     return FALSE;
 }
 
-/* ---- the table ---- */
+/* ---- driver table ---- */
 
 static const char *lvm_refusal(StorageAct act)
 {

@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* No volume's name begins so. */
+/* Flag files. No volume name starts with '+'. */
 #define SHARED  "+shared"
 #define OFFLINE "+offline"
 
@@ -58,7 +58,7 @@ static gboolean parse(const char *path, Volume *volume)
 
 /* ---- groups ---- */
 
-/* NULL removes it. */
+/* Writes text to a flag file, or removes the file if text is NULL. */
 static void set_flag(const StoragePlace *place, const char *name, const char *text)
 {
     g_autofree char *flag = file_of(lvm_group(place), name), *present = NULL;
@@ -119,7 +119,8 @@ char *lvm_active_group_on(const char *device)
 
 /* ---- deactivating ---- */
 
-/* The volume's file with that lock, or -1. Whoever deactivates a volume unlinks the file. */
+/* Opens and locks the volume's file; returns the descriptor or -1. Retries if the file was
+ * unlinked, which deactivation does. */
 static int open_locked(const Volume *volume, int operation)
 {
     for (;;) {
@@ -147,9 +148,9 @@ static char *mapping_of(const Volume *volume)
     return g_strconcat(group->str, "-", name->str, NULL);
 }
 
-/* Not by LVM, which reads all disks first, and does not know the mapping of a volume that
- * another node has removed or made anew. Only it can take down the layers of RAID or a cache.
- */
+/* Uses dmsetup rather than LVM, which scans all disks first and does not know the mapping of a
+ * volume that another node has removed or recreated. Only LVM can tear down RAID or cache
+ * layers. */
 static gboolean deactivate(const Volume *volume, const char *path)
 {
     const StoragePlace place = {volume->group, NULL};
@@ -185,7 +186,7 @@ void lvm_active_release(const char *path)
         release(&volume, path);
 }
 
-/* One question for all, as most of them are the disks of running VMs. */
+/* Lists all open mappings in one query, as most volumes are disks of running VMs. */
 static GStrv read_open_mappings(const StoragePlace *place)
 {
     g_autofree char *output = NULL;
@@ -224,7 +225,7 @@ static gboolean reserve(const Volume *volume, const char *path, GError **error)
     if (!held)
         held = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     gboolean good = g_hash_table_contains(held, path);
-    /* A mapping that nobody uses may be out of date. */
+    /* An unused mapping may be stale. */
     if (!good && has_file(volume->group, SHARED))
         release(volume, path);
     if (!good && open_locked(volume, LOCK_SH) >= 0)
@@ -244,7 +245,8 @@ gboolean lvm_active_hold(const char *path, GError **error)
     g_auto(Volume) volume = {0};
     if (!parse(path, &volume))
         return TRUE;
-    /* A group may also have thin volumes, or the node's own, which are active by themselves. */
+    /* A group may also have thin volumes or the node's own volumes, which are activated
+     * automatically. */
     if (access(path, F_OK) == 0 && access(volume.file, F_OK) != 0 &&
         !has_file(volume.group, SHARED))
         return TRUE;

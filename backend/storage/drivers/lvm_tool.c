@@ -8,12 +8,12 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Each change holds it, shared. */
+/* Every change holds a shared lock on this file. */
 #define LOCK "/run/gantry-lvm.lock"
 
 #define NOT_BLANK "the device is not blank: if nobody needs its data, run 'wipefs --all' on it"
 
-/* The first that matches counts. */
+/* The first match wins. */
 static const StorageToolWord known[] = {
     {"nsufficient free space", WIRE_ERROR_STORAGE, "the volume group is full"},
     {"duplicate", WIRE_ERROR_UNAVAILABLE,
@@ -67,7 +67,7 @@ void lvm_await_changes(void)
         (void)close(lock);
 }
 
-/* Without that setting its errors are in the table, and not on stderr. */
+/* Without log/report_command_log=0, LVM puts its errors in the report instead of on stderr. */
 json_t *lvm_report(const StoragePlace *place, const char *program, const char *fields,
                    const char *about, GError **error)
 {

@@ -1,13 +1,12 @@
-/* Storages of the kind `lvmthin`: a thin pool of LVM, whose volumes are block devices that take
- * room when a guest writes. LVM's own programs do the work.
+/* Storages of the kind `lvmthin`: an LVM thin pool, whose volumes are block devices that
+ * allocate space as the guest writes. The LVM tools do the work.
  *
  *   GROUP/vm-101-disk-0                the volume, at /dev/GROUP/vm-101-disk-0
  *   GROUP/snap_vm-101-disk-0_before    its snapshot `before`, as Proxmox VE names them
- *   GROUP/vm-101-disk-0+next           what a rollback is about to put in the volume's place
- *   GROUP/vm-101-disk-0.part           a copy that is not whole yet
+ *   GROUP/vm-101-disk-0+next           the volume's replacement during a rollback
+ *   GROUP/vm-101-disk-0.part           an incomplete copy
  *
- * Other volumes of the group are nobody's business here.
- */
+ * Other volumes in the group are ignored. */
 #include "backend/base/error.h"
 #include "backend/storage/block/mapper.h"
 #include "backend/storage/block/thin_map.h"
@@ -20,7 +19,7 @@
 #include <unistd.h>
 
 #define SNAPSHOT "snap_"
-#define NEXT     "+next" /* no volume has that in its name */
+#define NEXT     "+next" /* never part of a volume name */
 
 extern const StorageDriver storage_driver_lvmthin;
 
@@ -36,16 +35,16 @@ static char *snapshot_name(const char *volume, const char *snapshot)
     return g_strdup_printf(SNAPSHOT "%s_%s", volume, snapshot);
 }
 
-/* ---- asking ---- */
+/* ---- queries ---- */
 
-/* Of a group or a volume. */
+/* Returns the lvs rows of a group or a volume. */
 static json_t *read_rows(const StoragePlace *place, const char *what, GError **error)
 {
     return lvm_report(place, "lvs", FIELDS, what, error);
 }
 
-/* The pool's volumes, when the changes that a killed task had begun have ended. A namesake in
- * another pool of the group is somebody else's. */
+/* Returns the pool's volumes, after waiting for changes that a killed task left running. A
+ * volume of the same name in another pool of the group does not belong to this storage. */
 static json_t *read_group(const StoragePlace *place, GError **error)
 {
     lvm_await_changes();
@@ -118,7 +117,7 @@ static gboolean lvmthin_list(const StoragePlace *place, StorageListing *listing,
     return TRUE;
 }
 
-/* The thin pools of all groups: "group" and "pool" are chosen one after the other. */
+/* Offers the thin pools of all groups: the user chooses "group" first, then "pool". */
 static void lvmthin_offer(const StoragePlace *place, json_t *offers)
 {
     g_autofree char *output = NULL;
@@ -140,7 +139,7 @@ static void lvmthin_offer(const StoragePlace *place, json_t *offers)
     json_object_set_new(offers, "pool", pools);
 }
 
-/* See StorageAddress.stale_block: that is a pool after lvchange -Zn. */
+/* Reads StorageAddress.stale_block, which is nonzero for a pool after lvchange -Zn. */
 static gboolean read_stale_block(const StoragePlace *place, guint64 *bytes, GError **error)
 {
     enum { ZERO = 7 }; /* in lv_attr, see lvs(8) */
@@ -166,8 +165,8 @@ static gboolean activate(const StoragePlace *place, const char *volume, GError *
                    full);
 }
 
-/* A rollback has removed the volume, and its successor is whole: whoever comes first gives it
- * the name, so the result of that is not asked for. */
+/* Renames the complete replacement after a rollback has removed the volume. Another process may
+ * rename it first, so errors are ignored. */
 static void finish_rollback(const StoragePlace *place, const char *volume)
 {
     g_autofree char *next = g_strconcat(volume, NEXT, NULL);
@@ -202,7 +201,7 @@ static gboolean lvmthin_locate(const StoragePlace *place, const char *volume,
     return TRUE;
 }
 
-/* ---- making ---- */
+/* ---- creating ---- */
 
 static gboolean create(const StoragePlace *place, const char *name, const VolumeSpec *spec,
                        GError **error)
@@ -236,8 +235,8 @@ static gboolean remove_volume(const StoragePlace *place, const char *name, GErro
     return wire_pass(error, &failure);
 }
 
-/* What follows snap_VOLUME_ in the names of the group; of char *. snap_a_b_c is not a's when
- * there is a volume a_b. */
+/* Returns the volume's snapshot names, an array of char *: the suffixes after snap_VOLUME_.
+ * snap_a_b_c does not belong to volume a if there is a volume a_b. */
 static GPtrArray *find_snapshots(const json_t *rows, const char *volume)
 {
     GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
@@ -268,8 +267,8 @@ static gboolean remove_snapshots(const StoragePlace *place, const json_t *rows,
     return TRUE;
 }
 
-/* Snapshots without their volume are of a commit or a release that was not finished. The volume
- * goes before its snapshots: while a guest has it open, nothing is removed. */
+/* Snapshots without a volume are leftovers of an interrupted commit or release. The volume is
+ * removed before its snapshots, so nothing is removed while a guest has it open. */
 static gboolean clear(const StoragePlace *place, const char *volume, gboolean whole,
                       GError **error)
 {
@@ -302,7 +301,7 @@ static gboolean lvmthin_resize(const StorageHandle *volume, guint64 size, GError
     g_autofree char *full = lvm_full_name(&volume->place, volume->volume);
     g_autofree char *text = g_strdup_printf("%" G_GUINT64_FORMAT "b", size);
     g_autoptr(json_t) rows = read_rows(&volume->place, full, error);
-    /* It may have grown before a crash, with the QEMU that has it open still to be told. */
+    /* The volume may have grown before a crash, without its QEMU having been notified. */
     return rows && (lvm_number(json_array_get(rows, 0), "lv_size") == (double)size ||
                     LVM_CHANGE(&volume->place, error, "lvextend", "--size", text, full));
 }
@@ -325,8 +324,9 @@ static gboolean lvmthin_snapshot(const StorageHandle *volume, const char *snapsh
                       "y", "--name", name, full);
 }
 
-/* An empty volume of the same size, because lvcreate --snapshot holds the origin's writes up
- * while it works. Only a snapshot inherits an external origin, the third word of the table. */
+/* Creates an empty volume of the same size as a placeholder, because lvcreate --snapshot blocks
+ * writes to the origin while it runs. Only a real snapshot inherits an external origin, the
+ * third field of the table. */
 static gboolean reserve_snapshot(const StorageHandle *volume, const char *snapshot,
                                  const char *name, GError **error)
 {
@@ -347,9 +347,9 @@ static gboolean reserve_snapshot(const StorageHandle *volume, const char *snapsh
                       "--virtualsize", size, "--name", name, "--thinpool", pool);
 }
 
-/* lvcreate reads and writes the group's metadata, one volume after the other. But all that it
- * records of a snapshot's content is its number in the pool, so the kernel can fill it later.
- */
+/* lvcreate reads and writes the group's metadata, one volume at a time. But that metadata
+ * identifies a snapshot's content only by its thin device ID, so the kernel can take the
+ * snapshot later. */
 static gboolean lvmthin_snapshot_prepare(const StorageHandle *volume, const char *snapshot,
                                          gint64 *prepared, GError **error)
 {
@@ -381,8 +381,8 @@ static gboolean lvmthin_snapshot_finish(const StorageHandle *volume, const char 
                                  volume->place.name, volume->volume, g_strerror(problem));
 }
 
-/* A copy of the snapshot takes the volume's place. LVM's own merge would do that in one step,
- * but only for a snapshot of the volume as it is now, and so only until the first rollback. */
+/* Replaces the volume with a copy of the snapshot. LVM's merge would do that in one step, but
+ * only for a snapshot of the current volume, and so only until the first rollback. */
 static gboolean lvmthin_roll_back(const StorageHandle *volume, const char *snapshot,
                                   gint64 staged, GError **error)
 {
@@ -463,7 +463,8 @@ static gboolean lvmthin_commit(const StorageHandle *part, const VolumeSpec *spec
     return rows && rename_volume(&part->place, part->volume, spec->name, error);
 }
 
-/* The name of the volume at that address, if it is in this pool and at least that large. */
+/* Returns the name of the volume at address if it is in this pool and has at least size bytes,
+ * else NULL. */
 static char *find_in_pool(const StoragePlace *place, const StorageAddress *address,
                           guint64 size)
 {
@@ -477,7 +478,8 @@ static char *find_in_pool(const StoragePlace *place, const StorageAddress *addre
                : NULL;
 }
 
-/* Within a pool, a snapshot is a volume like any other and needs nothing of its origin. */
+/* Within a pool, the clone is a thin snapshot: an ordinary volume that does not depend on its
+ * origin. */
 static gboolean lvmthin_clone(const StoragePlace *place, const StorageAddress *from,
                               const char *snapshot, const VolumeSpec *spec, const Job *job,
                               char **clone, GError **error)
@@ -497,7 +499,7 @@ static gboolean lvmthin_clone(const StoragePlace *place, const StorageAddress *f
     return TRUE;
 }
 
-/* ---- the table ---- */
+/* ---- driver table ---- */
 
 static const StorageAbility abilities[] = {
     {STORAGE_RAW,

@@ -1,11 +1,10 @@
-/* Storages of the kind `nfs`: a directory that a server exports, mounted on every node by the
- * kernel (remote.h). Its volumes are those of the kind dir.
+/* Storages of the kind `nfs`: an NFS export, mounted on every node by the kernel (remote.h). It
+ * holds the same volumes as a dir storage.
  *
- * By default a server maps root to nobody (root_squash). That does for backups and media, but
- * root can then give a disk neither to QEMU's user nor to a container's. Both are refused
- * before anything is made, with the remedy; VM disks do work where all users are one
- * (all_squash).
- */
+ * By default a server maps root to nobody (root_squash). That is enough for backups and media,
+ * but root then cannot chown a disk to QEMU's user or to a container's. Both cases are rejected
+ * before anything is created, with a hint at the fix. VM disks do work if all users are mapped
+ * to one (all_squash). */
 #include "backend/base/error.h"
 #include "backend/base/program.h"
 #include "backend/storage/drivers/files.h"
@@ -54,7 +53,7 @@ static gboolean nfs_activate(const StoragePlace *place, GError **error)
            remote_mount(place, source, mount_export, error);
 }
 
-/* ---- what root may do ---- */
+/* ---- root squashing ---- */
 
 static gboolean fail_squashed(const StoragePlace *place, const char *so, GError **error)
 {
@@ -63,7 +62,7 @@ static gboolean fail_squashed(const StoragePlace *place, const char *so, GError 
                      parameter(place, "server"), so);
 }
 
-/* An export that root can't write to is still good for reading media, unless it has none. */
+/* An export that root cannot write to is still useful for reading media, unless it is empty. */
 static gboolean check_of_use(const StoragePlace *place, GError **error)
 {
     g_autofree char *path = storage_files_path(place);
@@ -76,7 +75,7 @@ static gboolean check_of_use(const StoragePlace *place, GError **error)
     return fail_squashed(place, "nothing can be written", error);
 }
 
-/* The file system's user is this thread's alone. */
+/* setfsuid() affects only the calling thread. */
 static gboolean opens_for_stranger(const char *path)
 {
     int before = setfsuid(STRANGER);
@@ -85,7 +84,8 @@ static gboolean opens_for_stranger(const char *path)
     return file >= 0 && close(file) == 0;
 }
 
-/* Tries it on a file. Other failures are left to whoever makes the volume. */
+/* Tests with a probe file whether the volume can get its owner. Other failures are reported
+ * when the volume is created. */
 static gboolean check_owners(const StoragePlace *place, const VolumeSpec *spec, GError **error)
 {
     g_autofree char *top = storage_files_path(place);
@@ -126,7 +126,7 @@ static gboolean nfs_clone(const StoragePlace *place, const StorageAddress *from,
            storage_dir_clone(place, from, snapshot, spec, job, clone, error);
 }
 
-/* ---- looking ---- */
+/* ---- status and listing ---- */
 
 static gboolean nfs_measure(const StoragePlace *place, StorageRoom *room, GError **error)
 {
@@ -141,7 +141,7 @@ static gboolean nfs_list(const StoragePlace *place, StorageListing *listing, GEr
     return nfs_activate(place, error) && storage_dir_list(place, listing, error);
 }
 
-/* "/srv/images 192.0.2.0/24" a line. */
+/* Each output line looks like "/srv/images 192.0.2.0/24". */
 static void nfs_offer(const StoragePlace *place, json_t *offers)
 {
     const char *server = parameter(place, "server");

@@ -12,7 +12,7 @@
 WIRE_STRUCT(Pbs, pbs_of, PBS_PARAMETERS)
 /* clang-format on */
 
-/* For a question about its state: less than the agent gives the process that asks. */
+/* Timeout for status requests: shorter than the agent's deadline for the calling process. */
 enum { LOOK_SECONDS = 10 };
 
 PbsClient *storage_pbs_client(const StoragePlace *place, GError **error)
@@ -36,7 +36,7 @@ static json_t *look(const StoragePlace *place, const char *path, GError **error)
     return pbs_client_call(client, "GET", path, NULL, error);
 }
 
-/* The server lists the namespaces in which the token may do something. */
+/* The server lists only the namespaces in which the token has some privilege. */
 static gboolean pbs_set_up(const StoragePlace *place, GError **error)
 {
     const Pbs pbs = pbs_of(place->parameters);
@@ -51,7 +51,7 @@ static gboolean pbs_set_up(const StoragePlace *place, GError **error)
                            pbs.server, pbs.datastore, wanted);
 }
 
-/* A token that is for one namespace is told zeros, which stand for an unknown size. */
+/* For a token limited to one namespace the server reports zeros, which mean an unknown size. */
 static gboolean pbs_measure(const StoragePlace *place, StorageRoom *room, GError **error)
 {
     g_autoptr(json_t) status = look(place, "status", error);
@@ -63,9 +63,9 @@ static gboolean pbs_measure(const StoragePlace *place, StorageRoom *room, GError
     return TRUE;
 }
 
-/* ---- it has no volumes ---- */
+/* ---- volume operations: this kind has no volumes ---- */
 
-/* Whoever looks for a volume in all storages must not wait for this server. */
+/* Does not contact the server: a search for a volume in all storages must not block on it. */
 static gboolean pbs_activate(const StoragePlace *place, GError **error)
 {
     return TRUE;
@@ -114,7 +114,7 @@ static const char *pbs_refusal(StorageAct act)
     return "it holds only backups";
 }
 
-/* It has none, but the first is read for the format to ask about. */
+/* This kind has no abilities, but callers read the first row for the default format. */
 static const StorageAbility no_abilities[] = {{STORAGE_RAW}};
 
 const StorageDriver storage_driver_pbs = {

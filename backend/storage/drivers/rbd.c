@@ -1,13 +1,12 @@
-/* Storages of the kind `rbd`: a pool of Ceph, whose volumes are images that all nodes reach.
+/* Storages of the kind `rbd`: a Ceph pool, whose volumes are images accessible from all nodes.
  *
- * Ceph's own programs do the work: `rbd`, and `rados` for the free space. They find the
- * cluster in the file `config` (/etc/ceph/ceph.conf). The key of `user` is the storage's secret
- * `key`, or else in the node's keyring. QEMU reaches the images by itself, without the kernel,
- * and gets the key by credentials.h.
+ * The Ceph tools do the work: `rbd`, and `rados` for the free space. They find the cluster
+ * through the file `config` (/etc/ceph/ceph.conf). The key of `user` is the storage's secret
+ * `key`, or else comes from the node's keyring. QEMU accesses the images directly, without the
+ * kernel, and gets the key through credentials.h.
  *
- * A volume's name is its image's. What is not whole yet ends in PART; no listing shows it. The
- * snapshot `before` is vm-101-disk-0@before.
- */
+ * A volume has the name of its image. Incomplete volumes end in PART and are not listed. The
+ * snapshot `before` is vm-101-disk-0@before. */
 #include "backend/base/error.h"
 #include "backend/base/program.h"
 #include "backend/base/wait.h"
@@ -29,7 +28,7 @@
 extern const StorageDriver storage_driver_rbd;
 
 enum { LOOK = STORAGE_TOOL_LOOK, CHANGE = STORAGE_TOOL_CHANGE, BULK = STORAGE_TOOL_BULK };
-/* Microseconds: the default paxos_propose_interval, and how early to come for a commit. */
+/* Microseconds: the default paxos_propose_interval, and the safety margin before a commit. */
 enum { COMMIT_PERIOD = 1000000, COMMIT_MARGIN = 300000 };
 enum { WATCH_TRIES = 15, WATCH_PAUSE = 3000000 /* microseconds */ };
 
@@ -47,8 +46,9 @@ static const char *pool_of(const StoragePlace *place)
 
 enum { WORDS_MAX = 16 };
 
-/* Without a monitor they would wait for minutes. rados asks the monitors for settings first,
- * and would not say why they refuse it. rbd says it, and makes images by these settings. */
+/* Builds the command line. Without a timeout the tools would wait minutes for a monitor. rados
+ * would first fetch settings from the monitors, and not report why they reject it. rbd does
+ * report that, and needs those settings to create images. */
 static void put_argv(const StoragePlace *place, const char *const *said, const char *keyfile,
                      const char **argv)
 {
@@ -74,7 +74,7 @@ static void put_argv(const StoragePlace *place, const char *const *said, const c
     argv[count] = NULL;
 }
 
-/* What Ceph says of a failure ends in the number and the words of an errno. */
+/* Ceph's error messages end in an errno number and its description. */
 static const StorageToolWord known[] = {
     {"(2) No such file", WIRE_ERROR_NOT_FOUND, "it does not exist"},
     {"(17) File exists", WIRE_ERROR_STATE, "it is there already"},
@@ -92,7 +92,7 @@ static const StorageToolWord known[] = {
     {NULL},
 };
 
-/* Ceph would quote a malformed key in its error. */
+/* Reads and validates the stored key: Ceph would quote a malformed key in its error message. */
 static gboolean stored_key(const StoragePlace *place, char **key, GError **error)
 {
     g_autofree char *text = NULL;
@@ -138,7 +138,8 @@ static json_t *ask(const StoragePlace *place, GError **error, const char *const 
 
 /* ---- the key ---- */
 
-/* Of the lines "name = value" of ceph-conf; "" when there is none. Caller frees. */
+/* Returns a value from the "name = value" lines of ceph-conf, or "" if it is missing. The
+ * caller frees it. */
 static char *setting(const char *lines, const char *name)
 {
     g_autofree char *start = g_strdup_printf("\n%s = ", name);
@@ -146,7 +147,8 @@ static char *setting(const char *lines, const char *name)
     return g_strndup(value, strcspn(value, "\n"));
 }
 
-/* The key that Ceph's programs find on this node; NULL: none, as in a cluster without cephx. */
+/* Returns the key that the Ceph tools find on this node, or NULL if there is none, as in a
+ * cluster without cephx. */
 static char *keyring_key(const StoragePlace *place)
 {
     g_autofree char *name = g_strconcat("client.", parameter(place, "user", "admin"), NULL);
@@ -173,7 +175,8 @@ static char *keyring_key(const StoragePlace *place)
     return NULL;
 }
 
-/* Call it after the cluster has answered, so that a wrong key never replaces a good one. */
+/* Stores the key for QEMU. Call it only after the cluster has answered, so that a wrong key
+ * never replaces a good one. */
 static gboolean provide_key(const StoragePlace *place, GError **error)
 {
     g_autofree char *key = NULL;
@@ -199,7 +202,7 @@ static const json_t *find_pool(const json_t *pools, const char *name)
     return wire_array_find(pools, "name", name);
 }
 
-/* rados counts the bytes of all replicas, used and free; a guest's byte takes one of each. */
+/* rados reports used and free bytes across all replicas, so divide by the replica count. */
 static gboolean rbd_measure(const StoragePlace *place, StorageRoom *room, GError **error)
 {
     g_autoptr(json_t) answer = ASK(place, error, "rados", "df");
@@ -225,7 +228,7 @@ static gboolean rbd_measure(const StoragePlace *place, StorageRoom *room, GError
     return TRUE;
 }
 
-/* An attribute of an object that is no image. */
+/* The marker is an extended attribute of a RADOS object that is not an image. */
 static gboolean rbd_marker(const StoragePlace *place, const char *fresh, char **marker,
                            GError **error)
 {
@@ -239,7 +242,7 @@ static gboolean rbd_marker(const StoragePlace *place, const char *fresh, char **
                "gantry-storage", "marker", fresh);
 }
 
-/* Clusters by their files, and the pools of the one that is chosen. */
+/* Offers the clusters' configuration files, and the pools of the chosen cluster. */
 static void rbd_offer(const StoragePlace *place, json_t *offers)
 {
     g_autofree char *said = NULL;
@@ -328,7 +331,7 @@ static gboolean rbd_locate(const StoragePlace *place, const char *volume,
     return TRUE;
 }
 
-/* A listing opens every image of the pool. */
+/* Queries one image's size: a full listing would open every image in the pool. */
 static guint64 rbd_size(const StoragePlace *place, const char *volume)
 {
     g_autofree char *image = image_of(place, volume);
@@ -344,7 +347,8 @@ static char *rbd_volume_at(const StoragePlace *place, const char *where)
     return g_str_has_prefix(where, pool) ? g_strdup(where + strlen(pool)) : NULL;
 }
 
-/* A definition has no path of it, and the end of one is compared. */
+/* Returns "/pool/image": a guest definition has no path for an image, and paths are compared by
+ * suffix. */
 static char *rbd_where(const StoragePlace *place, const char *volume, StorageFormat format)
 {
     g_autofree char *image = image_of(place, volume);
@@ -381,7 +385,8 @@ static gboolean rbd_allocate(const StoragePlace *place, const VolumeSpec *spec, 
     return TRUE;
 }
 
-/* With its snapshots. One that has linked clones waits in the trash, and goes with the last. */
+/* Removes an image and its snapshots. An image with linked clones stays in the trash until its
+ * last clone is removed. */
 static gboolean remove_image(const StoragePlace *place, const char *name, GError **error)
 {
     g_autofree char *image = image_of(place, name);
@@ -394,7 +399,8 @@ static gboolean remove_image(const StoragePlace *place, const char *name, GError
     return wire_pass(error, &failure);
 }
 
-/* Ceph takes 30 seconds to forget a program that was killed with the image open. */
+/* Retries while busy: Ceph takes 30 seconds to drop the watch of a program killed with the
+ * image open. */
 static gboolean rbd_sweep(const StoragePlace *place, const char *volume, GError **error)
 {
     g_autofree char *part = storage_tool_part(volume);
@@ -410,8 +416,8 @@ static gboolean rbd_sweep(const StoragePlace *place, const char *volume, GError 
     return TRUE;
 }
 
-/* First it gets another name: half of an image is nobody's disk. It gets its own back when it
- * can't be removed, because a guest has it open, say. */
+/* Renames the image first, so a half-removed image is never used as a disk. Restores the name
+ * if the removal fails, for example because a guest has the image open. */
 static gboolean rbd_release(const StoragePlace *place, const char *volume, GError **error)
 {
     g_autofree char *part = storage_tool_part(volume);
@@ -444,7 +450,7 @@ static char *snapshot_of(const StorageHandle *volume, const char *snapshot)
     return g_strdup_printf("%s/%s@%s", pool_of(&volume->place), volume->volume, snapshot);
 }
 
-/* Oldest first, which is the order that increments need. */
+/* Returns the snapshots oldest first, the order that incremental streams need. */
 static GPtrArray *rbd_snapshots(const StorageHandle *volume, GError **error)
 {
     g_autofree char *image = image_of(&volume->place, volume->volume);
@@ -470,10 +476,10 @@ static gboolean rbd_snapshot(const StorageHandle *volume, const char *snapshot, 
     return change_snapshot(volume, "create", CHANGE, snapshot, error);
 }
 
-/* Ceph holds a disk's writes until the monitors have committed its snapshot's number, and they
- * commit once a second. Two changes to an empty image show when, so the snapshot can be asked
- * for shortly before the next commit. It is whole without that, so only the cleanup may fail.
- */
+/* Ceph blocks a disk's writes until the monitors have committed the snapshot ID, and they
+ * commit once a second. Two changes to an empty image reveal that timing, so the snapshot can
+ * be requested shortly before the next commit. This is only an optimization, so only a failed
+ * cleanup is an error. */
 static gboolean rbd_snapshot_prepare(const StorageHandle *volume, const char *snapshot,
                                      gint64 *prepared, GError **error)
 {
@@ -489,7 +495,8 @@ static gboolean rbd_snapshot_prepare(const StorageHandle *volume, const char *sn
     gint64 second = g_get_monotonic_time();
     if (!ticks || !RUN(place, CHANGE, NULL, NULL, "rbd", "rm", "--no-progress", image))
         return rbd_sweep(place, volume->volume, error);
-    /* The next rbd will take about as long to ask as this one took in all. */
+    /* The next rbd command needs about as long to send its request as the last one ran in
+     * total. */
     gint64 now = g_get_monotonic_time(), lead = now - second + COMMIT_MARGIN;
     if (second - first > COMMIT_PERIOD / 2)
         g_usleep((gulong)(COMMIT_PERIOD - (now - second + lead) % COMMIT_PERIOD));
@@ -513,7 +520,7 @@ static gboolean rbd_snapshot_release(const StorageHandle *volume, const char *sn
 {
     g_autoptr(GPtrArray) names = rbd_snapshots(volume, error);
     if (names && !g_ptr_array_find_with_equal_func(names, snapshot, g_str_equal, NULL))
-        return rbd_sweep(&volume->place, volume->volume, error); /* it may have been prepared */
+        return rbd_sweep(&volume->place, volume->volume, error); /* undo a prepare step */
     return names && change_snapshot(volume, "rm", BULK, snapshot, error);
 }
 
@@ -527,8 +534,8 @@ static gboolean rbd_snapshot_locate(const StorageHandle *volume, const char *sna
 
 /* ---- copies and streams ---- */
 
-/* With what its parents have. Whole objects are read from the object map (the feature
- * fast-diff); else Ceph asks for each. */
+/* Returns the extents, including those of parent images. With the fast-diff feature they come
+ * from the object map, in whole objects; otherwise Ceph queries each object. */
 static GArray *rbd_extents(const StorageHandle *volume, const char *snapshot)
 {
     g_autofree char *image =
@@ -560,8 +567,8 @@ static gboolean rbd_begin(const StoragePlace *place, const VolumeSpec *spec,
     return TRUE;
 }
 
-/* The snapshot below a clone of format 2 needs no protection: once it is removed, Ceph keeps it
- * out of sight for as long as it has clones. */
+/* The parent snapshot of a format 2 clone needs no protection: once it is removed, Ceph keeps
+ * it hidden for as long as it has clones. */
 static gboolean rbd_link(const StorageHandle *origin, const char *snapshot,
                          const VolumeSpec *spec, StorageHandle *part, GError **error)
 {
@@ -605,7 +612,7 @@ static gboolean rbd_send(const StorageHandle *volume, const char *snapshot, cons
     return storage_stream_from_program(stream, argv, FALSE, error);
 }
 
-/* The stream has the snapshot's name and the image's size. */
+/* The stream carries the snapshot's name and the image's size. */
 static gboolean rbd_receive(const StorageHandle *volume, const char *snapshot, const char *base,
                             StorageStream *stream, GError **error)
 {
@@ -618,7 +625,7 @@ static gboolean rbd_receive(const StorageHandle *volume, const char *snapshot, c
     return storage_stream_to_program(stream, argv, FALSE, error);
 }
 
-/* ---- the table ---- */
+/* ---- driver table ---- */
 
 static const StorageAbility abilities[] = {
     {STORAGE_RAW,

@@ -40,8 +40,8 @@ gboolean remote_answers(const StoragePlace *place, const char *server, guint16 p
     return TRUE;
 }
 
-/* The mount that came last, of those at the path or, with `below`, in it. The caller frees it.
- */
+/* Returns the most recent mount point at path or, with `below`, also under it. The caller frees
+ * it. */
 static char *find_mount(const char *path, gboolean below)
 {
     g_autoptr(GPtrArray) mounts = mounts_read(NULL);
@@ -73,8 +73,8 @@ gboolean remote_unmount(const StoragePlace *place, GError **error)
     }
 }
 
-/* The kernel's list spells the source its own way, so a file beside the mount says what was
- * asked for; without one it is trusted. */
+/* The kernel's mount table normalizes the source, so a file next to the mount point records the
+ * requested source. Without that file the mount is trusted. */
 static gboolean has_source(const char *path, const char *note, const char *source)
 {
     g_autofree char *mounted = NULL;

@@ -1,16 +1,14 @@
-/* Storages of the kind `zfs`: a pool of ZFS, or a file system in one, whose volumes are
- * datasets of their own.
+/* Storages of the kind `zfs`: a ZFS pool, or a file system in one, with one dataset per volume.
  *
- *   tank/guests/vm-101-disk-0    a disk of a VM: a block device, at /dev/zvol/...
+ *   tank/guests/vm-101-disk-0    a VM disk: a block device, at /dev/zvol/...
  *   tank/guests/ct-102-disk-0    a container's root file system, mounted at /tank/guests/...
  *   ...@before                   the snapshot `before`
  *
- * ZFS's own program does the work. What is not whole yet ends in STORAGE_TOOL_PART.
+ * The zfs command does the work. Incomplete volumes end in STORAGE_TOOL_PART.
  *
- * The snapshot below a linked clone is marked for deferred destruction: ZFS removes it with the
- * clone, and it is in no list of snapshots here. When its own volume is released, the clone is
- * promoted and takes it over.
- */
+ * The origin snapshot of a linked clone is marked for deferred destruction: ZFS removes it with
+ * the clone, and this driver does not list it. When the origin volume is released, the clone is
+ * promoted and takes the snapshot over. */
 #include "backend/base/error.h"
 #include "backend/base/program.h"
 #include "backend/base/wait.h"
@@ -28,7 +26,7 @@
 #include <unistd.h>
 
 #define DEVICES "/dev/zvol/"
-/* The dataset of a disk's device, as udev's zvol_id asks for it. */
+/* The ioctl that returns a zvol's dataset name, as used by udev's zvol_id. */
 #define DATASET_MAX 256
 #define BLKZNAME    _IOR(0x12, 125, char[DATASET_MAX])
 
@@ -65,7 +63,7 @@ static char *dataset(const StoragePlace *place, const char *volume)
     return g_strdup_printf("%s/%s", pool_of(place), volume);
 }
 
-/* ---- asking ---- */
+/* ---- queries ---- */
 
 static gboolean zfs_measure(const StoragePlace *place, StorageRoom *room, GError **error)
 {
@@ -73,7 +71,7 @@ static gboolean zfs_measure(const StoragePlace *place, StorageRoom *room, GError
     g_autoptr(GError) failure = NULL;
     if (!RUN(place, LOOK, &output, &failure, "get", "-Hp", "-o", "value", "used,available",
              pool_of(place))) {
-        /* An object that is not there is one thing, a storage another. */
+        /* A missing pool is reported as unavailable, to tell it apart from a missing volume. */
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "%s%s", failure->message,
                          g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_NOT_FOUND)
                              ? ": is the pool imported? zpool import lists those that are not"
@@ -209,9 +207,9 @@ static char *zfs_where(const StoragePlace *place, const char *volume, StorageFor
 /* A snapshot or a bookmark. */
 typedef struct {
     char *name;  /* a bookmark's begins with '#' */
-    guint64 txg; /* when it was made; a bookmark has its snapshot's */
+    guint64 txg; /* creation txg; a bookmark has its snapshot's */
     gboolean held, deferred;
-    char *clone; /* one of the datasets that stand on it, or NULL */
+    char *clone; /* one of its clones, or NULL */
 } Mark;
 
 static void mark_clear(gpointer data)
@@ -221,7 +219,7 @@ static void mark_clear(gpointer data)
     g_free(mark->clone);
 }
 
-/* Those of a volume, oldest first. */
+/* Returns a volume's snapshots and bookmarks, oldest first. */
 static GArray *read_marks(const StoragePlace *place, const char *volume, GError **error)
 {
     g_autofree char *full = dataset(place, volume), *output = NULL;
@@ -260,11 +258,12 @@ static char *mark_name(const StoragePlace *place, const char *volume, const char
     return g_strdup_printf("%s/%s%s%s", pool_of(place), volume, *name == '#' ? "" : "@", name);
 }
 
-/* ---- making ---- */
+/* ---- creating ---- */
 
-/* udev links a name to a disk's device a while after ZFS has made or renamed it. Until then the
- * name may still lead to a device that another disk has by now. And ZFS makes the device twice
- * when it sets volmode, so a link that is there goes again until udev has caught up. */
+/* Waits for a zvol's symlink, which udev creates some time after ZFS has created or renamed the
+ * zvol. Until then the link may point to a device that now belongs to another disk. ZFS also
+ * recreates the device when it sets volmode, so an existing link can vanish until udev catches
+ * up. */
 static gboolean await_device(const char *path, GError **error)
 {
     (void)program_run((const char *const[]){"udevadm", "settle", NULL}, SETTLE, NULL, NULL);
@@ -283,9 +282,9 @@ static gboolean await_device(const char *path, GError **error)
                      "the device %s did not appear: is udev running?", path);
 }
 
-/* The command line that makes the dataset `name`: words, the properties of its format, origin
- * (may be NULL), and the dataset with that ending. The node must not see a guest's partitions:
- * LVM would activate them and hold the disk. */
+/* Builds the command line that creates the dataset `name`: words, the properties for its
+ * format, origin (may be NULL), and the dataset with ending appended. The node must not see a
+ * guest's partitions: LVM would activate them and hold the disk. */
 static GStrv making(const StoragePlace *place, const char *const *words, StorageFormat format,
                     const char *origin, const char *name, const char *ending)
 {
@@ -309,7 +308,7 @@ static char *size_text(const char *before, guint64 size)
     return g_strdup_printf("%s%" G_GUINT64_FORMAT, before, (size + STEP - 1) / STEP * STEP);
 }
 
-/* ZFS removes only the mount points that it has named itself. */
+/* ZFS removes a mount point directory only if it chose the path itself. */
 static void remove_mount_point(const StoragePlace *place, const char *name)
 {
     g_autofree char *path = zfs_where(place, name, STORAGE_TREE);
@@ -321,7 +320,8 @@ static char *zfs_name(const VolumeSpec *spec)
     return g_strdup(spec->name);
 }
 
-/* Without a reservation: a disk is thin. A file system gets its limit when it is committed. */
+/* Creates a dataset. Disks are thin, without a reservation. A file system gets its size limit
+ * at commit. */
 static gboolean create(const StoragePlace *place, const char *name, const VolumeSpec *spec,
                        GError **error)
 {
@@ -341,7 +341,7 @@ static gboolean destroy(const StoragePlace *place, const char *name, GError **er
 {
     g_autofree char *full = dataset(place, name);
     g_autoptr(GError) failure = NULL;
-    /* udev opens a disk for a moment after each writer. */
+    /* Retry while busy: udev briefly opens a disk after each writer closes it. */
     Waiter waiter = wait_tries(NULL, 11, G_USEC_PER_SEC / 2);
     while (!RUN(place, CHANGE, NULL, &failure, "destroy", "-r", full) &&
            g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_BUSY) && wait_next(&waiter))
@@ -396,8 +396,8 @@ static gboolean zfs_link(const StorageHandle *origin, const char *snapshot,
     return TRUE;
 }
 
-/* What is whole under its first name gets its own, and a file system its limit and its place.
- */
+/* Renames the finished dataset to its final name. A file system also gets its size limit and
+ * mount point. */
 static gboolean zfs_commit(const StorageHandle *part, const VolumeSpec *spec, GError **error)
 {
     const StoragePlace *place = &part->place;
@@ -437,8 +437,9 @@ static gboolean zfs_sweep(const StoragePlace *place, const char *volume, GError 
     return storage_tool_check_name(place, volume, error) && destroy(place, part, error);
 }
 
-/* The newest linked clone takes over the snapshots up to its own, and with them the other
- * clones. The volume's own snapshots go first, or they would become that clone's. */
+/* Promotes the newest linked clone, which takes over the snapshots up to its origin, and with
+ * them the other clones. The volume's own snapshots are destroyed first, or the clone would
+ * inherit them. */
 static gboolean hand_over(const StoragePlace *place, const char *volume, GError **error)
 {
     g_autoptr(GError) failure = NULL;
@@ -544,8 +545,8 @@ static gboolean zfs_roll_back(const StorageHandle *volume, const char *snapshot,
     return RUN(&volume->place, CHANGE, NULL, error, "rollback", full);
 }
 
-/* Only a name from the list: "a%b" and "a,b" would be several, and other programs' snapshots
- * have names that Gantry would not give. */
+/* Destroys only a snapshot found in the listing: zfs would expand "a%b" and "a,b" to several,
+ * and other programs' snapshots may have names that Gantry does not allow. */
 static gboolean zfs_snapshot_release(const StorageHandle *volume, const char *snapshot,
                                      GError **error)
 {
@@ -579,7 +580,8 @@ static gboolean zfs_send(const StorageHandle *volume, const char *snapshot, cons
     return storage_stream_from_program(stream, argv, FALSE, error);
 }
 
-/* Finding the holes reads the data once more, so it pays only where they are most of a disk. */
+/* Finding the holes costs an extra read of the data, so it pays only if the disk is mostly
+ * holes. */
 static GArray *zfs_extents(const StorageHandle *volume, const char *snapshot)
 {
     g_autofree char *full =
@@ -593,8 +595,8 @@ static GArray *zfs_extents(const StorageHandle *volume, const char *snapshot)
     return data < size / 2 ? zfs_extents_read(full) : NULL;
 }
 
-/* A whole stream makes the dataset anew: it has a disk's block size, and ZFS does not let one
- * replace an encrypted dataset. The new one inherits the encryption of the storage. */
+/* A full stream recreates the dataset: the stream sets a disk's block size, and ZFS does not
+ * let it overwrite an encrypted dataset. The new dataset inherits the storage's encryption. */
 static gboolean zfs_receive(const StorageHandle *volume, const char *snapshot, const char *base,
                             StorageStream *stream, GError **error)
 {
@@ -607,7 +609,7 @@ static gboolean zfs_receive(const StorageHandle *volume, const char *snapshot, c
            (format == STORAGE_TREE || await_device(volume->address.path, error));
 }
 
-/* ---- the table ---- */
+/* ---- driver table ---- */
 
 enum {
     STOPPED = STORAGE_CAN_CREATE | STORAGE_CAN_RESIZE | STORAGE_CAN_SNAPSHOT |

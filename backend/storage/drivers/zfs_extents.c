@@ -12,7 +12,7 @@
 enum { BEGIN, OBJECT, FREE_OBJECTS, WRITE, FREE, END };
 enum { DISK_OBJECT = 1, PAYLOAD_MAX = 128 << 10 /* without --large-block */ };
 
-/* In the sender's byte order. A payload may follow it. */
+/* A send stream record, in the sender's byte order. A payload may follow it. */
 typedef struct {
     guint32 type, begin_payload;
     guint64 object, ignored;
@@ -28,7 +28,8 @@ typedef struct {
 } Record;
 G_STATIC_ASSERT(sizeof(Record) == 312);
 
-/* More than PAYLOAD_MAX for a record that a plain stream of a disk does not have. */
+/* Returns the payload length, or more than PAYLOAD_MAX for a record that is unexpected in a
+ * plain zvol stream. */
 static guint64 payload_of(const Record *record, guint64 guid)
 {
     switch (record->type) {

@@ -37,23 +37,24 @@ char *storage_checksum_parse(const char *text, GError **error)
         "SHA-1 are not accepted, as they can be forged");
 }
 
-/* ---- lists ---- */
+/* ---- checksum lists ---- */
 
 typedef struct {
     char *sum;      /* its first SHA-2 sum, or NULL */
-    gboolean sums;  /* it has one of any kind */
-    gboolean names; /* it is about a file */
-    size_t fit;     /* how well that file's name fits the path; 0: it is another file */
+    gboolean sums;  /* has a sum of any algorithm */
+    gboolean names; /* names a file */
+    size_t fit;     /* how well that name matches the path; 0: no match */
 } Line;
 
 typedef struct {
     const char *path;
     GRegex *field, *lookalike, *label;
-    gboolean foreign; /* the last heading has named a lookalike */
+    gboolean foreign; /* the last heading named one of LOOKALIKES */
     Line best;
 } List;
 
-/* The whole name at the end of the path counts by its length, its last part alone as 1. */
+/* Scores a file name against path: by its length if all of it is a suffix of path, 1 if only
+ * the base names match, else 0. */
 static size_t fit_of(const char *path, const char *written)
 {
     g_autofree char *plain = g_uri_unescape_string(written, NULL);
@@ -64,7 +65,8 @@ static size_t fit_of(const char *path, const char *written)
     return g_str_has_suffix(path, end) ? strlen(end) : g_str_equal(last, wanted);
 }
 
-/* The tools' own forms have the name in a field, where it may have spaces. */
+/* Returns the file name field of a line in a standard checksum tool format; the name may
+ * contain spaces. */
 static char *read_field(const List *list, const char *text)
 {
     g_autoptr(GMatchInfo) match = NULL;
@@ -95,7 +97,7 @@ static Line read_line(List *list, const char *text)
     return line;
 }
 
-/* Of two entries for the file, one with a sum that can be used is the better. */
+/* Keeps the best entry for the file. On a tie, the entry with a usable sum wins. */
 static void consider(List *list, const Line *sum, size_t fit)
 {
     Line *best = &list->best;
@@ -105,7 +107,8 @@ static void consider(List *list, const Line *sum, size_t fit)
     *best = (Line){g_strdup(sum->sum), .fit = fit};
 }
 
-/* Where names and sums have lines of their own, the list's first one says which comes first. */
+/* If names and sums are on separate lines, the first entry of the list determines their
+ * order. */
 static void read_lines(List *list, char **lines)
 {
     Line name = {0}, bare = {0};

@@ -17,12 +17,12 @@
 
 enum {
     QUICK = 60, /* seconds for a program that only reads or writes headers */
-    WALK = 3600 /* for one that reads where a whole disk has holes */
+    WALK = 3600 /* for one that maps a whole disk's holes */
 };
 
 char *storage_address_name(const StorageAddress *address)
 {
-    /* If that fails, qemu-img says that the device is not there. */
+    /* If this fails, qemu-img reports the missing device. */
     (void)storage_device_hold(address->path, NULL);
     if (address->kind != STORAGE_AT_NETWORK)
         return g_strdup(address->path);
@@ -57,7 +57,7 @@ int storage_copy_settle(const char *path)
     return problem;
 }
 
-/* Both files share their blocks from now on, until one writes. */
+/* Makes a reflink copy: both files share their blocks until one is written to. */
 static gboolean share_blocks(const StorageAddress *from, const StorageAddress *to)
 {
     if (from->kind != STORAGE_AT_FILE || to->kind != STORAGE_AT_FILE ||
@@ -74,9 +74,9 @@ static gboolean share_blocks(const StorageAddress *from, const StorageAddress *t
     return shared;
 }
 
-/* Written past the page cache a copy is on the disk in half the time, and pushes nothing else
- * out of memory. O_TMPFILE is for local file systems, where that holds: NFS lacks it, and wants
- * the cache. */
+/* Bypassing the page cache gets a copy to disk in half the time, and evicts nothing else from
+ * memory. That holds for local file systems, which are detected by O_TMPFILE: NFS lacks it, and
+ * needs the cache. */
 static const char *cache_mode(const StorageAddress *to)
 {
     g_autofree char *directory =
@@ -107,7 +107,7 @@ gboolean storage_copy_image(const StoragePlace *place, const StorageAddress *fro
                             "-O",
                             storage_format_name(to->format)};
     size_t count = 9;
-    if (to->kind == STORAGE_AT_NETWORK) { /* as many at a time as keep all its disks busy */
+    if (to->kind == STORAGE_AT_NETWORK) { /* parallel writes keep all disks busy */
         argv[count++] = "-W";
         argv[count++] = "-m";
         argv[count++] = "16";
@@ -124,7 +124,7 @@ gboolean storage_copy_image(const StoragePlace *place, const StorageAddress *fro
         argv[count++] = "-o";
         argv[count++] = "cluster_size=1M";
     }
-    if (at) { /* a VM that runs changes nothing of a snapshot */
+    if (at) { /* -U is safe: a running VM does not modify a snapshot */
         argv[count++] = "-U";
         argv[count++] = "-l";
         argv[count++] = at;
@@ -134,7 +134,7 @@ gboolean storage_copy_image(const StoragePlace *place, const StorageAddress *fro
     return program_work(argv, job, "copying the disk", error);
 }
 
-/* One figure of what qemu-img reports. */
+/* Runs qemu-img and reads one number from its JSON output. */
 static gboolean read_figure(const char *const *argv, guint seconds, const char *key,
                             guint64 *figure, GError **error)
 {
@@ -191,8 +191,8 @@ static gboolean written(const char *path, int problem, GError **error)
            wire_fail(error, WIRE_ERROR_STORAGE, "writing %s: %s", path, g_strerror(problem));
 }
 
-/* The extras prove that nothing is mounted in from, so cp may cross into its subvolumes. It
- * does not report the extended attributes that it drops. */
+/* Reading the extras has shown that nothing is mounted inside from, so cp may cross into its
+ * subvolumes. cp drops extended attributes silently, so they are compared afterwards. */
 static gboolean copy_files(const char *from, const char *to, const json_t *extras,
                            const Job *job, GError **error)
 {
@@ -237,7 +237,7 @@ static gboolean is_subvolume(const char *path)
     return close_with(directory, subvolume_is_top(directory));
 }
 
-/* A snapshot of from, or an empty one for NULL; 0 or an errno. */
+/* Creates a snapshot of from, or an empty subvolume if from is NULL. Returns 0 or an errno. */
 static int make_subvolume(const char *path, const char *from)
 {
     g_autofree char *above = g_path_get_dirname(path), *name = g_path_get_basename(path);
@@ -255,8 +255,8 @@ gboolean storage_copy_tree_like(const char *from, const char *to, const char *mo
     if (!extras)
         return FALSE;
     gboolean subvolume = is_subvolume(model) && subvolume_path_is_on_btrfs(above);
-    /* A snapshot has empty directories in the place of nested subvolumes. Of a plain directory,
-     * older kernels snapshot the subvolume around it. */
+    /* In a snapshot, nested subvolumes become empty directories. Given a plain directory, older
+     * kernels snapshot the enclosing subvolume. */
     gboolean at_once = subvolume && is_subvolume(from) &&
                        !tree_extras_have(extras, "subvolume") && !make_subvolume(to, from);
     if (!at_once) {
@@ -265,7 +265,8 @@ gboolean storage_copy_tree_like(const char *from, const char *to, const char *mo
             return FALSE;
     }
     guint64 limit = subvolume ? storage_tree_limit(model) : 0;
-    /* btrfs has written a snapshot out. A paused guest need not wait for all other files. */
+    /* btrfs has already synced the snapshot. A paused guest need not wait for a sync of all
+     * other files. */
     if (at_once && !limit)
         return TRUE;
     int copy = limit ? open_directory(to) : -1;

@@ -58,7 +58,7 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(UrlFile, url_file_clear)
 
 /* ---- checksums ---- */
 
-/* Of a sum with so many digits; FALSE: there is none. */
+/* Finds the checksum type with that many hex digits. Returns FALSE if there is none. */
 static gboolean find_type(size_t digits, GChecksumType *type)
 {
     static const GChecksumType types[] = {G_CHECKSUM_MD5, G_CHECKSUM_SHA1, G_CHECKSUM_SHA256,
@@ -71,7 +71,8 @@ static gboolean find_type(size_t digits, GChecksumType *type)
     return FALSE;
 }
 
-/* A sum that can be forged still finds a damaged download, and is better than none. */
+/* A weak checksum can be forged, but still detects a corrupt download and is better than
+ * none. */
 static char *parse_sum(const StorageDownload *download, GError **error)
 {
     const char *text = download->checksum;
@@ -82,7 +83,7 @@ static char *parse_sum(const StorageDownload *download, GError **error)
                : storage_checksum_parse(text, error);
 }
 
-/* The list may be in UTF-16, so it comes as a file and not as a program's output. */
+/* The list may be in UTF-16, so it is read from a file rather than from curl's stdout. */
 static char *fetch_sum(const StorageDownload *download, GError **error)
 {
     const char *url = download->url, *checksums = download->checksums;
@@ -154,7 +155,8 @@ static gboolean has_come(const char *part)
     return stat(part, &status) == 0 && status.st_size > 0;
 }
 
-/* curl's own words went by with its progress, and its status tells people nothing. */
+/* Probes the URL for a better error: curl's message was consumed with its progress output, and
+ * its exit status means nothing to users. */
 static void explain(const StorageDownload *download, GError **failure)
 {
     g_autoptr(GError) refusal = NULL;
@@ -165,7 +167,8 @@ static void explain(const StorageDownload *download, GError **failure)
     *failure = g_steal_pointer(&refusal);
 }
 
-/* One that was whole already is refused by some servers: its sum decides then. */
+/* Downloads or resumes part. Some servers refuse to resume a file that is already complete; the
+ * checksum decides then. */
 static gboolean load(const StoragePlace *place, const StorageDownload *download,
                      const char *part, const char *sum, const Job *job, GError **error)
 {
@@ -247,7 +250,8 @@ int storage_part_take(const char *part, const Job *job, GError **error)
     return -1;
 }
 
-/* Another task, of any node, has made the file meanwhile, perhaps from another address. */
+/* Verifies a file that another task, on any node, has created meanwhile, possibly from another
+ * URL. */
 static gboolean check_other(const char *path, const char *sum, const Job *job, GError **error)
 {
     g_autofree char *found = sum ? storage_file_sum(path, sum, job, error) : NULL;
@@ -259,7 +263,8 @@ static gboolean check_other(const char *path, const char *sum, const Job *job, G
                      path);
 }
 
-/* Terraform's provider knows the first words, and then deletes the file if it may. */
+/* The Terraform provider matches the start of this message, and then deletes the file if
+ * allowed to. */
 gboolean storage_download_refuse(const char *path, GError **error)
 {
     return wire_fail(error, WIRE_ERROR_STATE,
@@ -298,7 +303,7 @@ gboolean storage_download(const StoragePlace *place, const StorageDownload *down
     int held = storage_part_take(part, job, error);
     if (held < 0)
         return FALSE;
-    if (!sum) /* nothing could tell whether the part that is there is of this image */
+    if (!sum) /* cannot tell whether an existing part belongs to this image */
         (void)!ftruncate(held, 0);
     gboolean good =
         g_file_test(path, G_FILE_TEST_EXISTS) || load(place, download, part, sum, job, error);
@@ -306,7 +311,7 @@ gboolean storage_download(const StoragePlace *place, const StorageDownload *down
         (void)unlink(part);
         good = check_other(path, sum, job, error);
     } else if (good) {
-        (void)fchmod(held, 0644); /* QEMU reads CDs as they are */
+        (void)fchmod(held, 0644); /* QEMU reads ISO images in place */
         good = storage_files_put(part, path, error);
     }
     (void)close(held);

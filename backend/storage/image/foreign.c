@@ -9,7 +9,7 @@ enum {
     LOOK_SECONDS = 600,   /* to read an image's tables */
     CHECK_UNFINISHED = 1, /* exit statuses of qemu-img check */
     CHECK_CORRUPT = 2,
-    CHECK_LEAKS = 3,       /* it only wastes space */
+    CHECK_LEAKS = 3,       /* leaks only waste space */
     CHECK_UNSUPPORTED = 63 /* the format has no check */
 };
 
@@ -35,7 +35,7 @@ static gboolean is_alone(const json_t *info, const char *path)
     return !json_object_get(info, "backing-filename") && !json_object_get(data, "data-file");
 }
 
-/* A copy reads what is cut off as zeros, without a word. */
+/* Detects a truncated image: a copy would silently read the missing data as zeros. */
 static gboolean check_whole(const char *path, const char *format, GError **error)
 {
     const char *argv[] = {"qemu-img", "check", "-U", "-q", "-f", format, path, NULL};

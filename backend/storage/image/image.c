@@ -23,7 +23,7 @@ enum {
 
 #define QCOW_BACKING_FORMAT 0xe2792acau /* a header extension's type */
 
-/* A number at a place; 0 past the end. */
+/* Reads an integer at an offset. Returns 0 if it lies beyond the buffer. */
 static guint64 number_at(const guint8 *head, size_t length, size_t at, size_t size,
                          gboolean big_endian)
 {
@@ -53,8 +53,8 @@ static void set_size(StorageImage *image, guint64 size)
         image->size = size;
 }
 
-/* The name lies in the first cluster, which may end past what is at hand; then it is
- * not known, and the image is not called damaged for it. */
+/* The backing file name is in the first cluster, which may extend beyond the buffer. The name
+ * is then unknown, but the image is not marked damaged. */
 static void read_backing(const guint8 *head, size_t length, StorageImage *image,
                          guint64 first_cluster)
 {
@@ -72,7 +72,8 @@ static void read_backing(const guint8 *head, size_t length, StorageImage *image,
     image->backing[size] = '\0';
 }
 
-/* The extensions lie behind the header, each with type, length and data to a multiple of 8. */
+/* The extensions follow the header, each with a type, a length, and data padded to a multiple
+ * of 8. */
 static void read_backing_format(const guint8 *head, size_t length, StorageImage *image,
                                 guint64 at)
 {
@@ -165,7 +166,7 @@ static void probe_luks(const guint8 *head, size_t length, StorageImage *image)
 static const struct {
     const char *magic;
     size_t length, at;
-    const char *format; /* when nothing more is to be read */
+    const char *format; /* for formats without a probe function */
     void (*probe)(const guint8 *head, size_t length, StorageImage *image);
     gboolean packed;
 } formats[] = {
@@ -182,7 +183,7 @@ static const struct {
     {"\x28\xb5\x2f\xfd", 4, 0, "zstd", NULL, TRUE},
     {"\x1f\x8b\x08", 3, 0, "gzip", NULL, TRUE},
     {"\xfd\x37zXZ\0", 6, 0, "xz", NULL, TRUE},
-    {"1AY&SY", 6, 4, "bzip2", NULL, TRUE}, /* its first block, behind "BZh9" */
+    {"1AY&SY", 6, 4, "bzip2", NULL, TRUE}, /* the first block, after "BZh9" */
 };
 
 static gboolean has_at(const guint8 *head, size_t length, size_t at, const char *magic,
@@ -206,7 +207,7 @@ void storage_image_probe(const guint8 *head, size_t length, StorageImage *image)
     }
 }
 
-/* ---- images from outside ---- */
+/* ---- imported images ---- */
 
 #define CUT_SHORT "it is cut short; get it again"
 #define ARCHIVE   "it is an archive, not a disk; unpack it, and give the disk that is in it"
@@ -231,7 +232,8 @@ const char *storage_image_web_page(const guint8 *head, size_t length)
                : NULL;
 }
 
-/* In sectors: where the disk ends at the least, by its partition table. 0: it has none. */
+/* Returns the minimum disk size in sectors according to the partition table, or 0 if there is
+ * no table. */
 static guint64 partitions_end(const guint8 *head, size_t length)
 {
     guint64 end = 0;
@@ -240,7 +242,7 @@ static guint64 partitions_end(const guint8 *head, size_t length)
     if (!has_at(head, length, MBR_SIGNATURE, "\x55\xaa", 2))
         return 0;
     for (size_t at = MBR_ENTRIES; at < MBR_SIGNATURE; at += MBR_ENTRY) {
-        if (head[at] & 0x7f) /* no table, but the code of a boot sector */
+        if (head[at] & 0x7f) /* boot sector code, not a partition table */
             return 0;
         if (head[at + 4] && head[at + 4] != MBR_PROTECTIVE)
             end = MAX(end, little(head, length, at + 8, 4) + little(head, length, at + 12, 4));
@@ -248,7 +250,7 @@ static guint64 partitions_end(const guint8 *head, size_t length)
     return end;
 }
 
-/* A raw disk has no signature, so it is known only by what it is not. */
+/* A raw disk has no signature, so it is recognized only by ruling out other file types. */
 static const char *judge_raw(const StorageImageFile *file, StorageImage *image)
 {
     static const char *const archives[] = {"PK\x03\x04", "7z\xbc\xaf", "Rar!",
@@ -290,7 +292,7 @@ static const char *judge_vpc(const StorageImageFile *file, StorageImage *image)
     return has_text(file->tail, STORAGE_IMAGE_TAIL, "conectix") ? NULL : CUT_SHORT;
 }
 
-/* Its blocks lie one after the other, from the offset of its data on. */
+/* VDI blocks are stored contiguously, starting at the data offset. */
 static const char *judge_vdi(const StorageImageFile *file, StorageImage *image)
 {
     guint64 data = little(file->head, file->length, 344, 4),

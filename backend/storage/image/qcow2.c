@@ -69,7 +69,8 @@ static gboolean read_names(int file, GPtrArray *names)
     return names->len == count;
 }
 
-/* Without qemu-img, whose start would be a quarter of the time that a snapshot takes. */
+/* Reads the table directly: starting qemu-img would account for a quarter of a snapshot's
+ * duration. */
 GPtrArray *qcow2_snapshots(const char *path, GError **error)
 {
     g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);

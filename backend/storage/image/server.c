@@ -19,7 +19,7 @@
 
 enum { POLL_US = 20000 };
 
-/* With a handshake and a goodbye: the server logs an error for less. */
+/* Probes with a full handshake and a clean disconnect; otherwise the server logs an error. */
 static gboolean listens(const char *path)
 {
     struct nbd_handle *probe = nbd_create();
@@ -38,7 +38,7 @@ static void remove_place(ImageServer *server)
     g_clear_pointer(&server->place, g_free);
 }
 
-/* Until it listens or has ended; it says why on the standard error of the task. */
+/* Waits until qemu-nbd listens or exits. It reports errors on the task's stderr. */
 static gboolean wait_for(const ImageServer *server, const char *image, GError **error)
 {
     int status;
@@ -52,7 +52,7 @@ static gboolean wait_for(const ImageServer *server, const char *image, GError **
     return TRUE;
 }
 
-/* QEMU reads two commas as one that belongs to the value. */
+/* QEMU options escape a comma in a value by doubling it. */
 static void add_option(GString *options, const char *name, const char *value)
 {
     g_autoptr(GString) escaped = g_string_new(value);
@@ -81,8 +81,8 @@ static char *options_of(const StorageAddress *image, const char *format, gboolea
     return g_string_free(options, FALSE);
 }
 
-/* A whole disk that is written once would only push the guests' files out of the page cache.
- * But QEMU writes past the cache only to a file that ends with a whole block. */
+/* Bypasses the page cache, where writing a whole disk once would only evict the guests' files.
+ * But QEMU can use direct I/O only if the file size is a multiple of the block size. */
 static const char *cache_of(const StorageAddress *image)
 {
     struct stat status;
@@ -117,7 +117,7 @@ static gboolean start(ImageServer *server, const StorageAddress *image, const ch
                           server->socket,       read_only ? "--read-only" : cache_of(image),
                           "--image-opts",       options,
                           secret ? secret : at, NULL};
-    /* Else it takes fresh memory from the kernel for each large request. */
+    /* Otherwise qemu-nbd allocates fresh memory from the kernel for each large request. */
     g_auto(GStrv) environment = g_environ_setenv(
         g_get_environ(), "GLIBC_TUNABLES",
         "glibc.malloc.mmap_threshold=8388608:glibc.malloc.trim_threshold=67108864", TRUE);

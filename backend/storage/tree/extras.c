@@ -19,7 +19,7 @@
 enum {
     FLAGS = FS_IMMUTABLE_FL | FS_APPEND_FL | FS_NODUMP_FL | FS_NOATIME_FL | FS_SYNC_FL |
             FS_DIRSYNC_FL,
-    /* How btrfs stores a file. New files inherit these, and only empty ones take NOCOW. */
+    /* btrfs storage flags. New files inherit them, and NOCOW can be set only on empty files. */
     BTRFS_FLAGS = FS_NOCOW_FL | FS_COMPR_FL | FS_NOCOMP_FL,
 };
 
@@ -29,7 +29,7 @@ static int flags_of(int file)
     return ioctl(file, FS_IOC_GETFLAGS, &flags) == 0 ? flags : 0;
 }
 
-/* Sets the flags of mask as they are in wanted; 0 or an errno. */
+/* Sets the flags in mask to their values in wanted. Returns 0 or an errno. */
 static int set_flags(int file, int mask, int wanted)
 {
     int old = flags_of(file), flags = (old & ~mask) | (wanted & mask);
@@ -40,7 +40,7 @@ static int set_flags(int file, int mask, int wanted)
     return (flags_of(file) & mask) == (wanted & mask) ? 0 : EOPNOTSUPP;
 }
 
-/* The top of a source may be named by a symbolic link. */
+/* Resolves top first: the path of a source may be a symbolic link. */
 static gboolean walk_source(const char *top, TreeVisit visit, gpointer user, GError **error)
 {
     char real[PATH_MAX];
@@ -53,7 +53,7 @@ typedef struct {
     const char *top;
     const Job *job;
     json_t *extras;
-    GArray *inherited; /* by depth: the BTRFS_FLAGS of the directory above */
+    GArray *inherited; /* by depth: the BTRFS_FLAGS of the parent directory */
 } Survey;
 
 static void add_extra(Survey *survey, const TreeEntry *entry, int file, int flags)
@@ -116,10 +116,10 @@ gboolean tree_extras_need_flags(const json_t *extras)
     return FALSE;
 }
 
-/* ---- in the target ---- */
+/* ---- applying to the target ---- */
 
-/* Opens name in a directory, which this closes. Nothing but a regular file or a directory is
- * opened. extra: makes it, as that says, unless it is there; NULL: it must be there. */
+/* Opens name in directory, and closes directory. Opens only regular files and directories. If
+ * extra is given, a missing entry is created as extra describes; otherwise it must exist. */
 static int step(int directory, const char *name, const json_t *extra)
 {
     struct stat status;
@@ -141,7 +141,8 @@ static int step(int directory, const char *name, const json_t *extra)
     return file;
 }
 
-/* -1 and errno. make: with its directories, whose owners and modes the copy sets later. */
+/* Returns a descriptor, or -1 with errno set. With make, creates the entry and its parent
+ * directories, whose owners and modes the copy sets later. */
 static int open_extra(const char *top, const json_t *extra, gboolean make)
 {
     g_autofree char *path = g_uri_unescape_string(wire_get_string(extra, "path", ""), "/");
@@ -156,7 +157,7 @@ static int open_extra(const char *top, const json_t *extra, gboolean make)
     return file;
 }
 
-/* As the container names it. The caller frees it. */
+/* Returns the path as seen inside the container. The caller frees it. */
 static char *name_of(const json_t *extra)
 {
     g_autofree char *path = g_uri_unescape_string(wire_get_string(extra, "path", ""), NULL);
@@ -170,14 +171,14 @@ gboolean tree_extras_prepare(const char *top, const json_t *extras, GError **err
     for (size_t i = 0; i < json_array_size(extras); i++) {
         const json_t *extra = json_array_get(extras, i);
         int file = open_extra(top, extra, TRUE), problem = errno;
-        /* Since an earlier pass it may have become something else, which the copy replaces. */
+        /* The entry's type may have changed since an earlier pass; the copy replaces it. */
         if (file < 0 && problem == ENOTDIR)
             continue;
         g_autofree char *name = name_of(extra);
         if (file < 0)
             return wire_fail(error, WIRE_ERROR_STORAGE, "%s cannot be created in %s: %s", name,
                              top, g_strerror(problem));
-        /* tree_extras_apply() reports what has not worked. */
+        /* tree_extras_apply() reports any failure. */
         (void)set_flags(file, BTRFS_FLAGS, (int)wire_get_integer(extra, "flags", 0));
         (void)close(file);
     }
@@ -215,7 +216,7 @@ static int apply(int file, const json_t *extra, const char *name, const Job *job
 gboolean tree_extras_apply(const char *top, const json_t *extras, const Job *job,
                            GError **error)
 {
-    /* Backwards: nothing can be changed in a subvolume that is read-only. */
+    /* In reverse order: nothing can be changed inside a subvolume once it is read-only. */
     for (size_t i = json_array_size(extras); i-- > 0;) {
         const json_t *extra = json_array_get(extras, i);
         g_autofree char *name = name_of(extra);
@@ -239,7 +240,7 @@ typedef struct {
     char names[XATTR_LIST_MAX], value[XATTR_SIZE_MAX], copy[XATTR_SIZE_MAX];
 } Comparison;
 
-/* These describe a file system or one inode of it, not the file. */
+/* These attributes are specific to a file system or an inode, and are not part of the file. */
 static gboolean is_local_attribute(const char *name)
 {
     return g_str_has_prefix(name, "btrfs.") || g_str_has_prefix(name, "system.nfs4") ||

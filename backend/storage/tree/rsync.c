@@ -5,8 +5,8 @@
 
 #include <string.h>
 
-/* Of 3.4.0 are the repairs of CVE-2024-12084 to 12088 and 12747: writing past a buffer, and
- * outside of the directory that is copied. */
+/* rsync 3.4.0 fixes CVE-2024-12084 to 12088 and 12747: a buffer overflow, and writes outside
+ * the copied directory. */
 gboolean storage_rsync_check(GError **error)
 {
     static const char *const words[] = {"rsync", "--version", NULL};

@@ -35,7 +35,7 @@ gboolean tree_is_exchangeable(const char *path)
     if (statx(AT_FDCWD, path, 0, STATX_TYPE, &status) == 0 &&
         (status.stx_attributes & STATX_ATTR_MOUNT_ROOT))
         return FALSE;
-    /* Where not even these can be made, the copy fails and says why. */
+    /* If even the probe directories cannot be created, let the copy fail and report why. */
     gboolean can = !g_mkdtemp(one) || !g_mkdtemp(other) ||
                    renameat2(AT_FDCWD, one, AT_FDCWD, other, RENAME_EXCHANGE) == 0;
     (void)rmdir(one);
@@ -63,7 +63,8 @@ static char *stage_of(const char *path)
     return g_strdup_printf("%s/.gantry-rollback-%s", above, base);
 }
 
-/* Its inode. All subvolumes have the same, so they go by their negated ID. */
+/* Returns the directory's inode number, or the negated ID of a subvolume, as all subvolumes
+ * have the same inode number. */
 static gint64 identity_of(const char *path)
 {
     struct stat status;

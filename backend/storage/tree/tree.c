@@ -13,7 +13,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Deeper directories are closed while the walk is below them, so descriptors can't run out. */
+/* Beyond this depth, a directory is closed while its children are walked, so descriptors cannot
+ * run out. */
 enum { OPEN_LEVELS = 64 };
 
 /* ---- walking ---- */
@@ -21,7 +22,7 @@ enum { OPEN_LEVELS = 64 };
 typedef struct {
     TreeEntry entry;
     struct statx status;
-    GPtrArray *names; /* of what is in it */
+    GPtrArray *names; /* of its directory entries */
     guint next;
     gsize path_length;
 } Level;
@@ -111,7 +112,7 @@ static gboolean descend(Walk *walk, Level *above, TreeVisit enter, gpointer user
     return TRUE;
 }
 
-/* ".." leads elsewhere when somebody has moved the directory meanwhile. */
+/* Reopens the parent through "..". Returns ESTALE if the directory has been moved meanwhile. */
 static int reopen(Level *above, const Level *level)
 {
     struct statx status;
@@ -170,7 +171,7 @@ int tree_entry_open(const TreeEntry *entry)
     errno = ENOTTY;
     if (!S_ISREG(entry->mode) && !S_ISDIR(entry->mode))
         return -1;
-    /* By its descriptor: its name may be that of a device by now. */
+    /* Reopen by descriptor: the name may refer to a device by now. */
     (void)g_snprintf(link, sizeof link, "/proc/self/fd/%d", entry->file);
     return open(link, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 }
@@ -184,7 +185,8 @@ static gboolean cannot_remove(const char *top, const TreeEntry *entry, const cha
                      entry->path + 1, why);
 }
 
-/* What stays protected is reported when it cannot be removed. */
+/* Clears read-only, immutable and append-only flags. If that fails, the removal reports the
+ * error. */
 static gboolean unprotect(const TreeEntry *entry, gpointer top, GError **error)
 {
     struct statx status = {0};
@@ -223,7 +225,7 @@ gboolean tree_remove(const char *path, GError **error)
     g_autofree char *above = g_path_get_dirname(top), *name = g_path_get_basename(top);
     if (lstat(top, &status) < 0 && errno == ENOENT)
         return TRUE;
-    /* A subvolume goes in one step, and needs no space below its limit for that. */
+    /* A subvolume is deleted in one step, which needs no free space within its quota. */
     int folder = open(above, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     gboolean gone =
         folder >= 0 && subvolume_is_here(folder) && subvolume_destroy(folder, name) == 0;

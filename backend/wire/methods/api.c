@@ -1,4 +1,4 @@
-/* Methods: the switch of gantry-api, which serves Proxmox VE's API over HTTPS. */
+/* Methods: enabling and disabling gantry-api, which serves Proxmox VE's API over HTTPS. */
 #include "backend/wire/methods/table.h"
 
 #define STATUS                                                                                 \

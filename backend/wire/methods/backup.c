@@ -23,7 +23,7 @@
     ROW("protected", WIRE_TYPE_BOOLEAN, false, .admin = true, .label = "Protected",            \
         .help = "protect the backup from deletion and pruning")
 
-/* How a guest is read. */
+/* Parameters that control how a guest's data is read. */
 #define FULL                                                                                   \
     ROW("full", WIRE_TYPE_BOOLEAN, false, .since = "0.2.0",                                    \
         .help = "read everything, not only what has changed")
@@ -50,7 +50,7 @@
 
 #define FORMAT(text) ROW("format", WIRE_TYPE_STRING, false, .choices = "datastore|vzdump", .since = "0.2.0", .label = "Format", .help = (text))
 
-/* What a job passes on to each of its backups. */
+/* Parameters that a job passes on to each of its backups. */
 #define EXTRAS FORMAT("vzdump writes a whole archive into dump/ each time; default: datastore"), ROW("exclude_disks", WIRE_TYPE_STRINGS, false, 0, 256, .since = "0.2.0", .label = "Exclude disks", .help = "disks or mount points to leave out, e.g. sdb,/srv"), ROW("exclude_paths", WIRE_TYPE_STRINGS, false, 0, 256, .since = "0.2.0", .label = "Exclude paths", .help = "patterns of a container's paths to leave out, e.g. /var/cache/*,*.tmp"), BANDWIDTH, SCRATCH, ROW("hook", WIRE_TYPE_STRING, false, 0, 128, .since = "0.2.0", .admin = true, .label = "Hook", .help = "a program in /etc/gantry/backup-hooks to run at each phase, as vzdump does"), ROW("hook_timeout", WIRE_TYPE_INTEGER, false, 0, SECONDS_MAX, .since = "0.2.0", .admin = true, .unit = "s", .label = "Hook timeout", .help = "seconds that the hook may run in each phase; default: 300"), ROW("test", WIRE_TYPE_BOOLEAN, false, .since = "0.2.0", .admin = true, .label = "Boot test", .help = "boot a copy of each new backup, and fail if it does not come up"), TEST_TIMEOUT
 /* clang-format on */
 
@@ -67,7 +67,7 @@ static const WireParameter run_parameters[] = {
     EXTRAS,
     END_OF_PARAMETERS};
 
-/* What a job says of the guests that it saves; see agent/backup/choice.h. */
+/* Parameters that select the guests a job backs up; see agent/backup/choice.h. */
 #define CHOICE                                                                                 \
     ROW("guests", WIRE_TYPE_STRINGS, false, 0, 1000, .label = "Only these guests",             \
         .names = WIRE_NAMES_GUEST,                                                             \
@@ -87,7 +87,7 @@ static const WireParameter run_parameters[] = {
         CHUNKS,                                                                                \
         ROW("notes", WIRE_TYPE_STRING, false, 0, 4096, .label = "Notes", .help = "free text")
 
-/* Which backups of a guest stay once it has a new one. */
+/* Retention: which of a guest's backups are kept after a new one. */
 #define KEEP(name, text)                                                                       \
     ROW("keep_" name, WIRE_TYPE_INTEGER, false, 0, 1000, .admin = true, .label = "Keep " name, \
         .help = (text))
@@ -143,7 +143,7 @@ static const WireParameter restore_parameters[] = {
      .help = "any storage for the restored disks; default: their original storage"},
     {"disks", WIRE_TYPE_STRINGS, false, 1, 64, .label = "Only the disks",
      .help = "restore only these disks of a VM, e.g. vda,vdb"},
-    /* In no form: a switch can't show that the default is neither yes nor no. */
+    /* Hidden in forms: a checkbox cannot show a default that is neither yes nor no. */
     {"same_macs", WIRE_TYPE_BOOLEAN, false, .label = "",
      .help = "keep the MAC addresses; default: unless a guest of the cluster has one of them"},
     {"hostname", WIRE_TYPE_STRING, false, 1, 64, .label = "", .since = "0.2.0",

@@ -1,4 +1,4 @@
-/* The fields of a network card: rows of WireParameter. See guest_fields.inc. */
+/* The fields of a NIC: rows of WireParameter. See guest_fields.inc. */
     {"bridge", WIRE_TYPE_STRING, false, 1, 15, .page = "Network", .label = "Bridge",
 
      .initial = "vmbr0",

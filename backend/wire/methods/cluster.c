@@ -1,4 +1,4 @@
-/* Methods: the cluster, what is set for it, changes of its configuration. */
+/* Methods: the cluster, its settings, and changes to its configuration. */
 #include "backend/wire/methods/table.h"
 
 static const WireParameter cluster_guests_parameters[] = {{"node", WIRE_TYPE_STRING, false, 1,

@@ -1,6 +1,6 @@
-/* Methods: making guests. The fields of a guest stand here once, in the words of Proxmox VE:
- * the form, the command line, the checks, the defaults and the members of GuestSpec come from
- * these rows. */
+/* Methods: creating guests. A guest's fields are defined here once, with Proxmox VE's names:
+ * the form, the command line, validation, the defaults and the members of GuestSpec are all
+ * derived from these rows. */
 #include "backend/wire/methods/table.h"
 #include "backend/wire/spec_rows.h"
 
@@ -26,7 +26,7 @@
     ROW("unset", WIRE_TYPE_STRINGS, false, 1, 64, .label = "Unset",                            \
         .help = "settings to remove, e.g. vlan or gateway")
 
-/* Of both kinds, unless `when` says one. */
+/* These apply to both VMs and containers, unless `when` restricts them. */
 static const WireParameter create_parameters[] = {
     {"type", WIRE_TYPE_STRING, true, .choices = "vm|ct", .page = "General", .label = "Type",
      .initial = "vm", .help = "a virtual machine or a container"},
@@ -273,7 +273,7 @@ const WireParameter wire_spec_guest[] = {
     {"remembered", WIRE_TYPE_STRING, false, 0, WIRE_STRING_MAX,
      .help = "free text for clients, stored in the definition and visible to viewers"},
     {"onboot", WIRE_TYPE_BOOLEAN, false, .help = "start the guest when the node boots"},
-    /* These are in the guest's document in the cluster's store. */
+    /* These are stored in the guest's document in the cluster store. */
     {"start_order", WIRE_TYPE_INTEGER, false, 0, 100000, .help = "with onboot; lowest first"},
     {"start_delay", WIRE_TYPE_INTEGER, false, 0, SECONDS_MAX, .unit = "s",
      .help = "with onboot: the wait before the next guest starts"},
@@ -285,7 +285,7 @@ const WireParameter wire_spec_guest[] = {
      .help = "the guest is a template: it can be cloned but not started"},
     {"protection", WIRE_TYPE_BOOLEAN, false,
      .help = "the guest and its disks cannot be deleted"},
-    /* These are only read. */
+    /* These are read-only. */
     {"arch", WIRE_TYPE_STRING, false, .help = "the architecture: x86_64"},
     {"nvram", WIRE_TYPE_STRING, false, VM, .help = "the file of the UEFI variables"},
     {"shared_memory", WIRE_TYPE_BOOLEAN, false, VM,

@@ -1,5 +1,4 @@
-/* Methods: the devices and directories of a node that guests get, and their cluster-wide names.
- */
+/* Methods: passing a node's devices and directories to guests, and their cluster-wide names. */
 #include "backend/wire/methods/table.h"
 
 #define DEVICE                                                                                 \

@@ -1,4 +1,4 @@
-/* Methods: the disks of a guest that is there, and the media in its drives. */
+/* Methods: the disks of an existing guest, and the media in its drives. */
 #include "backend/wire/methods/table.h"
 
 #define MIB (G_GINT64_CONSTANT(1) << 20)

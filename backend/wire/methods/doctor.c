@@ -1,4 +1,5 @@
-/* Methods: what is unhealthy or unwise on a node, and what of that is meant. */
+/* Methods: health and configuration checks of a node, and accepting their findings as
+ * intended. */
 #include "backend/wire/methods/table.h"
 
 #define FINDING                                                                                \

@@ -1,4 +1,4 @@
-/* Methods: guests for other hypervisors. */
+/* Methods: exporting guests to other hypervisors. */
 #include "backend/wire/methods/table.h"
 
 static const WireParameter guest_parameters[] = {

@@ -20,7 +20,7 @@ enum { TEXT_MAX = 512 << 10 };
 #define RENAME                                                                                 \
     ROW("rename", WIRE_TYPE_STRING, false, 2, 64, .label = "New name",                         \
         .help = "another name for it; rules that use it must be changed first")
-/* Of every change. */
+/* Parameters common to all methods that change the firewall. */
 #define CHANGE_END                                                                             \
     ROW("digest", WIRE_TYPE_STRING, false, 1, 64,                                              \
         .help = "apply only if the rules still have this digest from firewall.list"),          \

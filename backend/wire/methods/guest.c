@@ -1,4 +1,4 @@
-/* Methods: guests: reading, acts, consoles. */
+/* Methods: guest queries, actions and consoles. */
 #include "backend/wire/methods/table.h"
 
 static const WireParameter guest_list_parameters[] = {
@@ -271,7 +271,8 @@ const WireMethod wire_methods_guest[] = {
            "stream"),
     CHANGE("guest.screenshot", OPERATOR, guest_parameters, "takes a screenshot of a VM",
            "stream"),
-    /* These are root in the guest without being asked: one privilege. */
+    /* These all give root access in the guest without a login, so they need the same
+     * privilege. */
     CHANGE("guest.shell", ADMIN, shell_parameters, "opens a root shell in a container",
            "stream"),
     CHANGE("guest.exec", ADMIN, exec_parameters, "runs a program in a guest", "stream"),

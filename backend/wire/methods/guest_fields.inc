@@ -1,6 +1,6 @@
-/* The fields that guest.create, guest.configure and a spec have in common: rows of WireParameter.
- * Each has a line in backend/guest/kvm/spec/spec.c and guest/lxc/spec/spec.c. With SPEC, those are left out that a
- * spec has in another form. */
+/* The fields that guest.create, guest.configure and a spec have in common: rows of
+ * WireParameter. Each has a line in backend/guest/kvm/spec/spec.c and guest/lxc/spec/spec.c. If
+ * SPEC is defined, the fields that a spec represents differently are omitted. */
     {"sockets", WIRE_TYPE_INTEGER, false, 1, 8, .page = "CPU and memory", .label = "Sockets",
      .when = "type=vm", .initial = "1", .help = "the number of CPU sockets"},
     {"cores", WIRE_TYPE_INTEGER, false, 1, 512, .label = "Cores", .initial = "1",

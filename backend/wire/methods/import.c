@@ -1,5 +1,5 @@
-/* Methods: guests from other hypervisors. A plan tells the parameters of the task that does it.
- */
+/* Methods: importing guests from other hypervisors. A plan returns the parameters for the
+ * import task. */
 #include "backend/wire/methods/table.h"
 
 /* clang-format off */

@@ -1,4 +1,4 @@
-/* Methods: guests that move, and what the agents of two nodes say to each other for it. */
+/* Methods: guest migration, including the calls between the agents of the two nodes. */
 #include "backend/wire/methods/table.h"
 
 #define LINK                                                                                   \

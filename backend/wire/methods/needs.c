@@ -1,4 +1,4 @@
-/* Methods: who needs a path, and what would go with a guest. */
+/* Methods: finding the users of a path, and what would be deleted with a guest. */
 #include "backend/wire/methods/table.h"
 
 #define EXCEPT                                                                                 \

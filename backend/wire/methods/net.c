@@ -1,4 +1,5 @@
-/* Methods: links as the kernel has them, and networks as /etc/network/interfaces has them. */
+/* Methods: the kernel's network links, and the networks configured in
+ * /etc/network/interfaces. */
 #include "backend/wire/methods/table.h"
 
 #define NETWORK                                                                                \

@@ -1,4 +1,4 @@
-/* Methods: what a node tells of itself. */
+/* Methods: a node's status and information. */
 #include "backend/wire/methods/table.h"
 
 static const WireParameter history_parameters[] = {
@@ -44,7 +44,7 @@ const WireMethod wire_methods_node[] = {
          "the node's fields, cores, disks and filesystems"),
     READ("node.history", history_parameters, "the usage history of the node or a guest",
          "start, step and for each series an array of numbers or null"),
-    /* The log of a machine tells what root does there. */
+    /* Admin only: the system log reveals what root does on the node. */
     {"node.syslog", ADMIN, false, false, syslog_parameters, "the end of the system's log",
      "lines"},
     {"node.setup", ADMIN, false, false, NULL,

@@ -1,9 +1,9 @@
-/* Methods: who is told of what needs attention, without looking at a console. */
+/* Methods: notifications and their recipients. */
 #include "backend/wire/methods/table.h"
 
 #define NAME(needed, text)                                                                     \
     ROW("name", WIRE_TYPE_STRING, (needed), 1, 64, .label = "Name", .help = (text))
-/* The agent fills it in: the process of the task does not read the store. */
+/* Filled in by the agent, as the task's process does not read the store. */
 #define TO                                                                                     \
     ROW("to", WIRE_TYPE_STRINGS, false, 0, 1000, .secret = true,                               \
         .help = "the recipients' addresses; filled in by the agent")

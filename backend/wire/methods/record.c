@@ -1,4 +1,4 @@
-/* Methods: events, alarms and the audit. */
+/* Methods: events, alarms and the audit log. */
 #include "backend/wire/methods/table.h"
 
 static const WireParameter list_parameters[] = {

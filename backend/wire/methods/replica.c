@@ -1,4 +1,4 @@
-/* Methods: copies of a guest's local disks on other nodes. */
+/* Methods: replication of a guest's local disks to other nodes. */
 #include "backend/wire/methods/table.h"
 
 /* clang-format off */

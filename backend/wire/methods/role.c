@@ -1,4 +1,4 @@
-/* Methods: roles in the whole cluster. */
+/* Methods: cluster-wide roles. */
 #include "backend/wire/methods/table.h"
 
 #define ON_POOL                                                                                \

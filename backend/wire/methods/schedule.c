@@ -1,4 +1,4 @@
-/* Methods: what the clock calls. */
+/* Methods: scheduled method calls. */
 #include "backend/wire/methods/table.h"
 
 #define WITH(text)                                                                             \

@@ -41,7 +41,7 @@ const WireMethod wire_methods_service[] = {
              "restarts a service of the node, unless that would disrupt guests"),
     TASK_ROW("node.service", ADMIN, service_parameters,
              "starts, stops, restarts or reloads a service of the node"),
-    /* The log of a machine tells what root does there. */
+    /* Admin only: the journal reveals what root does on the node. */
     {"node.journal", ADMIN, false, false, journal_parameters,
      "the node's journal, by unit, priority and time",
      "source; entries, oldest first: time, priority, unit, program, pid, message, cursor, and "

@@ -1,4 +1,4 @@
-/* Methods: what sets a new machine up and repairs it, at its own screen or from afar. */
+/* Methods: initial setup and repair of a node, at its local console or remotely. */
 #include "backend/wire/methods/table.h"
 
 static const WireParameter password_parameters[] = {

@@ -11,14 +11,14 @@ static const WireParameter storage_parameters[] = {{"storage", WIRE_TYPE_STRING,
                                                     .help = "the storage's name"},
                                                    END_OF_PARAMETERS};
 
-/* Each begins with its separator; the parameter leaves the first one out. */
+/* Each expansion starts with its separator; the parameter row skips the first one. */
 #define CHOICE(name, ...)       "|" #name
 #define WORDS(name, words, ...) "; " #name ": " words
 static const char kind_choices[] = WIRE_STORAGE_KINDS(CHOICE);
 static const char kind_words[] = WIRE_STORAGE_KINDS(WORDS);
 
-/* Which of these a kind takes, and which it needs, is in its driver (backend/storage/driver.h);
- * the driver tells what is there to choose from, too. */
+/* Each kind's driver (backend/storage/driver.h) defines which of these it accepts and requires,
+ * and also suggests values for them. */
 static const WireParameter storage_add_parameters[] = {
     {"storage", WIRE_TYPE_STRING, true, 1, 64, .label = "Name", .help = "the storage's name"},
     {"kind", WIRE_TYPE_STRING, true, .choices = kind_choices + 1, .label = "Kind",

@@ -1,4 +1,4 @@
-/* Methods: tasks on record. */
+/* Methods: tasks and their history. */
 #include "backend/wire/methods/table.h"
 
 static const WireParameter list_parameters[] = {

@@ -1,4 +1,4 @@
-/* Methods: tokens, with which programs log in to Proxmox's API. */
+/* Methods: API tokens, with which programs log in to Proxmox's API. */
 #include "backend/wire/methods/table.h"
 
 #define TOKEN_NAME                                                                             \

@@ -1,5 +1,5 @@
-/* Methods: volumes of storages, by themselves. Those of guests are made and changed with their
- * guests. */
+/* Methods: standalone storage volumes. A guest's volumes are created and changed by the guest
+ * methods. */
 #include "backend/wire/methods/table.h"
 #include "backend/wire/vocabulary.h"
 

@@ -57,7 +57,7 @@ static void append_struct(GString *header, const WireMethod *method)
     g_string_append_printf(header, ", %s, %s)\n", name, macro);
 }
 
-/* A header that stays the same is not touched, so what includes it is not compiled again. */
+/* An unchanged header is not rewritten, so the files that include it are not recompiled. */
 static gboolean write_header(const char *path, GError **error)
 {
     g_autofree char *file = g_path_get_basename(path), *before = NULL;

@@ -5,7 +5,7 @@
 static const struct {
     const char *ending;
     ImageKind kind;
-    gboolean packs; /* a compressor's ending may follow */
+    gboolean packs; /* a compression suffix may follow */
 } endings[] = {
     {".qcow2", IMAGE_DISK, TRUE}, {".img", IMAGE_DISK, TRUE},  {".raw", IMAGE_DISK, TRUE},
     {".vmdk", IMAGE_DISK, TRUE},  {".vhdx", IMAGE_DISK, TRUE}, {".vhd", IMAGE_DISK, TRUE},
@@ -15,7 +15,7 @@ static const struct {
 };
 static const char *const compressors[] = {".gz", ".xz", ".zst", ".zstd", ".bz2"};
 
-/* What is left of so many bytes of the name without that ending. */
+/* Returns length without the suffix ending, or unchanged if name does not end in it there. */
 static size_t without(const char *name, size_t length, const char *ending)
 {
     size_t size = strlen(ending);
@@ -50,7 +50,7 @@ char *image_name_clean(const char *name, const char *file)
     GString *clean = g_string_new(NULL);
     gboolean gap = FALSE;
     for (const char *at = ascii; *at; at++) {
-        /* A dot in front would hide the file, and a dash make it an option. */
+        /* A leading dot would hide the file, and a leading dash would look like an option. */
         gboolean fits = g_ascii_isalnum(*at) || *at == '_' || (clean->len && strchr(".-", *at));
         if (fits)
             g_string_append_printf(clean, "%s%c", gap && clean->len ? "_" : "", *at);

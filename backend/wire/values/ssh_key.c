@@ -32,7 +32,7 @@ static gboolean is_of_type(const guchar *key, gsize length, const char *type)
            memcmp(key + 4, type, size) == 0;
 }
 
-/* The digest in base64, without the signs that fill it up. */
+/* Returns the SHA-256 fingerprint in base64, without padding. */
 static char *fingerprint(const guchar *key, gsize length)
 {
     guint8 digest[32];

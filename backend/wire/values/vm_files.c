@@ -10,7 +10,7 @@
 #define PARTS   "vmdk|a?vhdx?|vdi|qcow2|img|raw|iso|nvram|vmsd|mf|cert|notes"
 #define VOLUMES "/(images/(\\d+/)?(vm|base)|rootdir/(ct|vm|base))-\\d+-"
 
-/* QEMU locks one byte of an image for each permission that it holds, from 100 on. */
+/* QEMU locks one byte of an image for each permission that it holds, starting at offset 100. */
 enum { QEMU_LOCKS = 100, QEMU_WRITE_LOCK = 101 };
 
 static gboolean matches(const char *pattern, const char *text)
@@ -55,7 +55,7 @@ gboolean vm_files_check_part(const char *folder, const char *path, const char *n
 gboolean vm_files_check_idle(int descriptor, const char *name, GError **error)
 {
     struct flock lock = {.l_type = F_WRLCK, .l_start = QEMU_WRITE_LOCK, .l_len = 1};
-    /* A lock for reading that begins earlier is some other reader's. */
+    /* A read lock that starts below QEMU_LOCKS belongs to some other reader. */
     return fcntl(descriptor, F_OFD_GETLK, &lock) != 0 || lock.l_type == F_UNLCK ||
            (lock.l_type == F_RDLCK && lock.l_start < QEMU_LOCKS) ||
            wire_fail(error, WIRE_ERROR_STATE,

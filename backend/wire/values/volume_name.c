@@ -6,7 +6,8 @@
 #include <string.h>
 
 #define NUMBER "([1-9][0-9]{0,8})"
-/* What scripts download beside a disk, to make that from. */
+/* Files that scripts download next to a disk in order to create it; they are not disks
+ * themselves. */
 #define NO_DISK                                                                                \
     "\\.(iso|ova|ovf|vmdk|vdi|vhdx?|vma|tar|tgz|txz|tzst|tbz2?|gz|xz|zstd?|bz2|lzo|zip)$"
 
@@ -47,9 +48,9 @@ int volume_name_owner(const char *volume, GuestKind *kind)
     return number ? number : find_number("^(?:vm|ct)-" NUMBER "-", name);
 }
 
-/* ---- other names ---- */
+/* ---- alternative names ---- */
 
-/* The last part as Gantry would have named it. The caller frees it. */
+/* Returns the last component of volume in Gantry's naming scheme. The caller frees it. */
 static char *own_name(const char *volume)
 {
     static const struct {
@@ -89,7 +90,7 @@ static gboolean name_means(const char *given, const char *volume)
     g_autofree char *said = own_name(given);
     g_autofree char *real =
         g_str_equal(said, last_part(given)) ? g_strdup(last_part(volume)) : own_name(volume);
-    /* btrfs has a directory without an ending where Proxmox VE has a file. */
+    /* btrfs has a directory without an extension where Proxmox VE has a file. */
     if ((!g_str_equal(said, real) && !is_with_ending(real, said) &&
          !(is_with_ending(said, real) && g_str_has_suffix(said, ".raw"))) ||
         !is_among_disks(given) || !is_among_disks(volume))

@@ -20,7 +20,7 @@
         "view." view, view, keys, NULL, where, DO_VIEW, -1, DANGER_NONE, NULL, view, NULL,     \
             NULL, help, __VA_ARGS__                                                            \
     }
-/* A view by a key of the dashboard alone. */
+/* Opens a view with a key that works only on the dashboard. */
 #define FROM_DASHBOARD(view)                                                                   \
     {                                                                                          \
         "dashboard." view, view, NULL, NULL, IN_DASHBOARD, DO_VIEW, -1, DANGER_NONE, NULL,     \
@@ -40,16 +40,16 @@
 #define RUN(id, words, key, place, needed, call, steps, text, ...)                             \
     ROW(id, words, key, place, RUN, call, text, .act = -1, .needs = needed, .params = steps,   \
         __VA_ARGS__)
-/* A form about a guest that is in a state for that act. */
+/* A form for a guest whose state allows the operation its_act. */
 #define FORM(id, words, key, its_act, call, text, ...)                                         \
     ROW(id, words, key, ON_GUEST, FORM, call, text, .act = GUEST_ACT_##its_act, __VA_ARGS__)
 #define DISK(call, words, key, text, needed, ...)                                              \
     FORM(call, words, key, DISK, call, text, .needs = needed, __VA_ARGS__)
-/* A form about a guest in any state. */
+/* A form for a guest in any state. */
 #define OF_GUEST(id, words, key, call, text, needed, ...)                                      \
     ROW(id, words, key, ON_GUEST, FORM, call, text, .act = -1, .needs = AT_GUEST | (needed),   \
         __VA_ARGS__)
-/* Needs a row of a guest's tab (view/guest/guest_pages.c). */
+/* Needs a selected row in a guest's tab (view/guest/guest_pages.c). */
 #define OF_TAB(id, words, does, call, text, ...)                                               \
     ROW(id, words, NULL, 0, does, call, text, .act = -1, .retired = true, __VA_ARGS__)
 #define NODE_FORM(id, words, call, needed, text, ...)                                          \
@@ -137,7 +137,7 @@ static const Action table[] = {
     {"backup.verify", "verify backups", NULL, NULL, IN_ANY, DO_FORM, -1, DANGER_NONE,
      "backup.verify", NULL, NULL, NULL, "read every backup and list the damaged ones",
      RUN_ON_NODE | RUN_AT_NODE, NULL},
-    /* These three are for the list of jobs, which knows the job's name. */
+    /* These three are used by the job list, which supplies the job's name. */
     {"backup.job.set", "change a backup job", NULL, NULL, 0, DO_FORM, -1, DANGER_NONE,
      "backup.job_set", NULL, NULL, NULL, "change the job's schedule, guests and retention",
      AT_NODE, .usual = USUAL_OF_JOBS},
@@ -345,7 +345,8 @@ static const Action table[] = {
         "cluster.device_add",
         "-H {member} cluster device add {host} --address={address} --algorithm={algorithm}",
         "add an external vote, for an even number of nodes", .form = cluster_form_device),
-    /* The command finds the cluster's device, whatever it is told, and names it in its plan. */
+    /* The command ignores its argument: it finds the cluster's device and names it in its
+     * plan. */
     RUN("cluster.device.remove", "remove the quorum device", "D", IN_CLUSTER,
         RUN_TAKES | QUORATE, "cluster.device_remove",
         "-H {member} cluster device remove present",
@@ -477,7 +478,8 @@ const char *action_loss(const Action *action, const json_t *params)
     return method->loses;
 }
 
-/* Steps show a plan and ask by themselves. A list of names is a field of the form. */
+/* Multi-step commands show a plan and ask for confirmation themselves. A list of names is
+ * entered in a form field instead. */
 bool action_wants_name(const Action *action, const json_t *params)
 {
     const WireMethod *method = action->method ? wire_method_find(action->method) : NULL;
@@ -603,7 +605,7 @@ static char *refusal_of_guest(const Action *action, const ModelGuest *guest)
     return why ? g_strdup_printf("it %s", why) : NULL;
 }
 
-/* ---- what runs commands ---- */
+/* ---- choosing the node that runs a command ---- */
 
 static int worth_of(const ModelNode *node)
 {
@@ -622,7 +624,7 @@ const ModelNode *action_member(const Model *model, const ModelNode *but)
     return best;
 }
 
-/* Why the node that would be asked does not do. */
+/* Returns why the node that would be called cannot run the action, or NULL. */
 static char *refusal_of_asked(const Action *action, const ModelNode *asked)
 {
     const WireMethod *method = wire_method_find(action->method);
@@ -658,8 +660,8 @@ static char *refusal_of_run(const Action *action, const Model *model, const Mode
     return why;
 }
 
-/* Takes one more of several reasons, of which the first is kept. FALSE when it is none: then
- * there is no reason for all of them. */
+/* Keeps the first of several refusals in *first; takes ownership of why. If why is NULL, clears
+ * *first and returns FALSE: the action is possible for at least one object. */
 static gboolean add_refusal(char **first, char *why)
 {
     if (!why)
@@ -671,7 +673,7 @@ static gboolean add_refusal(char **first, char *why)
     return why != NULL;
 }
 
-/* Of whatever node would be chosen: the reason when there is none. */
+/* Returns why no node can run the action, or NULL if one can. */
 static char *refusal_of_nodes(const Action *action, const Model *model)
 {
     const GPtrArray *nodes = model_objects(model, OBJECT_NODE);
@@ -684,7 +686,7 @@ static char *refusal_of_nodes(const Action *action, const Model *model)
     return first ? first : g_strdup("no node is reachable");
 }
 
-/* The method whose role the person needs; NULL: none. */
+/* Returns the method whose role the user needs, or NULL if there is none. */
 static const char *method_of(const Action *action, const ModelObject *object)
 {
     switch (action->command) {
@@ -721,7 +723,7 @@ bool action_is_for(const Action *action, const ModelObject *object)
 char *action_refusal(const Action *action, const Model *model, const ModelObject *object,
                      bool readonly)
 {
-    /* An act without a place belongs to a view, which chooses its node. */
+    /* An action without `where` belongs to a view, which chooses its node. */
     if (object && action->where && !(action->where & (IN_ANY | 1u << object->kind)))
         return g_strdup("not applicable");
     const ModelNode *node = object ? model_node(model, object->node) : NULL;
@@ -735,7 +737,7 @@ char *action_refusal(const Action *action, const Model *model, const ModelObject
         return g_strdup("the console was started with --readonly");
     if (!node)
         return g_strdup("nothing is selected");
-    /* A definition is known to the other nodes of the cluster, too. */
+    /* The other nodes of the cluster can also supply a definition. */
     const ModelNode *asked = action->command == DO_DEFINITION
                                  ? model_node(model, model_node_spokesman(model, object->node))
                                  : node;

@@ -1,5 +1,5 @@
-/* The actions on what is selected: the usual ones under headings, and all of them in a list
- * that can be searched. */
+/* The menu of actions for the selection: the common ones under headings, and all of them in a
+ * searchable list. */
 #include "tui/app/action/action_menu.h"
 
 #include "tui/model/match.h"
@@ -34,7 +34,8 @@ const ActionGroup *action_groups(void)
     return groups;
 }
 
-/* What the menu is about is settled as it opens: rows may come, go and move meanwhile. */
+/* The menu's targets are fixed when it opens, since rows may appear, disappear or move while it
+ * is open. */
 typedef struct {
     Console *console;
     GArray *subjects;
@@ -105,7 +106,7 @@ static bool has_action(const GPtrArray *items, guint index)
     return false;
 }
 
-/* Those of the groups, the rare ones, which have no group, and the person's own. */
+/* Returns the grouped actions, the rare (ungrouped) ones, and the user-defined commands. */
 static GPtrArray *all_items(const Menu *menu)
 {
     Console *console = menu->console;
@@ -118,7 +119,7 @@ static GPtrArray *all_items(const Menu *menu)
                 continue;
             PickerItem *item = add_action(console, items, action, targets);
             item->group = group->title;
-            /* A member has no use for these: they go with the rare ones. */
+            /* These do not apply to a cluster member, so list them with the rare actions. */
             if (action->needs & RUN_ALONE && item->refusal)
                 g_ptr_array_remove_index(items, items->len - 1);
         }
@@ -148,7 +149,7 @@ static GPtrArray *grouped_items(const char *typed, gpointer user)
     return items;
 }
 
-/* What was not on the first page comes first, but what destroys comes last. */
+/* Actions that were not on the first page sort first; destructive actions sort last. */
 static int rank_of(const PickerItem *item)
 {
     bool dangerous = item->id < ID_OWN && action_is_dangerous(&actions()[item->id]);

@@ -1,5 +1,5 @@
-/* From an action and what it is about to calls of agents: who can't and why,
- * what will be hit, the question if it is dangerous, and what came of it. */
+/* Turns an action and its targets into agent calls: lists the refused and the affected objects,
+ * asks for confirmation if the action is dangerous, and reports the result. */
 #include "tui/app/action/results.h"
 
 #include "backend/wire/message.h"
@@ -10,18 +10,19 @@
 
 enum { NAMED = 12, DEADLINE = 30000, REMOVAL_DEADLINE = 150000 };
 
-/* An act that was decided on, its objects by name: they may go before the
- * person answers. */
+/* A requested action. Its objects are stored by name, since they may disappear before the user
+ * confirms. */
 typedef struct {
     Console *console;
     const Action *action;
     GArray *subjects; /* Subject */
-    char *value;      /* of the action's field */
-    json_t *params;   /* further ones, or NULL */
+    char *value;      /* entered in the action's field */
+    json_t *params;   /* additional parameters, or NULL */
     guint waiting;
-    Result *result; /* once it is carried out */
+    Result *result; /* set once the calls are sent */
     GString *errors;
-    /* What the person is asked with, while the agents say which paths would go. */
+    /* Contents of the confirmation dialog, held while the agents report which paths would be
+     * deleted. */
     char *refusals, *word, *problem;
     guint hidden;
     GString *paths;
@@ -35,7 +36,8 @@ typedef struct {
 
 static void ask_person(Order *order);
 
-/* What is typed fits all that is marked: tags, but no name. */
+/* Returns whether one entered value can apply to all marked objects: tags can, a name
+ * cannot. */
 static bool takes_several(const Action *action)
 {
     return g_strcmp0(action->field, "tags") == 0;
@@ -88,7 +90,7 @@ void console_refuse(Console *console, const Action *action, const char *name, co
         console_say(console, ROLE_WARNING, "Can't %s: %s", wanted, why);
 }
 
-/* What was typed was wrong: the same question again, with it and what is wrong. */
+/* Reopens the dialog after invalid input, with the entered value and the error. */
 static void ask_again(const Order *order, const char *problem)
 {
     Order *again = order_new(order->console, order->action, g_array_ref(order->subjects));
@@ -104,7 +106,7 @@ static void on_reply(const json_t *result, const GError *error, gpointer user)
     Order *order = call->order;
     Console *console = order->console;
     console->pending -= console->pending > 0;
-    /* Nothing is left to tell when the console is going down. */
+    /* Do not report results while the console is shutting down. */
     if (console->screen)
         result_answer(order->result, call->node, call->name, result, error);
     if (console->screen && error && order->action->field)
@@ -115,7 +117,7 @@ static void on_reply(const json_t *result, const GError *error, gpointer user)
     g_free(call);
 }
 
-/* "web -test": one to add, one to remove. */
+/* Parses tag changes: "web -test" adds web and removes test. */
 static void add_tags(json_t *params, const char *typed)
 {
     g_auto(GStrv) words = g_strsplit_set(typed, " ,", -1);
@@ -135,7 +137,7 @@ static json_t *make_params(const Order *order, const ModelObject *object)
     json_t *params = action->params ? json_loads(action->params, 0, NULL) : NULL;
     if (!params)
         params = json_object();
-    /* An agent is asked about its own node, and needs no name for it. */
+    /* A call about a node goes to that node's agent, so it needs no node name. */
     if (object && object->kind != OBJECT_NODE)
         json_object_set_new(params, object->kind == OBJECT_TASK ? "task" : "guest",
                             json_string(model_object_id(object)));
@@ -152,7 +154,7 @@ static json_t *make_params(const Order *order, const ModelObject *object)
     return params;
 }
 
-/* Consumes the order. */
+/* Sends the calls. Takes ownership of order. */
 static void carry_out(Order *order)
 {
     Console *console = order->console;
@@ -199,14 +201,14 @@ static void on_consent(const char *const *answers, gpointer user)
     carry_out(order);
 }
 
-/* The question went away, maybe without an answer: the console ends. */
+/* Called when the dialog is freed, possibly unanswered because the console is exiting. */
 static void free_held(gpointer user)
 {
     g_clear_pointer((Order **)user, order_free);
     g_free(user);
 }
 
-/* "vm/100 web1 on node1", one a line. */
+/* Appends one line per object: "vm/100 web1 on node1". */
 static void list_objects(const Order *order, GString *text)
 {
     Model *model = console_model(order->console);
@@ -272,7 +274,7 @@ static void ask_person(Order *order)
     console_push(order->console, form_new(&form));
 }
 
-/* ---- which paths would go ---- */
+/* ---- paths that would be deleted ---- */
 
 static void list_paths(GString *text, const char *what, const json_t *entries)
 {
@@ -310,7 +312,7 @@ static void on_removal(const json_t *result, const GError *error, gpointer user)
         order_free(order);
 }
 
-/* Asks the agents first, and the person then. */
+/* Asks the agents what would be deleted, then asks the user to confirm. */
 static void ask_removal(Order *order)
 {
     Console *console = order->console;
@@ -363,7 +365,7 @@ static Order *make_order(Console *console, const Action *action, const GPtrArray
     return order;
 }
 
-/* Of what will be hit, not of all that is marked. */
+/* Counts the affected objects (not all marked ones) that the filter hides. */
 static guint count_hidden(const Order *order)
 {
     guint hidden = 0;
@@ -406,7 +408,7 @@ void console_act(Console *console, const Action *action, GPtrArray *targets)
         order_free(order);
         return;
     }
-    /* One harmless thing is done at once; all else is asked. */
+    /* A harmless action on a single object runs at once; anything else needs confirmation. */
     if (count == 1 && targets->len == 1 && !action_is_dangerous(action) && !action->field) {
         carry_out(order);
         return;

@@ -25,23 +25,24 @@ typedef struct {
     char *title;
     BackgroundEnd end;
     gpointer user;
-    GPid pid; /* 0 once it has ended */
+    GPid pid; /* 0 once the child has exited */
     int socket;
     guint reading, reaping, ticking; /* sources, or 0 */
-    GString *line;                   /* what has come of the next one */
-    GString *said;                   /* since the last question */
-    char *progress;  /* its last line that began with a carriage return, or NULL */
-    char *complaint; /* its error, or NULL */
+    GString *line;                   /* the incomplete next line */
+    GString *said;                   /* output since the last question */
+    char *progress;  /* the last output line that began with a carriage return, or NULL */
+    char *complaint; /* the child's error message, or NULL */
     Overlay *dialog; /* NULL: hidden */
-    char *question;  /* that the dialog puts; NULL: it only shows `said` */
-    gint64 deadline; /* monotonic: when no is the answer; 0: never */
+    char *question;  /* shown in the dialog; NULL if the dialog only shows `said` */
+    gint64 deadline; /* monotonic time at which the answer defaults to no; 0: never */
     bool marking;    /* the dialog is a list, which has no text */
     bool declined;   /* the last answer was no */
 } Background;
 
-/* ---- words ---- */
+/* ---- arguments ---- */
 
-/* "--link0={link0}" is left out without a value; "{nodes}" may become several words. */
+/* Expands one word of the template. "--link0={link0}" is omitted if it has no value; "{nodes}"
+ * may expand to several arguments. */
 static bool add_word(GPtrArray *argv, const char *word, const json_t *values, GError **error)
 {
     const char *brace = strchr(word, '{');
@@ -56,7 +57,7 @@ static bool add_word(GPtrArray *argv, const char *word, const json_t *values, GE
         return wire_fail(error, WIRE_ERROR_UNREACHABLE,
                          "the node is reachable only through another node: open the console on "
                          "it, or with -H and its name");
-    /* No shell comes between the form and the command. */
+    /* Expand ~/ here, because the command does not run through a shell. */
     if (g_str_equal(name, "file") && text && g_str_has_prefix(text, "~/")) {
         g_ptr_array_add(argv, g_build_filename(g_get_home_dir(), text + 2, NULL));
         return true;
@@ -127,7 +128,7 @@ static void refresh(const Background *self)
     console_changed(self->console);
 }
 
-/* Returns whether there was one. */
+/* Closes the dialog. Returns whether one was open. */
 static bool close_dialog(Background *self)
 {
     const Overlay *dialog = g_steal_pointer(&self->dialog);
@@ -136,11 +137,12 @@ static bool close_dialog(Background *self)
     return dialog != NULL;
 }
 
-/* Steals the answers: an array of strings, or null for none. */
+/* Sends the answers to the child and takes ownership of them: an array of strings, or null for
+ * none. */
 static void reply(Background *self, json_t *answers)
 {
     char *line = json_dumps(answers, JSON_COMPACT | JSON_ENCODE_ANY);
-    /* It reads at once. If it has gone, its end will tell. */
+    /* The child reads at once. If it has exited, that is reported when it is reaped. */
     if (line && io_write_text(self->socket, line))
         (void)io_write_text(self->socket, "\n");
     if (line)
@@ -227,7 +229,8 @@ static gboolean on_tick(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-/* The editor has the terminal meanwhile; the other process keeps its connection up. */
+/* Runs the editor, which takes over the terminal. The child keeps its connection up
+ * meanwhile. */
 static void edit(Background *self, const json_t *question)
 {
     g_autoptr(GError) error = NULL;
@@ -246,7 +249,7 @@ static void put_question(Background *self, const json_t *question)
     gint64 seconds = wire_get_integer(question, "seconds", 0);
     bool watched = close_dialog(self);
     if (json_object_get(question, "edit")) {
-        if (watched) /* else the editor would get keys that are meant for something else */
+        if (watched) /* otherwise the editor would get keys meant for another view */
             edit(self, question);
         else
             reply(self, json_pack("[n,s]", "nothing was changed"));
@@ -312,7 +315,7 @@ static void take_line(Background *self, const char *line)
     refresh(self);
 }
 
-/* FALSE at the end of what it says. */
+/* Reads the child's available output. Returns FALSE at end of file. */
 static bool read_lines(Background *self)
 {
     char piece[8192];
@@ -381,7 +384,8 @@ void background_end_all(Console *console)
     }
 }
 
-/* Without the terminal, nothing that it starts can write over the console. */
+/* Detaches the child from the terminal, so that nothing it starts can write over the
+ * console. */
 static void leave_terminal(gpointer unused)
 {
     (void)setsid();
@@ -389,7 +393,7 @@ static void leave_terminal(gpointer unused)
 
 static bool spawn(char **argv, int socket, GPid *pid, GError **error)
 {
-    /* The file may have been replaced since: what runs is what is meant. */
+    /* Use the running executable, since the file on disk may have been replaced. */
     g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
     g_strv_builder_add(builder, "/proc/self/exe");
     g_strv_builder_addv(builder, (const char **)(gintptr)argv);
@@ -408,7 +412,7 @@ static char *target_of(const Console *console, guint node)
                : NULL;
 }
 
-/* A VM's screen is drawn by a program too, but that one needs a terminal. */
+/* Runs the command in a pane: the one that draws a VM's screen needs a terminal. */
 static void open_pane(Console *console, const BackgroundRun *run, char *const *argv)
 {
     g_autofree char *title = g_strdup_printf("screen of %s", run->name);

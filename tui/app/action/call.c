@@ -1,8 +1,8 @@
-/* From an action to the call of an agent: see asking.h.
+/* Turns an action into an agent call: see asking.h.
  *
- * A mistake never costs what was typed. When the agent refuses the call, or its task fails, the
- * form comes back with the reason. If the person has gone on to something else by then, the
- * console keeps the form as its draft, and the same action on the same object opens it again.
+ *  Input is never lost on an error. When the agent refuses the call, or its task fails, the
+ * form reopens with the reason. If the user has moved on by then, the console keeps the form as
+ * a draft, and the same action on the same object reopens it.
  */
 #include "tui/app/action/call.h"
 
@@ -82,7 +82,8 @@ const ModelNode *asking_node(const Asking *asking)
     return model_node_by_name(cluster_model(asking->cluster), asking->node);
 }
 
-/* An index that no node has is answered with an error. */
+/* Returns the index of the node to call. Without a node, returns an invalid index, so that the
+ * call fails with an error. */
 static guint callee_of(const Asking *asking)
 {
     const ModelNode *node = asking_node(asking);
@@ -105,7 +106,7 @@ void asking_answered(const Asking *asking)
     asking->console->pending -= asking->console->pending > 0;
 }
 
-/* ---- keys that come before their dialog ---- */
+/* ---- keys typed before their dialog opens ---- */
 
 void asking_hold_keys(Asking *asking)
 {
@@ -134,7 +135,7 @@ bool console_hold_key(Console *console, Key key)
             console_say(console, ROLE_TEXT, "%s: nothing was done", asking->action->label);
         return true;
     }
-    /* If no form opens, the rest of a paste must still not reach the table of keys. */
+    /* If no form opens, the rest of a paste must still not trigger key bindings. */
     if (key == K_PASTE_BEGIN || key == K_PASTE_END)
         console->pasting = key == K_PASTE_BEGIN;
     if (key != K_MOUSE && (asking->held->len < HELD_KEYS_MAX || key == K_PASTE_END))
@@ -143,7 +144,7 @@ bool console_hold_key(Console *console, Key key)
     return true;
 }
 
-/* ---- the call, and what came of it ---- */
+/* ---- the call and its result ---- */
 
 static void keep_as_draft(Asking *asking)
 {
@@ -151,8 +152,7 @@ static void keep_as_draft(Asking *asking)
     asking->console->draft = asking;
 }
 
-/* A form that came back under somebody's fingers would take keys that are meant for something
- * else. */
+/* A form that reopened while the user is typing would capture keys meant for something else. */
 static bool can_come_back(const Asking *asking)
 {
     const Console *console = asking->console;
@@ -160,7 +160,8 @@ static bool can_come_back(const Asking *asking)
            !console->opening && asking->cluster == console_cluster(console);
 }
 
-/* Takes both over. */
+/* Reopens the form with the error, or keeps it as a draft. Takes ownership of both
+ * arguments. */
 static void come_back(Asking *asking, GError *problem)
 {
     g_clear_error(&asking->problem);
@@ -179,7 +180,7 @@ static void on_task_end(const json_t *task, const GError *error, gpointer user)
 {
     Asking *asking = user;
     GError *problem = NULL;
-    if (asking->console->screen && error) { /* it may still end well, so the form stays away */
+    if (asking->console->screen && error) { /* it may still succeed: do not reopen the form */
         wire_error_set(
             &asking->problem, WIRE_ERROR_FAILED,
             "the connection was lost while the task ran: check its result in the task list");
@@ -202,7 +203,7 @@ static void on_reply(const json_t *answer, const GError *error, gpointer user)
     bool keeps = json_object_size(asking->typed) > 0;
     asking_answered(asking);
     g_clear_error(&asking->problem);
-    if (!console->screen) { /* the console is going down */
+    if (!console->screen) { /* the console is shutting down */
         asking_free(asking);
         return;
     }
@@ -234,7 +235,7 @@ static void on_steps_end(const char *outcome, const GError *error, bool watched,
     } else if (!error) {
         g_autofree char *phrase = phrase_outcome(
             &(PhraseFacts){asking->action->method, asking->name, asking->params});
-        /* A single word is for scripts: the id of what was made. */
+        /* Single-word output is meant for scripts: the id of the created object. */
         console_say(console, ROLE_TEXT, "%s",
                     asking->action->outcome ? asking->action->outcome
                     : strchr(outcome, ' ')  ? outcome
@@ -242,7 +243,7 @@ static void on_steps_end(const char *outcome, const GError *error, bool watched,
         asking_free(asking);
     } else if (wire_error_code(error) == WIRE_ERROR_CANCELLED) {
         console_say(console, ROLE_WARNING, "%s: %s", title, error->message);
-        asking->submitted = 0; /* the person has said no, and need not see the form again */
+        asking->submitted = 0; /* the user declined, so do not reopen the form */
         come_back(asking, NULL);
     } else {
         if (watched && !asking->typed)
@@ -271,7 +272,7 @@ static void run_steps(Asking *asking)
     g_error_free(error);
 }
 
-/* A page gives what its row has, whether the method takes it or not. */
+/* A page supplies its row's values even if the method does not accept them, so filter them. */
 json_t *asking_method_params(const Asking *asking)
 {
     json_t *params = json_object();
@@ -312,9 +313,9 @@ void asking_submit(Asking *asking, json_t *params)
     confirm_and_send(asking);
 }
 
-/* ---- the beginning ---- */
+/* ---- starting an action ---- */
 
-/* What the rows' `when` may ask about a guest. */
+/* Returns the facts about a guest that a parameter's `when` can test. */
 static json_t *facts_of(const ModelGuest *guest)
 {
     const char *type = guest_kind_name(guest->kind);
@@ -335,7 +336,8 @@ static void take_object(Asking *asking, const ModelObject *object)
         asking->facts = facts_of((const ModelGuest *)object);
 }
 
-/* Two backups or disks of a guest have the same title, and differ only in what is given. */
+/* Two backups or disks of a guest have the same title, and differ only in the given
+ * parameters. */
 static bool is_given_to(const Asking *draft, json_t *given)
 {
     const char *name;
@@ -355,7 +357,7 @@ static bool continues_draft(const Asking *asking, const Asking *draft)
            g_strcmp0(draft->only, asking->only) == 0 && strcmp(draft->node, asking->node) == 0;
 }
 
-/* A form without a field is left out where a question follows it anyway. */
+/* Skips a form without fields if a confirmation follows anyway. */
 static void begin(Asking *asking)
 {
     const Action *action = asking->action;
@@ -384,7 +386,7 @@ static const ModelObject *first_of(const GPtrArray *targets, ObjectKind kind)
     return first && first->kind == kind ? first : NULL;
 }
 
-/* The guest or link that it is about; NULL where it is about none, or none is chosen. */
+/* Returns the action's guest or link; NULL if the action takes none or none is selected. */
 static const ModelObject *object_of(const Action *action, const GPtrArray *targets)
 {
     return action->where & ON_GUEST      ? first_of(targets, OBJECT_GUEST)
@@ -392,7 +394,7 @@ static const ModelObject *object_of(const Action *action, const GPtrArray *targe
                                          : NULL;
 }
 
-/* NULL: the person is to say which. */
+/* Returns the action's node, or NULL if the user must choose one. */
 static const ModelNode *node_of(Console *console, const Action *action,
                                 const GPtrArray *targets)
 {
@@ -528,7 +530,7 @@ void console_call(Console *console, const Action *action, const ActionCall *call
     const ModelNode *node = guest                         ? model_node(model, guest->base.node)
                             : call->node == CALL_ANY_NODE ? action_member(model, NULL)
                                                           : model_node(model, call->node);
-    /* What is stored about a guest can be changed while its node is lost. */
+    /* A guest's data in the cluster store can be changed while its node is lost. */
     if (guest && node && node->connection != MODEL_CONNECTION_UP &&
         !(action->where & ON_GUEST) && wire_method_find(action->method)->stored)
         node = action_member(model, NULL);

@@ -1,5 +1,5 @@
-/* The question before an action that loses data or takes something away. What is lost comes
- * from the method's row, from the page, and for a rollback from the node's plan. */
+/* Confirmation before an action that loses data or removes something. The description of the
+ * loss comes from the method table, from the page, and for a rollback from the node's plan. */
 #include "tui/app/action/asking.h"
 
 #include "backend/base/error.h"
@@ -15,7 +15,7 @@ static const ModelGuest *guest_of(const Asking *asking, const char *parameter)
     return id ? model_find_guest(cluster_model(asking->cluster), id) : NULL;
 }
 
-/* The name of what is lost; borrowed. */
+/* Returns the name that the user must type to confirm; borrowed. */
 static const char *word_of(const Asking *asking)
 {
     const char *parameter = asking->action->confirms;
@@ -98,9 +98,9 @@ static void ask(Asking *asking, const char *before, const char *after)
     console_push(asking->console, form_new(&form));
 }
 
-/* ---- a rollback ---- */
+/* ---- rollback ---- */
 
-/* "6 days", to be g_freed. */
+/* Formats an age such as "6 days". The caller frees it with g_free(). */
 static char *age_of(double created)
 {
     static const struct {
@@ -154,8 +154,8 @@ static void tell_plan(const Asking *asking, const json_t *plan, GString *text)
     }
 }
 
-/* Keys that came meanwhile are dropped: nobody agrees to what they have not seen. An older
- * agent has no plan, and refuses by itself what would delete snapshots. */
+/* Keys typed meanwhile are dropped, so that the user cannot confirm a dialog unseen. An older
+ * agent has no plan, and itself refuses a rollback that would delete snapshots. */
 static void on_plan(const json_t *plan, const GError *error, gpointer user)
 {
     Asking *asking = user;
@@ -194,7 +194,7 @@ static void on_snapshots(const json_t *result, const GError *error, gpointer use
                on_plan, asking);
 }
 
-/* ---- a deletion by rules ---- */
+/* ---- deletion by retention rules ---- */
 
 static void on_preview(const json_t *preview, const GError *error, gpointer user)
 {
@@ -216,7 +216,7 @@ static void on_preview(const json_t *preview, const GError *error, gpointer user
     /* The agent may have chosen a default, which must not change between the two calls. */
     if (confirms && json_object_get(preview, confirms))
         json_object_set(asking->params, confirms, json_object_get(preview, confirms));
-    /* The rules are applied again, and may then choose what nobody has seen. */
+    /* The rules are applied again, so limit the deletion to what the preview showed. */
     if (json_object_get(preview, "only"))
         json_object_set(asking->params, "only", json_object_get(preview, "only"));
     if (asking->action->victims(preview, victims) == 0) {

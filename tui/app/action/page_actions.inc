@@ -1,12 +1,12 @@
 /* Rows of action.c's table: the actions of list pages (app/page/list_page.h). */
 
-/* Needs nothing to be selected. */
+/* Needs no selection. */
 #define ANYWHERE(id, words, call, text, ...)                                                   \
     {                                                                                          \
         .name = id, .label = words, .where = IN_ANY, .command = DO_FORM, .act = -1,            \
         .method = call, .help = text, .needs = RUN_ON_NODE | RUN_AT_NODE, __VA_ARGS__          \
     }
-/* Needs a page's row, which gives some of the parameters or all. */
+/* Needs a selected row of a page, which supplies some or all of the parameters. */
 #define OF_ROW(id, words, does, call, text, ...)                                               \
     {                                                                                          \
         .name = id, .label = words, .command = DO_##does, .act = -1, .method = call,           \

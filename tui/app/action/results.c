@@ -14,11 +14,11 @@ struct Result {
     Console *console;
     char *method, *name;
     json_t *params;
-    char *title, *outcome; /* of the only object, once its answer or its task tells them */
+    char *title, *outcome; /* for a single object, once its reply or its task supplies them */
     guint count, done, failed;
     GString *errors, *warnings;
     const char *advice;
-    Subject task; /* the first that failed, else the last */
+    Subject task; /* the first task that failed, otherwise the last one */
 };
 
 /* ---- messages ---- */
@@ -71,7 +71,7 @@ static char *title_of(const Result *result, const char *name)
                          : phrase_title(&(PhraseFacts){result->method, name, result->params});
 }
 
-/* While it goes on: "Starting web1", "Starting 10 guests: 3 done". */
+/* Returns the progress text: "Starting web1", "Starting 10 guests: 3 done". */
 static char *say_now(const Result *result)
 {
     g_autofree char *several = g_strdup_printf("%u guests", result->count);
@@ -100,12 +100,12 @@ static char *say_end(const Result *result)
                            result->failed ? ". " : "", result->errors->str);
 }
 
-/* Frees it after its last object. */
+/* Shows the progress or the outcome. Frees the result after its last object. */
 static void tell(Result *result)
 {
     Console *console = result->console;
     bool ended = result->done + result->failed == result->count;
-    if (!console->screen) /* it is going down: nobody reads it */
+    if (!console->screen) /* the console is shutting down */
         return;
     g_autofree char *text = ended ? say_end(result) : say_now(result);
     Role role = result->failed ? ROLE_ERROR : result->warnings->len ? ROLE_WARNING : ROLE_TEXT;
@@ -113,7 +113,7 @@ static void tell(Result *result)
                 &result->task);
     if (!ended)
         return;
-    /* Another result may get its address. */
+    /* A later result may be allocated at the same address. */
     Message *last = console->messages->pdata[console->messages->len - 1];
     last->about = NULL;
     g_ptr_array_remove(console->results, result);
@@ -191,7 +191,7 @@ static void follow(Result *result, guint node, const char *task)
     }
     g_free(console->latest_task);
     console->latest_task = g_strdup(task);
-    /* It may be over before its identifier came. */
+    /* The task may have ended before the reply with its identifier arrived. */
     if (object && !isnan(((const ModelTask *)object)->ended))
         end_with(result, (const ModelTask *)object);
     else
@@ -206,7 +206,7 @@ void result_answer(Result *result, guint node, const char *name, const json_t *a
         follow(result, node, task);
         return;
     }
-    /* A refusal of parameters begins with the method's name, for those who write programs. */
+    /* A parameter error begins with the method's name, which only programmers need. */
     g_autofree char *prefix = g_strconcat(result->method, ": ", NULL);
     const char *reason = error ? error->message : NULL;
     if (reason && g_str_has_prefix(reason, prefix))
@@ -221,7 +221,7 @@ void result_answer(Result *result, guint node, const char *name, const json_t *a
     result_end(result, name ? name : "", reason);
 }
 
-/* A result of several guests has none of them among its parameters. */
+/* The parameters of a result for several guests name none of the guests. */
 static bool is_same_call(const Result *result, const char *method, const json_t *params)
 {
     const char *name;

@@ -10,7 +10,7 @@ typedef struct {
     guint node, deadline;
     char *method;
     json_t *params;
-    GError *refusal; /* while it waits */
+    GError *refusal; /* set while the call waits for a task */
     RpcReply reply;
     gpointer user;
 } Turn;
@@ -32,7 +32,8 @@ static void finish(Turn *turn, const json_t *answer, const GError *error)
     g_free(turn);
 }
 
-/* After a task that failed, the person may not want what was to follow it. */
+/* Retries the call only if the blocking task succeeded: after a failure, the user may no longer
+ * want it. */
 static void on_task_end(const json_t *task, const GError *error, gpointer user)
 {
     Turn *turn = user;

@@ -42,7 +42,7 @@ const WireParameter cluster_form_join[] = {
 const WireParameter cluster_form_enter[] = {
     ADDRESS("host", true, "Member", "any node of that cluster, as an SSH target"), END};
 
-/* The command asks for the code itself, so that it is not among its arguments. */
+/* The command prompts for the code itself, to keep it out of its arguments. */
 const WireParameter cluster_form_code[] = {
     ADDRESS("host", true, "Member", "the address that is shown with the code"),
     ADDRESS("link0", false, "Address on link 0",
@@ -51,7 +51,7 @@ const WireParameter cluster_form_code[] = {
             "this machine's address; default: chosen from its networks"),
     END};
 
-/* Unlike a program, a person must type it twice. */
+/* The form asks for the password twice; a program passes it once. */
 const WireParameter node_form_password[] = {
     {"password", WIRE_TYPE_STRING, true, 1, 1024, .secret = true, .label = "New password",
      .help = "at least 8 characters"},
@@ -90,7 +90,7 @@ const WireParameter cluster_form_device[] = {
 
 const WireParameter cluster_form_rename[] = {NAME("the cluster's new name"), END};
 
-/* "node1= node2=": only the addresses are left to type. */
+/* Presets "node1= node2=", so that only the addresses remain to be typed. */
 void cluster_form_preset(const WireParameter *form, const Model *model, json_t *preset)
 {
     const ModelNode *member = action_member(model, NULL);

@@ -1,5 +1,5 @@
-/* The form of an action, made from its method's row. It opens when the node has said what there
- * is to choose from; keys that come meanwhile are kept for it. */
+/* An action's form, built from its entry in the method table. It opens once the node has sent
+ * the choices; keys typed meanwhile are buffered for it. */
 #include "tui/app/action/asking.h"
 
 #include "backend/base/error.h"
@@ -34,7 +34,7 @@ static void on_answer(json_t *params, json_t *typed, gpointer user)
 
 /* ---- choices that depend on other fields ---- */
 
-/* The form may be gone when the node answers. */
+/* The form may have closed by the time the node replies. */
 typedef struct {
     Console *console;
     Overlay *form;
@@ -59,18 +59,18 @@ static void look_up(Overlay *form, const char *method, json_t *params, gpointer 
     asking_ask(asking, method, params, on_offers, asked);
 }
 
-/* ---- another node ---- */
+/* ---- switching to another node ---- */
 
-/* Whether it matters which node is called: these two are no tasks, but use the node's own
- * devices or storages. */
+/* Returns whether it matters which node is called. The two listed methods are not tasks, but
+ * use the node's own devices or storages. */
 static bool is_of_its_node(const Action *action)
 {
     return wire_method_find(action->method)->task ||
            parameter_is_among(action->method, "mapping.add backup.prune");
 }
 
-/* The next node that could run a task which is about no object yet, such as making a guest; or
- * NULL. */
+/* Returns the next node that could run a task without an existing object, such as creating a
+ * guest, or NULL. */
 static const ModelNode *find_next_node(const Asking *asking)
 {
     const Model *model = console_model(asking->console);
@@ -99,7 +99,7 @@ static void on_next_node(json_t *typed, gpointer user)
     json_decref(previous->typed);
     previous->typed = typed;
     g_clear_pointer(&previous->notice, g_free);
-    if (!node) { /* the others were lost since the form opened */
+    if (!node) { /* the other nodes were lost since the form opened */
         form_show(previous);
         return;
     }
@@ -130,7 +130,8 @@ bool form_fall_back(Asking *asking, const char *why)
 
 /* ---- opening ---- */
 
-/* "Clone: vm/100 web", "Create a guest on node1". What is stored is the whole cluster's. */
+/* Returns a title such as "Clone: vm/100 web" or "Create a guest on node1". It names no node
+ * for stored data, which is cluster-wide. */
 static char *title_of(const Asking *asking)
 {
     const Action *action = asking->action;
@@ -146,7 +147,8 @@ static char *title_of(const Asking *asking)
                            asking->node);
 }
 
-/* The words before the parameters; NULL where no one command does the same. */
+/* Returns the equivalent command line up to its parameters, or NULL if no single command is
+ * equivalent. */
 static char *command_of(const Asking *asking)
 {
     const WireMethod *method = wire_method_find(asking->action->method);
@@ -192,7 +194,7 @@ void form_show(Asking *asking)
     console_push(asking->console, form);
 }
 
-/* Those on a storage are STORAGE:VOLUME; the others would be downloaded. */
+/* Stored images are named STORAGE:VOLUME; the others would be downloaded. */
 static bool has_stored_image(const Asking *asking)
 {
     for (const WireParameter *row = asking_parameters(asking); row && row->name; row++) {
@@ -204,8 +206,8 @@ static bool has_stored_image(const Asking *asking)
     return false;
 }
 
-/* A node without an image is a poor choice while another has one. TRUE when the form has gone
- * on to another node, or back to the cluster's choice. */
+/* Prefers a node that has an image over one that has none. Returns TRUE if the form has
+ * switched to another node, or back to the cluster's choice. */
 static bool search_images(Asking *asking)
 {
     if (!asking->placed || !asking->console->screen || asking->console->opening != asking)
@@ -257,8 +259,8 @@ void form_open(Asking *asking)
     offers_ask(asking, on_ready);
 }
 
-/* The form opens on the chosen node if this console can use it, else on the one that was asked.
- */
+/* Opens the form on the node that the cluster chose if this console can use it, otherwise on
+ * the node that was queried. */
 static void on_placed(const json_t *result, const GError *error, gpointer user)
 {
     Asking *asking = user;

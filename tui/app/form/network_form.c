@@ -13,7 +13,7 @@ enum { TEXT_MAX = 1024 };
                                                       .help = (words)                          \
     }
 
-/* A value that is given here stands in the form from the start, and is written. */
+/* An initial value given here is prefilled in the form and written to the configuration. */
 #define FIELDS                                                                                 \
     {"bridge-ports",                                                                           \
      WIRE_TYPE_STRING,                                                                         \
@@ -87,7 +87,7 @@ const WireParameter network_form_set[] = {{"network", WIRE_TYPE_STRING, true, 1,
                                            .help = "its name"},
                                           FIELDS};
 
-/* Where a link is of use. What is plugged in already is not free for others. */
+/* Offers a link to the parameters that can use its type, unless it already has a master. */
 static void offer_link(json_t *offers, const ModelLink *link)
 {
     static const struct {
@@ -112,7 +112,7 @@ void network_form_offer(json_t *offers, const Model *model, guint node)
             offer_link(offers, links->pdata[i]);
 }
 
-/* ---- what it is now ---- */
+/* ---- current settings ---- */
 
 static const char *type_of(const json_t *now, const char *network)
 {

@@ -1,4 +1,4 @@
-/* What the fields of a form offer: from the model, and from the node that the form is for. */
+/* The choices of a form's fields, taken from the model and from the form's node. */
 #include "tui/app/action/asking.h"
 
 #include "backend/wire/message.h"
@@ -13,7 +13,8 @@
 
 #define NO_SETTINGS "its current settings are unknown"
 
-/* Takes the note over; it and the label may be NULL. Returns the offer, borrowed. */
+/* Adds a choice and returns it, borrowed. Takes ownership of note. note and label may be
+ * NULL. */
 static json_t *offer(const Asking *asking, const char *parameter, const char *word,
                      const char *label, char *note)
 {
@@ -26,7 +27,7 @@ static json_t *offer(const Asking *asking, const char *parameter, const char *wo
     return entry;
 }
 
-/* ---- words for fixed choices ---- */
+/* ---- labels for fixed choices ---- */
 
 #define KIND(name, words, proxmox, content) {#name, words, content},
 static const struct {
@@ -60,8 +61,8 @@ static void describe_choices(const Asking *asking, const WireParameter *row)
 
 /* ---- from the model ---- */
 
-/* The word is a valid name for the parameter; with offered it is also among its choices, once.
- */
+/* Records word as a valid name for the parameter. With offered, also adds it to the choices,
+ * once. */
 static void know(Asking *asking, const WireParameter *row, const char *word, bool offered)
 {
     json_t *known = json_object_get(asking->known, row->name);
@@ -124,7 +125,7 @@ static void know_bridge(Asking *asking, const WireParameter *row, const ModelLin
                     : NULL);
 }
 
-/* The objects of the model that a parameter may name. */
+/* Records the model's objects that a parameter may name. */
 static void know_objects(Asking *asking, const WireParameter *row, const Model *model,
                          guint node)
 {
@@ -150,7 +151,7 @@ static void know_objects(Asking *asking, const WireParameter *row, const Model *
             know_bridge(asking, row, objects->pdata[i]);
     }
     if (names == WIRE_NAMES_NODE && wire_parameters_find(asking_parameters(asking), "when"))
-        know(asking, row, "all", true); /* of schedules */
+        know(asking, row, "all", true); /* for schedules */
     if (names == WIRE_NAMES_BRIDGE)
         know(asking, row, "none", true);
     /* The model knows only the pools and tags that guests have now. */
@@ -172,7 +173,7 @@ void offers_add_known(Asking *asking)
             describe_choices(asking, row);
         else
             know_objects(asking, row, model, index);
-    /* Where there is no choice, the form says where it goes. */
+    /* If there is only one storage, show it in the form. */
     const json_t *storages = json_object_get(asking->offers, "storage");
     if (asking->action->needs & RUN_SEVERAL && json_array_size(storages) == 1)
         json_object_set(asking->preset, "storage",
@@ -181,8 +182,8 @@ void offers_add_known(Asking *asking)
 
 /* ---- from the node ---- */
 
-/* What a guest is set to, where that is to be changed. The agent refuses the change when
- * somebody else was faster: it gets the digest back. */
+/* Loads a guest's current settings for editing. The digest is sent back, so that the agent can
+ * refuse the change if somebody else changed the guest first. */
 static void take_fields(Asking *asking, const WireParameter *row, const json_t *result)
 {
     json_t *fields = json_object_get(result, "fields");
@@ -227,7 +228,7 @@ static void take_devices(Asking *asking, const WireParameter *row, const json_t 
     }
 }
 
-/* "22 Nov 14:02", to be g_freed. */
+/* Formats a time such as "22 Nov 14:02". The caller frees it with g_free(). */
 static char *when_of(const json_t *object, const char *key)
 {
     char text[32];
@@ -259,7 +260,7 @@ static void take_disks(Asking *asking, const WireParameter *row, const json_t *r
     (void)json_object_update_missing(asking->offers, json_object_get(result, "offers"));
 }
 
-/* What is on a storage is STORAGE:VOLUME; the other names are of the list of images. */
+/* Stored media are named STORAGE:VOLUME; the other names come from the image catalogue. */
 static void take_media(Asking *asking, const WireParameter *row, const json_t *result)
 {
     const char *parameter;
@@ -276,7 +277,7 @@ static void take_media(Asking *asking, const WireParameter *row, const json_t *r
     }
 }
 
-/* The first is the form's default: the newest good one, on whichever storage. */
+/* Sorts the newest good backup first, on any storage; it becomes the form's default. */
 static gint compare_backups(gconstpointer a, gconstpointer b)
 {
     const json_t *one = *(json_t *const *)a, *other = *(json_t *const *)b;
@@ -302,14 +303,15 @@ static void take_backups(Asking *asking, const WireParameter *row, const json_t 
     }
 }
 
-/* What only an agent knows, by what a parameter names. */
+/* A source of data that only an agent has, selected by the kind of object that a parameter
+ * names. */
 typedef struct {
     WireNames names;
     const char *method;
     const char *guest; /* the method's parameter for the form's guest; NULL: it takes none */
     void (*take)(Asking *asking, const WireParameter *row, const json_t *result);
-    const char *without; /* why there is no form without it; NULL: there is one */
-    bool present;        /* it tells the present values, so it is asked for a given one too */
+    const char *without; /* error text if the form requires the data, otherwise NULL */
+    bool present;        /* has the current values: queried even for a given parameter */
 } Source;
 
 static const Source sources[] = {
@@ -351,7 +353,7 @@ static void on_source(const json_t *result, const GError *error, gpointer user)
         request->ready(asking);
 }
 
-/* The first parameter that needs the source, or NULL. */
+/* Returns the first parameter that needs the source, or NULL. */
 static const WireParameter *find_user(const Asking *asking, const Source *source)
 {
     for (const WireParameter *row = asking_parameters(asking); row && row->name; row++)
@@ -380,7 +382,7 @@ void offers_ask(Asking *asking, void (*ready)(Asking *asking))
         ready(asking);
 }
 
-/* A download that is given no name has its file's. */
+/* Names a download after its file if no name is given. */
 static void name_download(const Asking *asking, json_t *params)
 {
     const char *url = wire_get_string(params, "url", NULL);

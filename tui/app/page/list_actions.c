@@ -1,4 +1,5 @@
-/* The actions of a list page: which fit the selected row, their keys and menu, and the call. */
+/* The actions of a list page: which apply to the selected row, their keys and menu, and the
+ * call. */
 #include "tui/app/page/list_page_private.h"
 
 #include "backend/wire/message.h"
@@ -33,7 +34,7 @@ static bool fits(const ListAction *entry, const json_t *row)
     return row || !(entry->given || entry->when);
 }
 
-/* key 0: any. Returns the first that it has, or 0. */
+/* Returns the entry's first key that matches, or 0. A key of 0 matches any. */
 static Key find_key(const ListAction *entry, Key key)
 {
     g_auto(GStrv) names = g_strsplit(entry->keys ? entry->keys : "", " ", -1);
@@ -64,7 +65,7 @@ static json_t *given_by(const ListPage *page, const ListAction *entry, const Act
     return given;
 }
 
-/* Steals now. */
+/* Starts the entry's action for the row. Takes ownership of `now`. */
 static void call(ListPage *page, const ListAction *entry, const json_t *row, json_t *now)
 {
     const Action *action = action_find(entry->action);
@@ -91,7 +92,7 @@ typedef struct {
     const ListAction *entry;
     json_t *row;
     Ask *ask;
-    GArray *held; /* Key: typed for the form before it is open */
+    GArray *held; /* Key: typed before the form opens */
 } Lookup;
 
 static void lookup_draw(Overlay *overlay, Screen *screen)
@@ -134,7 +135,8 @@ static void on_now(const json_t *result, const GError *error, gpointer user)
         console_key(console, g_array_index(held, Key, i));
 }
 
-/* An empty dialog keeps the keys meanwhile: in the list they would be other actions. */
+/* Fetches the current values. An invisible dialog buffers keys meanwhile, since in the list
+ * they would trigger other actions. */
 static void look_up(ListPage *page, const ListAction *entry, const json_t *row)
 {
     static const OverlayClass class = {
@@ -157,7 +159,7 @@ static void look_up(ListPage *page, const ListAction *entry, const json_t *row)
 
 static void run(ListPage *page, const ListAction *entry, const json_t *selected)
 {
-    g_autoptr(json_t) row = json_deep_copy(selected); /* the rows may be made anew meanwhile */
+    g_autoptr(json_t) row = json_deep_copy(selected); /* the rows may be rebuilt meanwhile */
     if (entry->run) {
         entry->run(page, row);
     } else if (!entry->given) {
@@ -172,7 +174,7 @@ static void run(ListPage *page, const ListAction *entry, const json_t *selected)
         }
         if (node)
             g_ptr_array_add(targets, node);
-        if (page->table && row && action_opens_object(action)) { /* whatever is marked */
+        if (page->table && row && action_opens_object(action)) { /* ignore the marks */
             g_ptr_array_set_size(targets, 0);
             g_ptr_array_add(targets, table_current(page->table));
         }
@@ -213,7 +215,7 @@ bool list_page_do(Console *console, const Action *action, const GPtrArray *targe
     g_autoptr(GPtrArray) selected = console_targets(console);
     const ModelObject *first = targets->len ? targets->pdata[0] : NULL;
     Table *table = view->class->table ? view->class->table(view->self) : NULL;
-    /* A page acts on the row at its cursor, which need not be the one that is marked. */
+    /* A page acts on the row at its cursor, which may differ from the marked row. */
     const ModelObject *here = table           ? table_current(table)
                               : selected->len ? selected->pdata[0]
                                               : NULL;
@@ -244,11 +246,11 @@ bool list_page_do(Console *console, const Action *action, const GPtrArray *targe
 
 /* ---- the menu ---- */
 
-/* Its row is settled as it opens. */
+/* The menu's row is fixed when the menu opens. */
 typedef struct {
     ListPage *page;
     json_t *row;
-    Key key; /* only the actions on it; 0: all */
+    Key key; /* list only the actions bound to this key; 0: all */
 } Menu;
 
 static void menu_free(gpointer user)
@@ -299,7 +301,7 @@ static bool menu_picked(PickerWhat what, const PickerItem *item, gpointer user)
     return true;
 }
 
-/* first: of the actions on the key, which has the title. */
+/* first: the first action bound to the key, which supplies the title. */
 static void open_menu(ListPage *page, const json_t *row, Key key, const ListAction *first)
 {
     g_autofree char *title = key && first->label ? g_strdup(first->label)
@@ -318,7 +320,8 @@ static void open_menu(ListPage *page, const json_t *row, Key key, const ListActi
 
 /* ---- keys ---- */
 
-/* An object's menu has all that can be done to it, and comes back by list_page_act(). */
+/* A page needs no menu of its own for an object: the object's menu has all its actions, and
+ * calls back through list_page_act(). */
 static bool has_own_menu(ListPage *page)
 {
     const json_t *row = list_rows_current(page);
@@ -351,7 +354,7 @@ bool list_actions_key(ListPage *page, Key key)
              has_own_menu(page))
         open_menu(page, row, 0, NULL);
     else
-        return known && key != K_ENTER; /* it must not mean something else on this row */
+        return known && key != K_ENTER; /* a page's key gets no other meaning here */
     return true;
 }
 

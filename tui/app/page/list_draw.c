@@ -1,5 +1,5 @@
-/* The picture of a list page: lines about the whole, the list, and the selected row's detail,
- * which stands beside the list, or else below it with only what the list has no room for. */
+/* Draws a list page: summary lines, the list, and the selected row's detail. The detail is
+ * beside the list, or else below it, where it shows only what does not fit in the list. */
 #include "tui/app/page/list_page_private.h"
 
 #include "backend/wire/message.h"
@@ -12,7 +12,7 @@ enum {
     GUTTER = 2,
     GAP = 2,
     NAME_FIRST = 38, /* columns that the name gets before the others get any */
-    TEXT_FIRST = 16, /* and each other text */
+    TEXT_FIRST = 16, /* the same for each other text column */
     TEXT_MIN = 8,
     GLYPH_ROOM = 2,
     BELOW_MIN = 5, /* rows of the detail below a long list */
@@ -31,7 +31,7 @@ static int wanted_by(const ListPage *page, int index)
     return page->widths[index] ? MAX(width, (int)strlen(column->title)) : 0;
 }
 
-/* widths: 0 for a column that is left out. */
+/* Computes the column widths; an omitted column gets 0. */
 static void lay_out(const ListPage *page, int room, int *widths)
 {
     const ListColumn *columns = page->setup->columns;
@@ -57,7 +57,7 @@ static void lay_out(const ListPage *page, int room, int *widths)
 static Glyph glyph_of_state(const char *word, Role *role)
 {
     static const struct {
-        const char *words; /* each between bars */
+        const char *words; /* separated and enclosed by | */
         Glyph glyph;
         Role role;
     } states[] = {
@@ -91,7 +91,7 @@ static Role role_of(const ListColumn *column, const json_t *row)
     return role;
 }
 
-/* row NULL: the headings. */
+/* Draws the headings if row is NULL. */
 static void draw_row(const ListPage *page, Screen *screen, Box line, const int *widths,
                      const json_t *row)
 {
@@ -166,7 +166,8 @@ static void put_object(const ListPage *page, Page *out)
     }
 }
 
-/* widths: of the list above it, whose whole cells are not said again; or NULL. */
+/* Builds the selected row's detail. widths: the columns of the list above it, or NULL; cells
+ * that the list shows in full are not repeated. */
 static Page *make_detail(ListPage *page, const int *widths)
 {
     const json_t *row = list_rows_current(page);
@@ -191,7 +192,7 @@ static Page *make_detail(ListPage *page, const int *widths)
     return out;
 }
 
-/* About as many rows as the pager gives it. */
+/* Estimates how many rows the text takes in the pager. */
 static int rows_of(const Page *text, int columns)
 {
     g_auto(GStrv) lines = g_strsplit(page_text(text), "\n", -1);
@@ -218,7 +219,7 @@ void list_page_detail(gpointer data, Screen *screen, Box box)
     draw_text_page(page, text, screen, panel_draw(screen, box, &(Panel){.title = name}));
 }
 
-/* Returns what it leaves of the box. */
+/* Draws the detail below the list. Returns the remainder of the box. */
 static Box draw_below(ListPage *page, Screen *screen, Box box, const int *widths, int listed)
 {
     g_autoptr(Page) text = make_detail(page, widths);

@@ -58,7 +58,8 @@ void list_page_filter(ListPage *page, const char *text)
     list_rows_sift(page);
 }
 
-/* A dialog of one line, so that it gets pasted text and no question of SSH comes between. */
+/* The filter line is a one-line dialog, so that it receives pasted text and no SSH prompt
+ * interrupts it. */
 typedef struct {
     Overlay overlay;
     ListPage *page;

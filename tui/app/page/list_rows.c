@@ -1,5 +1,4 @@
-/* The rows of a list page: asking the nodes, and merging, sorting and filtering what they say.
- */
+/* The rows of a list page: polls the nodes, and merges, sorts and filters their replies. */
 #include "tui/app/page/list_page_private.h"
 
 #include "backend/wire/message.h"
@@ -12,19 +11,19 @@
 enum {
     DEADLINE = 60000 /* ms */,
     AGAIN = 3 /* s */,
-    PAUSE = 250000 /* us between questions */
+    PAUSE = 250000 /* us between queries */
 };
 
-/* What one node says to one source. */
+/* One node's reply for one source. */
 typedef struct {
     ListPage *page;
     const ListSource *source;
     guint node;
-    json_t *value; /* NULL: nothing yet */
-    char *trouble; /* NULL: none */
+    json_t *value; /* NULL until the first reply */
+    char *trouble; /* error message, or NULL */
     Ask *ask;
     gint64 asked; /* monotonic */
-    bool due;     /* something has happened since */
+    bool due;     /* something has changed since the last query */
 } Answer;
 
 static void answer_free(gpointer data)
@@ -36,7 +35,7 @@ static void answer_free(gpointer data)
     g_free(answer);
 }
 
-/* ---- asking ---- */
+/* ---- polling ---- */
 
 static void on_answer(const json_t *result, const GError *error, gpointer user)
 {
@@ -163,7 +162,8 @@ static char *identity_of(const ListPage *page, const json_t *row)
     return g_string_free(text, FALSE);
 }
 
-/* TRUE when another node has told of the same: that row then names both. */
+/* Returns TRUE if another node has already reported this row; the earlier row then names both
+ * nodes. */
 static bool join_row(const ListPage *page, json_t *row, GHashTable *seen)
 {
     char *identity = identity_of(page, row);
@@ -210,8 +210,8 @@ static void take_answers(ListPage *page, const ListSource *source, bool old, GHa
             take_rows(page, source, answer, seen);
 }
 
-/* A row that several nodes have belongs to the first, and its actions go there. So the nodes
- * that still answer come first. */
+/* A row reported by several nodes belongs to the first, which receives its actions. So nodes
+ * that still respond come first. */
 static void make_rows(ListPage *page)
 {
     page->rows = json_array();
@@ -283,7 +283,7 @@ void list_rows_sift(ListPage *page)
         if (!*words || passes(page, json_array_get(page->rows, i), words))
             g_ptr_array_add(page->shown, json_array_get(page->rows, i));
     g_ptr_array_sort_with_data(page->shown, compare_rows, order);
-    /* Rows may be alike, so the nearest that fits keeps the cursor. */
+    /* Several rows may have the same identity; the nearest of them gets the cursor. */
     guint at = page->list.at, best = G_MAXUINT;
     for (guint i = 0; was && i < page->shown->len; i++) {
         g_autofree char *identity = identity_of(page, page->shown->pdata[i]);
@@ -298,7 +298,7 @@ void list_rows_sift(ListPage *page)
 
 void list_rows_settle(ListPage *page)
 {
-    /* Each answer to an action is a message. */
+    /* Every reply to an action produces a message, so a new message triggers a poll. */
     if (page->told != page->console->message_until)
         make_due(page);
     page->told = page->console->message_until;
@@ -309,7 +309,7 @@ void list_rows_settle(ListPage *page)
             page->outdated = true;
     if (!page->outdated || page->table)
         return;
-    json_t *before = page->rows; /* has the cursor's row until that is found again */
+    json_t *before = page->rows; /* keeps the cursor's row alive until it is found again */
     page->outdated = false;
     make_rows(page);
     measure(page);
@@ -335,7 +335,7 @@ const json_t *list_rows_current(ListPage *page)
         return page->list.at < page->shown->len ? page->shown->pdata[page->list.at] : NULL;
     const ModelObject *object = table_current(page->table);
     json_t *row = object ? row_of_object(console_model(page->console), object) : NULL;
-    if (json_equal(row, page->table_row)) { /* whoever has it may keep it */
+    if (json_equal(row, page->table_row)) { /* keep the callers' pointer valid */
         json_decref(row);
     } else {
         json_decref(page->table_row);

@@ -11,7 +11,7 @@ enum { GAP = 2, INDENT = 1, HANG_MAX = 200, WIDE = 44 };
 struct Page {
     const GlyphSet *glyphs;
     GString *text;
-    GArray *looks; /* PagerLook, one a line */
+    GArray *looks; /* PagerLook, one per line */
 };
 
 struct PageTable {
@@ -38,7 +38,7 @@ void page_free(Page *page)
     g_free(page);
 }
 
-/* A line is a line, whatever the text holds. */
+/* Appends sanitized text, with newlines and tabs replaced so that it stays on one line. */
 static void add_clean(GString *out, const char *text)
 {
     g_autofree char *clean = text_clean(text);
@@ -120,7 +120,7 @@ static const char *title_of(const PageTable *table, guint column)
     return table->titles[column] + is_right(table, column);
 }
 
-/* The width of each column; 0 for one that nothing is known of. */
+/* Computes each column's width; 0 for a column without any value. */
 static void measure(const PageTable *table, int *widths)
 {
     for (guint column = 0; column < table->columns; column++) {

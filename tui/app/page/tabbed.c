@@ -13,7 +13,7 @@ typedef struct {
     Console *console;
     Subject subject;
     const char *titles[TABS_MAX + 1];
-    View views[TABS_MAX]; /* self is NULL until it is shown */
+    View views[TABS_MAX]; /* self is NULL until the tab is first shown */
     guint count, at;
 } Tabbed;
 
@@ -32,7 +32,7 @@ void tabbed_open_tab(gpointer data, guint tab)
     Tabbed *tabbed = data;
     View *view = &tabbed->views[tab];
     const ModelObject *object = subject_of(tabbed);
-    /* A guest may have moved since the page was opened. */
+    /* A guest may have migrated since the page was opened. */
     if (object)
         tabbed->subject.node = object->node;
     tabbed->at = tab;
@@ -69,7 +69,7 @@ void tabbed_close(gpointer data)
     g_free(tabbed);
 }
 
-/* Why what is shown may not be true any more; to be g_freed, or NULL. */
+/* Returns why the displayed data may be stale, or NULL. The caller frees it with g_free(). */
 static char *doubt_about(const Model *model, const ModelObject *object)
 {
     char age[16];

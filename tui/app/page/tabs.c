@@ -7,7 +7,7 @@ static int width_of(const char *name)
     return text_columns(name, true) + 2;
 }
 
-/* The first tab in sight. The last column is kept for the sign that more follow. */
+/* Returns the first visible tab. The last column is reserved for the overflow indicator. */
 static guint first_shown(Box line, const char *const *names, guint chosen)
 {
     guint first = 0;

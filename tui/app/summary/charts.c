@@ -9,7 +9,7 @@
 enum {
     COLUMNS_MIN = 26,
     ROWS_GOOD = 5,
-    SHAPE = 7, /* columns to a row that look best */
+    SHAPE = 7, /* preferred ratio of columns to rows */
     SCALE = 5, /* columns of "100%" and the axis */
     AROUND_TITLE = 9,
     MIDDLE_FROM = 5 /* rows */
@@ -29,7 +29,7 @@ static void say_short_bytes(double bytes, char *buffer, size_t size)
         g_snprintf(buffer, size, "%.*f%s", tenth, bytes, units[i]);
 }
 
-/* 1, 2 or 5 times a power of ten, of a binary unit where it is about bytes. */
+/* Rounds up to 1, 2 or 5 times a power of ten; for bytes, of a binary unit. */
 static float round_top(float greatest, ChartUnit unit)
 {
     static const float steps[] = {1, 2, 5, 10, 20, 50, 100, 200, 500};
@@ -108,7 +108,7 @@ static void draw_chart(const Console *console, Box box, const Chart *chart,
         panel_say_empty(screen, plot, "no data");
 }
 
-/* How many stand side by side, so that their shape is the best that fits. */
+/* Returns how many charts to put side by side for the best aspect ratio that fits. */
 static int choose_across(Box box, int count, int most_across, int most_down)
 {
     int best = MIN(count, most_across);

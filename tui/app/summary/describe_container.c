@@ -115,7 +115,7 @@ static void put_networks(Page *page, const json_t *detail)
         page_table_add(table, page_word(network, "mtu"));
         page_table_add(table, page_word(network, "host_interface"));
         page_table_add(table, in_and_out(network));
-        /* While it runs, what it has; else what it will get. */
+        /* Show the current addresses while it runs, otherwise the configured ones. */
         if (!addresses && configured)
             addresses = g_strdup_printf("%s (configured)", configured);
         page_table_add(table, addresses);

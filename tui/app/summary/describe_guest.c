@@ -13,7 +13,8 @@ static void put_known(Page *page, const char *label, char *value)
         page_fact(page, label, owned);
 }
 
-/* Words with ", " between, without those that are not known; to be g_freed. */
+/* Joins the non-empty strings with ", " and frees them. The caller frees the result with
+ * g_free(). */
 static char *join(char *first, char *second, char *third)
 {
     char *const words[] = {first, second, third};
@@ -199,7 +200,7 @@ static void put_nics(Page *page, const json_t *detail)
     page_table_put(page, table);
 }
 
-/* A table of a list's members by their keys, when the list has any. */
+/* Adds a table with the given keys of a list's items, unless the list is empty. */
 static void put_list(Page *page, const json_t *detail, const char *key, const char *title,
                      const char *const *keys, const char *const *titles)
 {
@@ -280,7 +281,7 @@ static void put_addresses(Page *page, const ModelGuest *guest, const json_t *det
     g_string_free(text, TRUE);
 }
 
-/* A line each for the first few; label stands before the first. */
+/* Adds a line for each of the first few items; only the first line has the label. */
 static void put_short_list(Page *page, const json_t *list, const char *label,
                            char *(*describe)(const json_t *))
 {

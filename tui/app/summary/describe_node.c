@@ -92,7 +92,7 @@ static void put_processor(Page *page, const json_t *node)
     }
 }
 
-/* The member of a list of objects with that name, or NULL. */
+/* Returns the object with that name in the list, or NULL. */
 static const json_t *find_named(const json_t *list, const char *name)
 {
     size_t i;

@@ -12,7 +12,7 @@ struct ChartHistory {
     guint timer;
     guint span;
     gint64 asked;  /* monotonic */
-    gint64 step;   /* seconds a point */
+    gint64 step;   /* seconds per point */
     gint64 newest; /* the number of the last point */
     float points[CHART_SERIES][CHART_POINTS];
     guint count;
@@ -27,7 +27,7 @@ static const struct {
     gint64 seconds;
 } spans[CONSOLE_SPANS] = {{"hour", 3600}, {"day", 86400}, {"month", (gint64)31 * 86400}};
 
-/* The mean of what is known of the points of one step of ours. */
+/* Returns the mean of the known values in the range, which makes up one chart point. */
 static float mean(const json_t *values, size_t from, size_t to)
 {
     double sum = 0;
@@ -42,13 +42,13 @@ static float mean(const json_t *values, size_t from, size_t to)
     return known ? (float)(sum / known) : NAN;
 }
 
-/* Seconds that one of our points stands for. */
+/* Returns the seconds per chart point. */
 static gint64 step_of(const ChartHistory *history)
 {
     return history->span == 0 ? STEP : (spans[history->span].seconds - 1) / CHART_POINTS + 1;
 }
 
-/* How many of the agent's points are one of ours. */
+/* Returns how many of the agent's samples make up one chart point. */
 static size_t points_each(const ChartHistory *history, gint64 step)
 {
     return (size_t)MAX((step_of(history) + step - 1) / step, 1);
@@ -61,7 +61,7 @@ static void on_history(const json_t *result, const GError *error, gpointer user)
     const json_t *step_value = json_object_get(result, "step");
     gint64 step = json_is_integer(step_value) ? json_integer_value(step_value) : 0;
     if (error || step <= 0 || step > spans[history->span].seconds)
-        return; /* the charts begin with now */
+        return; /* the charts start without history */
     size_t each = points_each(history, step);
     const json_t *all = json_object_get(result, "series");
     size_t points = json_array_size(json_object_get(all, names[CHART_CPU]));
@@ -70,7 +70,7 @@ static void on_history(const json_t *result, const GError *error, gpointer user)
         history->step = step * (gint64)each;
         history->newest = g_get_real_time() / G_USEC_PER_SEC / history->step;
     }
-    /* Where the agent's points are further apart than ours, each stands for several. */
+    /* If the agent's samples are further apart than the chart's points, repeat each one. */
     size_t repeat = history->span == 0 ? (size_t)MAX(step / STEP, 1) : 1;
     guint added = (guint)MIN(points / each * repeat, CHART_POINTS - history->count);
     for (int series = 0; series < CHART_SERIES; series++) {
@@ -88,7 +88,7 @@ static void on_history(const json_t *result, const GError *error, gpointer user)
 
 static void ask(ChartHistory *history)
 {
-    /* All the points of an hour are an answer that takes 10 ms to read. */
+    /* Request a coarser step: a reply with every sample of an hour takes 10 ms to parse. */
     json_t *params = json_pack("{s:s,s:I}", "span", spans[history->span].name, "step",
                                (json_int_t)step_of(history));
     if (history->subject.kind == OBJECT_GUEST)
@@ -135,7 +135,7 @@ static void add_point(ChartHistory *history)
     history->newest = g_get_real_time() / G_USEC_PER_SEC / STEP;
 }
 
-/* The present figures are the first point, so that a chart is never empty. */
+/* Uses the current metrics as the first point, so that a chart is never empty. */
 static void begin(ChartHistory *history)
 {
     history->span = history->console->span;
@@ -193,7 +193,7 @@ guint chart_history_means(const float *points, guint count, gint64 newest, guint
                 known++;
             }
         }
-        /* One more than wanted may have begun: the oldest goes. */
+        /* There may be one group more than wanted: drop the oldest. */
         if (groups == wanted)
             memmove(out, out + 1, --groups * sizeof *out);
         out[groups++] = known ? (float)(sum / known) : NAN;

@@ -11,8 +11,8 @@
 
 enum {
     DEADLINE = 20000, /* ms */
-    REST = 150,       /* ms that the cursor stays on a row before its node is asked */
-    AGAIN = 5,        /* seconds between looks at what changes by itself */
+    REST = 150,       /* ms that the cursor must stay on a row before its node is queried */
+    AGAIN = 5,        /* seconds between polls */
     CHARTS_MAX = 9,
     USUAL_CHARTS = 4,
     FACT_ROWS = 12,
@@ -24,15 +24,15 @@ struct ObjectSummary {
     Console *console;
     Subject subject;
     guint resting;         /* source, or 0 */
-    ChartHistory *history; /* NULL while the cursor has not come to rest */
+    ChartHistory *history; /* NULL until the cursor has stayed on the row */
     Pager *facts;
     Table *tasks; /* of the tab; NULL until there is room for it */
-    /* Of a guest. */
+    /* Only for a guest. */
     Ask *show;
     json_t *shown; /* the last answer, or NULL */
     char *show_error;
-    guint8 shown_state; /* when it was asked for */
-    gint64 shown_at;    /* and when that was, monotonic */
+    guint8 shown_state; /* the guest's state at the last query */
+    gint64 shown_at;    /* monotonic time of the last query */
 };
 
 static const ModelObject *find(const ObjectSummary *summary)
@@ -53,7 +53,7 @@ static void on_show(const json_t *result, const GError *error, gpointer user)
     console_changed(summary->console);
 }
 
-/* Asks about a guest again when it has moved, has another state, or after a while. */
+/* Queries a guest again after it has migrated or changed state, and periodically. */
 static void refresh(gpointer data)
 {
     ObjectSummary *summary = data;
@@ -151,7 +151,7 @@ static guint charts_of(const ModelObject *object, Chart *out)
                                         : charts_of_node((const ModelNode *)object, out);
 }
 
-/* Returns how many had room. */
+/* Returns how many charts fit. */
 static guint draw_charts(const ObjectSummary *summary, const ModelObject *object, Box box,
                          guint most)
 {
@@ -161,7 +161,7 @@ static guint draw_charts(const ObjectSummary *summary, const ModelObject *object
                        &(ChartSource){summary->history, 1}, summary->history != NULL);
 }
 
-/* They also have the figures whose charts had no room. */
+/* Fills the facts, including the metrics whose charts did not fit. */
 static void fill_facts(ObjectSummary *summary, const ModelObject *object, guint charts_drawn)
 {
     Chart charts[CHARTS_MAX];

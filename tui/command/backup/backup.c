@@ -1,4 +1,5 @@
-/* backup prune and backup all: the commands whose options say what is deleted. */
+/* backup prune and backup all: the commands whose options determine which backups are
+ * deleted. */
 #include "backend/wire/params/backup.h"
 #include "tui/command/act.h"
 #include "tui/command/output.h"
@@ -7,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Whether all agents know the parameter `only` of backup.prune. */
+/* Returns whether all agents support the parameter `only` of backup.prune. */
 static gboolean can_restrict(Client *client)
 {
     for (guint i = 0; i < client_count(client); i++) {
@@ -18,7 +19,7 @@ static gboolean can_restrict(Client *client)
     return TRUE;
 }
 
-/* A person sees the list first, and nothing else is deleted. */
+/* In interactive use, shows the list first and restricts the deletion to it. */
 gboolean act_backup_prune(const Act *act, GError **error)
 {
     BackupPruneParams params = backup_prune_params(act->params);

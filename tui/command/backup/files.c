@@ -20,7 +20,7 @@ static void tell_warnings(const json_t *result)
         act_remark("warning: %s", json_is_string(warning) ? json_string_value(warning) : "?");
 }
 
-/* A long directory comes page by page. */
+/* A large directory is fetched in pages. */
 gboolean act_backup_files(const Act *act, GError **error)
 {
     BackupFilesParams params = backup_files_params(act->params);
@@ -47,15 +47,15 @@ gboolean act_backup_files(const Act *act, GError **error)
     }
 }
 
-/* ---- get: the stream's form is in agent/backup/files.h ---- */
+/* ---- get: the stream format is described in agent/backup/files.h ---- */
 
 typedef struct {
     const Act *act;
     int stream;
-    int output;     /* -1: a terminal, which gets `shown` in the end */
+    int output;     /* -1 for a terminal, which gets `shown` at the end */
     const char *to; /* for messages */
     GString *shown;
-    gboolean unread; /* whoever read standard output has had enough */
+    gboolean unread; /* the reader of standard output has closed the pipe */
 } Download;
 
 static gboolean on_readable(int descriptor, GIOCondition condition, gpointer watch)
@@ -64,7 +64,7 @@ static gboolean on_readable(int descriptor, GIOCondition condition, gpointer wat
     return G_SOURCE_REMOVE;
 }
 
-/* Waits in the main loop, where a signal is heard. */
+/* Reads length bytes. Waits in the main loop, so that signals are handled. */
 static gboolean receive(const Download *download, void *data, size_t length, GError **error)
 {
     for (size_t done = 0; done < length;) {
@@ -146,7 +146,7 @@ static gboolean fetch(Download *download, GError **error)
     return good;
 }
 
-/* Whole or not at all, and never over another file. */
+/* Saves the file atomically. Refuses to overwrite an existing file. */
 static gboolean save(const Act *act, const char *to, GError **error)
 {
     g_autofree char *part = g_strconcat(to, ".XXXXXX", NULL);
@@ -180,7 +180,7 @@ gboolean act_backup_get(const Act *act, GError **error)
                          .to = "standard output", .shown = shown};
     if (!fetch(&download, &failure))
         return download.unread || wire_pass(error, &failure);
-    /* A terminal would obey what a guest has put into its files. */
+    /* A terminal would interpret escape sequences in a guest's files. */
     (void)g_string_replace(shown, "\r\n", "\n", 0);
     g_autofree char *text = wire_text_clean(shown->str, (gssize)shown->len, TRUE);
     return act_write(act, text);

@@ -1,4 +1,4 @@
-/* cluster status: the cluster as one node sees it, for people. */
+/* cluster status: one node's view of the cluster, in human-readable form. */
 #include "tui/command/act.h"
 #include "tui/command/output.h"
 #include "tui/model/cluster_words.h"
@@ -67,7 +67,8 @@ static void append_ring(GString *text, const json_t *ring)
         (int)wire_get_integer(ring, "gathers", 0));
 }
 
-/* How far another node's clock is ahead of the asked one's: "+3 ms, to 12". */
+/* Formats how far a node's clock is ahead of the queried node's, and the uncertainty: "+3 ms,
+ * to 12". */
 static json_t *clock_words(const json_t *node)
 {
     if (!json_is_real(json_object_get(node, "clock_ms")))
@@ -76,7 +77,7 @@ static json_t *clock_words(const json_t *node)
                         wire_get_number(node, "clock_uncertainty_ms", 0));
 }
 
-/* How far a node's documents are, and what it says of its store when it does not work. */
+/* Formats the revision of a node's store, and its state if it is not working. */
 static json_t *store_words(const json_t *store)
 {
     if (!json_is_object(store))
@@ -88,7 +89,7 @@ static json_t *store_words(const json_t *store)
                : json_sprintf("%" G_GINT64_FORMAT " %s", revision, state);
 }
 
-/* Rows for a table: what a node is, in a word. */
+/* Builds the rows of the node table, with each node's state as a word. */
 static json_t *node_rows(const json_t *nodes)
 {
     double now = (double)g_get_real_time() / G_USEC_PER_SEC;
@@ -112,7 +113,7 @@ static void append_table(GString *text, const CommandColumn *columns, const json
     g_string_append_printf(text, "\n%s", table);
 }
 
-/* Status 1 when something is wrong, so that a script need not read. */
+/* Sets exit status 1 if there is an error, so that a script need not parse the output. */
 static gboolean print_status(const Act *act, const json_t *status)
 {
     const json_t *problems = json_object_get(status, "problems");

@@ -45,7 +45,8 @@ static const struct {
 };
 /* clang-format on */
 
-/* The first node that answers decides. An agent of 0.1.0 does not know the setting. */
+/* Reads the compat setting from the first node that replies. Agent 0.1.0 does not have the
+ * setting. */
 static void follow_cluster(const Act *act)
 {
     for (guint i = 0; i < client_count(act->client); i++) {

@@ -1,4 +1,4 @@
-/* cluster console-settings: what the cluster says for the consoles of all its people. */
+/* cluster console-settings: the cluster-wide console defaults for all users. */
 #include "backend/wire/params/cluster.h"
 #include "tui/app/names.h"
 #include "tui/command/act.h"
@@ -29,7 +29,7 @@ static json_t *ask(const Act *act, Connection *connection, GError **error)
     return act_call(act, connection, "cluster.console", json_object(), error);
 }
 
-/* revision below 0: whatever is there. */
+/* Stores the settings. A negative revision overwrites unconditionally. */
 static gboolean put(const Act *act, Connection *connection, const char *text, gint64 revision,
                     GError **error)
 {
@@ -40,7 +40,7 @@ static gboolean put(const Act *act, Connection *connection, const char *text, gi
     return done != NULL;
 }
 
-/* By all that this console knows, which is more than the agent does. */
+/* Validates against the console's own names, which the agent does not know. */
 static gboolean check(const char *name, const char *text, GError **error)
 {
     g_autoptr(ConsoleConfig) parsed =
@@ -65,7 +65,7 @@ static gboolean set_file(const Act *act, Connection *connection, const char *pat
     return text && check(path, text, error) && put(act, connection, text, -1, error);
 }
 
-/* Until it is well formed, or the person gives up. */
+/* Runs the editor until the text is valid or the user gives up. */
 static char *edit_well(const char *before, GError **error)
 {
     g_autofree char *text = g_strdup(before);

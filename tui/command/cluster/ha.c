@@ -1,4 +1,4 @@
-/* ha freeze and ha preview, whose answers are more than a list. */
+/* ha freeze and ha preview, whose results are not plain lists. */
 #include "tui/command/steps.h"
 
 gboolean act_ha_freeze(const Act *act, GError **error)

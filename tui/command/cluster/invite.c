@@ -55,7 +55,7 @@ static gboolean withdraw(const Act *act, Connection *member, GError **error)
         connection_name(member));
 }
 
-/* A code is shown only once somebody listens for it. */
+/* Waits until the member listens for the code, which is shown only then. */
 static gboolean await_listening(const Act *act, Connection *member, const char *task,
                                 GError **error)
 {
@@ -97,7 +97,7 @@ static gboolean await_joiner(const Act *act, Connection *member, const char *tas
                               wire_get_string(result, "address", ""));
 }
 
-/* A cluster that was just made or changed takes a moment to be seen as quorate. */
+/* A newly created or changed cluster takes a moment to become quorate. */
 static gboolean await_quorum(const Act *act, Connection *member, GError **error)
 {
     const gint64 end = g_get_monotonic_time() + (gint64)QUORATE_WITHIN * G_USEC_PER_SEC;
@@ -129,22 +129,22 @@ gboolean act_cluster_invite(const Act *act, GError **error)
         if (act->no_wait || await_joiner(act, member, task, &failure))
             return TRUE;
     }
-    /* Whoever gives up does not expect the code to stay valid. */
+    /* A user who cancels does not expect the code to stay valid. */
     if (wire_error_code(failure) != WIRE_ERROR_CANCELLED || !client_resume(act->client))
         return wire_pass(error, &failure);
     return end_invitation(act, member, task, error) &&
            wire_fail(error, WIRE_ERROR_CANCELLED, "the invitation is withdrawn");
 }
 
-/* ---- on the machine that joins ---- */
+/* ---- on the joining machine ---- */
 
 static gboolean can_ask(void)
 {
     return ask_is_dialog() || isatty(STDIN_FILENO);
 }
 
-/* It is shown while it is typed: 20 symbols are too many to type blind. why: what was wrong
- * with the last one, or NULL. */
+/* Prompts for the code with echo on, since 20 characters are too many to type blind. why: the
+ * error for the previous attempt, or NULL. */
 static char *ask_code(const char *why, GError **error)
 {
     char *code = NULL;
@@ -166,7 +166,7 @@ static char *ask_code(const char *why, GError **error)
                       "no code was given: gantry cluster invite on a member shows one");
 }
 
-/* A person who has mistyped the code is asked again. *code is the one that was right. */
+/* Prompts again if the code was mistyped. Sets *code to the accepted code. */
 static json_t *ask_member(const Act *act, Connection *joiner, char **code, GError **error)
 {
     const EnterArguments given = enter_arguments(act->params);
@@ -186,8 +186,8 @@ static json_t *ask_member(const Act *act, Connection *joiner, char **code, GErro
     return NULL;
 }
 
-/* The joiner stands in for the member, which this person may have no session with; so it must
- * have the cluster's rules first. */
+/* The user may have no session with the member, so the joiner takes its role in the test.
+ * Therefore wait until the joiner has the cluster's rules. */
 static void try_firewall(const Act *act, Connection *joiner, const json_t *rules,
                          gboolean filtered)
 {
@@ -202,7 +202,7 @@ static void try_firewall(const Act *act, Connection *joiner, const json_t *rules
     firewall_try_joined(act, joiner, joiner, filtered);
 }
 
-/* Only a hint after a failure: a host may have such a name. */
+/* Used only for a hint after a failure, since a host name could also match. */
 static gboolean looks_like_code(const char *member)
 {
     return g_regex_match_simple("^([[:alnum:]]{5}-?){4}$", member, 0, 0);

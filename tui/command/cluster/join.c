@@ -1,6 +1,6 @@
-/* cluster join: this person's sessions to a member and to each joining node carry the
- * exchange. The member says what a joiner needs (cluster.add), the joiner takes it
- * (cluster.accept); when the joiner can't, the member takes it back. */
+/* cluster join: the exchange runs over the user's sessions with a member and with each joining
+ * node. The member returns the data that a joiner needs (cluster.add), and the joiner applies
+ * it (cluster.accept). If the joiner fails, the member rolls back. */
 #include "tui/command/cluster/join.h"
 
 #include "backend/base/wait.h"
@@ -25,22 +25,22 @@ typedef struct {
     Connection *connection;
     const char *name;
     char *addresses[LINKS];
-    GPtrArray *changes; /* of NumberChange: its guests that get other numbers */
+    GPtrArray *changes; /* of NumberChange: its guests that are renumbered */
 } Joiner;
 
 typedef struct {
     const Act *act;
     const char *given[LINKS]; /* --link0 and --link1 */
-    Connection *member;       /* NULL: it has invited the joiner, and there is no session */
+    Connection *member;       /* NULL when joining by invitation, without a session */
     const char *member_name;
     json_t *status;      /* of the member */
-    json_t *connections; /* the member's connections */
+    json_t *connections; /* the member's network interfaces */
     const char *cluster;
-    char *addresses[LINKS]; /* the member's, on the first links that the cluster has, */
-    int links[LINKS];       /* and their numbers */
+    char *addresses[LINKS]; /* the member's addresses on the cluster's first links */
+    int links[LINKS];       /* the numbers of those links */
     GPtrArray *joiners;     /* of Joiner */
     json_t *guests;         /* of the cluster */
-    GHashTable *taken;      /* numbers of guests in the cluster, with those that join */
+    GHashTable *taken;      /* guest numbers in use, including the joiners' */
 } Join;
 
 static void joiner_free(gpointer data)
@@ -73,9 +73,9 @@ static gboolean choose_all(const Join *join, Joiner *joiner, const json_t *conne
     return TRUE;
 }
 
-/* ---- looking at all of them ---- */
+/* ---- inspecting the nodes ---- */
 
-/* A cluster that was just made or changed takes a moment to be seen as quorate. */
+/* A newly created or changed cluster takes a moment to become quorate. */
 static json_t *ask_settled(const Join *join, GError **error)
 {
     Waiter waiter = wait_seconds(NULL, SETTLE_SECONDS, ASK_AGAIN);
@@ -89,8 +89,8 @@ static json_t *ask_settled(const Join *join, GError **error)
     }
 }
 
-/* What the node knows of guests, of all nodes or of one; an agent that is older than this knows
- * nothing. */
+/* Returns the guests that the agent has on record, for all nodes or for one. Returns NULL for
+ * an agent that is too old. */
 static json_t *ask_guests(const Join *join, Connection *connection, const char *node)
 {
     g_autoptr(json_t) answer =
@@ -106,7 +106,7 @@ static json_t *ask_definition(const Join *join, Connection *connection, const ch
                      guest_definition_params_json(&params), NULL);
 }
 
-/* Containers of two machines may well have one path: then their definitions differ. */
+/* Containers on two machines may have the same path, so compare their definitions too. */
 static gboolean is_same_guest(const Join *join, Connection *connection, const json_t *known,
                               const json_t *guest)
 {
@@ -123,7 +123,7 @@ static gboolean is_same_guest(const Join *join, Connection *connection, const js
            json_equal(json_object_get(here, "text"), json_object_get(there, "text"));
 }
 
-/* One that was a member under another name has its numbers still. */
+/* A node that was a member under another name keeps its guest numbers. */
 static void keep_numbers(const Join *join, Connection *connection, const json_t *guests)
 {
     JSON_EACH (known, join->guests) {
@@ -136,7 +136,7 @@ static void keep_numbers(const Join *join, Connection *connection, const json_t 
     }
 }
 
-/* There may be no link 0 any more. */
+/* Link 0 may have been removed. */
 static gboolean take_links(Join *join, GError **error)
 {
     size_t link;
@@ -186,8 +186,8 @@ static gboolean look_at_member(Join *join, GError **error)
     return take_links(join, error);
 }
 
-/* The last of the joiners is judged: one that is in no cluster can't be the member of its name,
- * which is seen, nor may two that join have one name. */
+/* Checks the most recently added joiner. A node outside any cluster cannot have the name of an
+ * online member, and two joiners cannot share a name. */
 static gboolean has_free_name(const Join *join, const char *name, GError **error)
 {
     const char *whose = NULL;
@@ -292,11 +292,11 @@ static void print_plan(const Join *join)
     gsize usual = text->len;
     append_numbers(text, join);
     steps_say(join->act, "%s", text->str);
-    if (join->act->quiet && text->len > usual) /* no other plan tells of these */
+    if (join->act->quiet && text->len > usual) /* no other plan lists the new numbers */
         act_remark("%s", text->str + usual);
 }
 
-/* ---- doing it ---- */
+/* ---- joining ---- */
 
 static gboolean accept_on(const Join *join, const Joiner *joiner, const json_t *added,
                           GError **error)
@@ -306,7 +306,7 @@ static gboolean accept_on(const Join *join, const Joiner *joiner, const json_t *
                     cluster_accept_params_json(&params), error);
 }
 
-/* The joiner could not: the member need not wait for it. */
+/* Cancels the member's task after the joiner has failed, so that it stops waiting. */
 static void take_back(const Join *join, const char *task)
 {
     g_autoptr(json_t) cancelled =
@@ -384,7 +384,8 @@ gboolean act_cluster_join(const Act *act, GError **error)
     return good;
 }
 
-/* The member has checked its quorum and its quorum device when it invited, and does again. */
+/* The member checked its quorum and quorum device when it issued the invitation, and checks
+ * them again. */
 gboolean join_plan_invited(const Act *act, const json_t *told, Connection *joiner,
                            char *addresses[2], GError **error)
 {

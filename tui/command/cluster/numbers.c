@@ -12,7 +12,7 @@ static void change_free(gpointer data)
     g_free(change);
 }
 
-/* 0 when it is no identifier. */
+/* Returns the guest's number, or 0 if its id is invalid. */
 static int number_of(const json_t *guest)
 {
     GuestKind kind;
@@ -21,7 +21,7 @@ static int number_of(const json_t *guest)
     return number;
 }
 
-/* Which guest of which node it is; NULL: that is not said. */
+/* Returns "NODE:NATIVE_ID", or NULL if the guest has no native identifier. */
 static char *identity_of(const json_t *guest)
 {
     const char *native = wire_get_string(guest, "native", NULL);
@@ -76,7 +76,7 @@ GPtrArray *numbers_forecast(GHashTable *taken, const json_t *guests)
         change->name = g_strdup(wire_get_string(guest, "name", ""));
         g_ptr_array_add(changes, change);
     }
-    /* Those that keep theirs come first. */
+    /* Assign new numbers only after all unchanged numbers are reserved. */
     int next = GUEST_NUMBER_MIN;
     PTR_EACH (NumberChange, change, changes) {
         change->number = next = lowest_free(taken, next);

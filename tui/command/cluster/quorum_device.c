@@ -1,8 +1,10 @@
-/* cluster device: a quorum device for the cluster, on a machine that is no node.
+/* cluster device: a quorum device for the cluster, on a machine that is not a node.
  *
- * This person's sessions carry the certificates: the host signs what one member has made,
- * and all other members get it (agent/cluster/join/certificates.h). On the host only Debian's
- * corosync-qnetd is needed, and there the person is root or may become it by sudo. */
+ *  The certificates are exchanged over the user's sessions: the host signs one member's
+ * request, and all other members receive the result (agent/cluster/join/certificates.h). The
+ * host needs only Debian's corosync-qnetd, and the user must be root there or be allowed to use
+ * sudo.
+ */
 #include "backend/wire/params/cluster.h"
 #include "tui/command/act.h"
 #include "tui/command/network/network.h"
@@ -12,13 +14,13 @@
 
 #include <string.h>
 
-/* For any login shell: one word that holds no single quote. */
+/* Works with any login shell: the script is one argument without a single quote. */
 #define ON_HOST(script)                                                                        \
     "sh -c '"                                                                                  \
     "if [ \"$(id -u)\" = 0 ]; then s=; else s=\"sudo -n\"; fi; "                               \
     "d=/etc/corosync/qnetd/nssdb; " script "'"
 
-/* First a line with its addresses, then its certificate. */
+/* Prints a line with the host's addresses, then its certificate. */
 static const char look_command[] = ON_HOST(
     "command -v corosync-qnetd-certutil >/dev/null || { "
     "echo \"corosync-qnetd is not installed there: apt install corosync-qnetd\" >&2; exit 3; "
@@ -28,28 +30,28 @@ static const char look_command[] = ON_HOST(
     "dpkg-reconfigure corosync-qnetd\" >&2; exit 3; }; "
     "hostname -I; $s cat $d/qnetd-cacert.crt");
 
-/* A request in base64 comes in, a certificate in base64 goes out. The name of the cluster
- * is of letters, digits, dots, dashes and underscores (corosync_name_is_valid). */
+/* Reads a certificate request and prints the certificate, both in base64. A cluster name
+ * contains only letters, digits, dots, dashes and underscores (corosync_name_is_valid). */
 static const char sign_command[] = ON_HOST(
     "t=$(mktemp) || exit; trap \"rm -f $t\" EXIT; base64 -d >$t && "
     "$s corosync-qnetd-certutil -s -c $t -n \"$1\" >&2 && $s base64 $d/cluster-\"$1\".crt");
 
 typedef struct {
     const Act *act;
-    Connection *member; /* with which it is done */
+    Connection *member; /* the node that makes the change */
     json_t *status;
     GPtrArray *others; /* of Connection: the other nodes, borrowed */
     const char *cluster, *host;
     const char *algorithm;
     Remote *remote;
-    char *address;   /* of the host, for the nodes */
-    char *authority; /* in base64 */
+    char *address;   /* the host's address that the nodes use */
+    char *authority; /* the CA certificate, in base64 */
 } Device;
 
-/* ---- looking ---- */
+/* ---- inspecting the host ---- */
 
-/* In the network of the first connection that it shares with this member; else its first one.
- */
+/* Returns the host's address in the first cluster network that it shares with this member, or
+ * otherwise its first address. */
 static char *choose_address(const Device *device, const char *line, GError **error)
 {
     g_auto(GStrv) known = g_strsplit_set(line, " \t\r", -1);
@@ -106,7 +108,7 @@ static void print_plan(const Device *device)
         votes, size + (size_t)votes, (size + (size_t)votes) / 2 + 1, device->host);
 }
 
-/* ---- doing it ---- */
+/* ---- adding and removing ---- */
 
 static gboolean certify(const Device *device, GError **error)
 {
@@ -171,7 +173,7 @@ static gboolean take_out(const Device *device, GError **error)
                   "The quorum device %s is removed from the cluster %s: all nodes reload "
                   "corosync.conf and stop corosync-qdevice; nothing else restarts.\n",
                   present, device->cluster);
-    /* Known by its address, or by the name that was typed when it was added. */
+    /* The device is identified by its address, or by the name given when it was added. */
     ClusterDeviceRemoveParams params = {.confirm = *present ? present : device->host};
     return (!*present || steps_confirm(device->act, "changed", error)) &&
            steps_do(device->act, device->member, "cluster.device_remove",

@@ -1,5 +1,5 @@
-/* cluster address, link, rename: how a cluster is connected and called. A plan first,
- * then the task of a member; a rename goes on over a session to each node. */
+/* cluster address, link, rename: change a cluster's links and name. Each shows a plan, then
+ * runs a task on a member. A rename continues over a session with each node. */
 #include "backend/wire/params/cluster.h"
 #include "tui/command/act.h"
 #include "tui/command/network/network.h"
@@ -15,7 +15,8 @@ static const json_t *node_of(const json_t *status, const char *name)
 
 /* ---- address ---- */
 
-/* Better asked now than taken back later. A node that is off can't be asked. */
+/* Checks now that the node has the address, to avoid a rollback later. An offline node cannot
+ * be checked. */
 static gboolean has_address(const Act *act, const json_t *node, const char *address,
                             GError **error)
 {
@@ -35,7 +36,8 @@ static gboolean has_address(const Act *act, const json_t *node, const char *addr
                            name, address);
 }
 
-/* Another one must carry the cluster meanwhile. */
+/* Checks that the link exists, and that another link can carry the cluster during the
+ * change. */
 static gboolean has_connection(const json_t *node, int number, GError **error)
 {
     const json_t *addresses = json_object_get(node, "addresses");
@@ -73,7 +75,7 @@ static void plan_address(const Act *act, const json_t *node, int number, const c
                        "gantry cluster join for it.\n");
 }
 
-/* NODE=ADDRESS of further nodes. */
+/* Checks the NODE=ADDRESS arguments for further nodes. */
 static gboolean have_addresses(const Act *act, const json_t *status, WireStrings words,
                                GError **error)
 {
@@ -163,7 +165,8 @@ gboolean act_cluster_link(const Act *act, GError **error)
 
 /* ---- rename ---- */
 
-/* One after the other, and each waits until it is back: there is never more than one away. */
+/* Restarts corosync on one node at a time and waits for it, so that at most one node is
+ * offline. */
 static gboolean restart_all(const Act *act, const json_t *status, const char *name,
                             GError **error)
 {

@@ -1,5 +1,5 @@
-/* cluster rekey, and cluster remove, which offers it. The new key goes to each node over this
- * person's session with it, not from node to node: who has the old key could read it there. */
+/* cluster rekey, and cluster remove, which offers a rekey. The new key is sent to each node
+ * over the user's session, not between nodes, where anyone with the old key could read it. */
 #include "backend/wire/params/cluster.h"
 #include "tui/command/act.h"
 #include "tui/command/own.h"
@@ -8,7 +8,7 @@
 #include <string.h>
 #include <sys/random.h>
 
-enum { KEY_BYTES = 256 /* at most what getrandom() gives whole */ };
+enum { KEY_BYTES = 256 /* getrandom() fills this many without a short read */ };
 
 static char *make_key(GError **error)
 {
@@ -21,7 +21,7 @@ static char *make_key(GError **error)
     return text;
 }
 
-/* The answer has the key's name. */
+/* Sends the key to a node. The reply contains the key's name. */
 static json_t *hand_over(const Act *act, Connection *connection, const char *key,
                          GError **error)
 {

@@ -1,4 +1,4 @@
-/* cluster settings: what is set for the whole cluster, shown and changed. */
+/* cluster settings: shows and changes the cluster-wide settings. */
 #include "backend/wire/struct.h"
 #include "tui/command/act.h"
 #include "tui/command/output.h"
@@ -9,7 +9,7 @@ static const CommandColumn columns[] = {{"name", "SETTING"},
                                         {"help", "WHAT IT IS"},
                                         {NULL}};
 
-/* In the order of the method's row, which says what each is. */
+/* Lists the settings in the order of the method's parameters, which supply the descriptions. */
 static json_t *rows_of(const WireMethod *method, const json_t *answer)
 {
     json_t *rows = json_array();

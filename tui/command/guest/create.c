@@ -1,4 +1,4 @@
-/* guest create: on the node that is asked, or on the one that the cluster chooses. */
+/* guest create: on the named node, or on the one that the cluster chooses. */
 #include "backend/placement/answer.h"
 #include "tui/command/act.h"
 #include "tui/command/own.h"

@@ -1,6 +1,6 @@
-/* guest edit and guest notes: a guest's definition or notes in the person's own editor. A
- * definition's changes are shown before they count, and who was slower than somebody else is
- * told. */
+/* guest edit and guest notes: edit a guest's definition or notes in the user's editor. Changes
+ * to a definition are shown before they are applied, and a concurrent change by somebody else
+ * is reported. */
 #include "backend/wire/params/guest.h"
 #include "tui/command/act.h"
 #include "tui/prompt/ask.h"
@@ -13,7 +13,7 @@
 
 enum { TEXT_MAX = 1 << 20, NOTES_MAX = 65536 /* bytes */ };
 
-/* By diff(1), which every workstation has; without it the question stands alone. */
+/* Uses diff(1), which every workstation has. Without it, the prompt appears without a diff. */
 static void show_difference(const char *before, const char *after)
 {
     g_autofree char *old = edit_keep(before, "gantry-before-XXXXXX");
@@ -42,7 +42,8 @@ static gboolean define(const Act *act, Connection *connection, const json_t *sho
     return act_finish(act, connection, begun, error);
 }
 
-/* Adds to the error where the text is, which would be lost. Returns FALSE. */
+/* Saves the edited text, which would otherwise be lost, and adds its path to the error. Returns
+ * FALSE. */
 static gboolean keep(const char *text, const char *name, GError **error)
 {
     g_autofree char *path = edit_keep(text, name);

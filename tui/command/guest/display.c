@@ -1,9 +1,9 @@
-/* guest display and guest screenshot: a VM's screen in the workstation's own VNC viewer, or in
- * a file.
+/* guest display and guest screenshot: show a VM's screen in the workstation's VNC viewer, or
+ * save it to a file.
  *
- * The picture comes through the session to the node, SSH or the local socket, so no port is
- * open there. Here the viewer finds it at an address of this machine alone, and one viewer gets
- * it. */
+ *  The data travels over the session with the node (SSH or the local socket), so no port is
+ *  opened on the node. Locally it is served on a loopback address, to a single viewer.
+ */
 #include "backend/base/io.h"
 #include "backend/base/pump.h"
 #include "tui/command/act.h"
@@ -21,7 +21,7 @@
 
 enum { PIECE = 65536 };
 
-/* How the usual viewers take a host and a port. */
+/* The address syntax of the common viewers. */
 static const struct {
     const char *program, *address;
 } viewers[] = {
@@ -49,7 +49,7 @@ static int listen_here(int *port, GError **error)
     return -1;
 }
 
-/* Without a graphical session the person starts one elsewhere, as through ssh -L. */
+/* Without a graphical session, the user must start a viewer elsewhere, e.g. through ssh -L. */
 static void start_viewer(int port)
 {
     gboolean graphical = g_getenv("DISPLAY") || g_getenv("WAYLAND_DISPLAY");
@@ -113,7 +113,7 @@ static gpointer run_join(gpointer data)
     return NULL;
 }
 
-/* The session needs the main loop meanwhile. Closes both descriptors. */
+/* Copies in a thread, because the session needs the main loop. Closes both descriptors. */
 static gboolean join(const Act *act, Joined joined, GError **error)
 {
     GThread *thread = g_thread_new("display", run_join, &joined);
@@ -157,7 +157,7 @@ gboolean act_screenshot(const Act *act, GError **error)
     int stream = act_open_stream(connection, answer, error);
     if (stream < 0)
         return FALSE;
-    /* A form in the console does not show that the file exists. */
+    /* A form in the console does not show that the file exists, so do not overwrite it. */
     int existing = ask_is_dialog() ? O_EXCL : O_TRUNC;
     int file = open(path, O_WRONLY | O_CREAT | existing | O_CLOEXEC, 0644);
     if (file < 0) {

@@ -1,4 +1,4 @@
-/* export: a VM becomes an OVA, on the node or, through a relay, on this machine. */
+/* export: writes a VM as an OVA, on the node or, through a relay, on this machine. */
 #include "backend/wire/params/export.h"
 #include "tui/command/guest/import_plan.h"
 #include "tui/command/own.h"
@@ -32,7 +32,7 @@ static json_t *begin(const Act *act, Connection *connection, const ExportGuestPa
                     error);
 }
 
-/* The task as it has ended. */
+/* Runs the export into the local file `part`. Returns the finished task. */
 static json_t *receive(const Act *act, Connection *connection, const char *part, GError **error)
 {
     ExportGuestParams params = export_guest_params(act->params);
@@ -54,7 +54,7 @@ static json_t *receive(const Act *act, Connection *connection, const char *part,
         "the export is cancelled, since only this command can write its file");
 }
 
-/* Whole or not at all, and never over another file. */
+/* Saves the file atomically. Refuses to overwrite an existing file. */
 static json_t *save(const Act *act, Connection *connection, const char *file, GError **error)
 {
     g_autofree char *part = g_strconcat(file, ".XXXXXX", NULL);

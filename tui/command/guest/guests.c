@@ -51,7 +51,7 @@ static gboolean matches(const json_t *guest, const char *word, gboolean any_case
     return any_case ? typed && g_strcmp0(typed, name) == 0 : act_is_named(guest, word);
 }
 
-/* Those of the guests that the word names; a new array. */
+/* Returns a new array of the guests that match the word. */
 static json_t *find(const Act *act, const json_t *guests, const char *word)
 {
     json_t *found = json_array();
@@ -72,7 +72,8 @@ static gboolean has_all(const Act *act, const json_t *guests)
     return TRUE;
 }
 
-/* Adds the guests of the nodes from that index on, and why nodes have not answered. */
+/* Adds the guests of the nodes from index `from` on, and collects the errors of nodes that
+ * fail. */
 static void list_nodes(const Act *act, guint from, json_t *guests, GPtrArray *failures)
 {
     for (guint i = from; i < client_count(act->client); i++) {
@@ -87,7 +88,7 @@ static void list_nodes(const Act *act, guint from, json_t *guests, GPtrArray *fa
     }
 }
 
-/* All guests that the cluster has on record, also those of lost nodes; may be NULL. */
+/* Returns all guests that the cluster has on record, including those of lost nodes, or NULL. */
 static json_t *list_recorded(const Act *act)
 {
     g_autoptr(json_t) answer = act_call_node(act, 0, "cluster.guests", json_object(), NULL);
@@ -215,7 +216,7 @@ GArray *guests_select(const Act *act, GError **error)
 
 /* ---- running ---- */
 
-/* The command for one guest; its params are to be unreferenced. */
+/* Returns a copy of the command for one guest. The caller unrefs its params. */
 static Act act_for(const Act *act, const SelectedGuest *guest)
 {
     Act one = *act;
@@ -226,8 +227,8 @@ static Act act_for(const Act *act, const SelectedGuest *guest)
     return one;
 }
 
-/* Takes the error over. FALSE when the person wants no more: the guests from `untouched` on are
- * then left as they are. */
+/* Reports the failure, if any, and takes ownership of it. Returns FALSE if the user cancelled:
+ * the guests from `untouched` on are then skipped. */
 static gboolean tell_failure(const Act *act, const GArray *guests, guint index, guint untouched,
                              GError *failure)
 {
@@ -257,7 +258,7 @@ static void run_in_turn(const Act *act, const GArray *guests)
     }
 }
 
-/* Begins all tasks before it waits for the first: ten shutdowns take as long as one. */
+/* Starts all tasks before waiting for the first, so ten shutdowns take as long as one. */
 static void run_at_once(const Act *act, GArray *guests)
 {
     g_autoptr(json_t) answers = json_array();
@@ -306,7 +307,7 @@ gboolean guests_run(const Act *act, GError **error)
     g_autoptr(json_t) results = json_array();
     Act all = *act;
     all.results = results;
-    /* What is created takes space and bandwidth: one after the other. */
+    /* Commands that create something use space and bandwidth, so run them sequentially. */
     if (act->command->run == act_change && !act->command->creates)
         run_at_once(&all, guests);
     else

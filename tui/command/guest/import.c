@@ -1,5 +1,5 @@
-/* import: finds the source, has the node make a plan, shows it and asks, and then has the
- * guests imported one by one, each with the parameters of its plan. */
+/* import: finds the source, gets a plan from the node, shows it and asks for confirmation, then
+ * imports the guests one by one, each with the parameters from its plan. */
 #include "backend/wire/params/import.h"
 #include "backend/wire/task.h"
 #include "tui/command/guest/import_plan.h"
@@ -41,7 +41,7 @@ static gboolean is_this_machine(const Connection *connection)
     return target->path && !target->relay;
 }
 
-/* A file of this machine goes before one of the node, and both before a host. */
+/* A local file takes precedence over a file on the node, and both over a host. */
 static gboolean find_source(Import *import, GError **error)
 {
     static const char volume[] = "^[\\w.-]+:(?![0-9]+$|//)",
@@ -71,7 +71,7 @@ static gboolean find_source(Import *import, GError **error)
                          "there is no file %s: name a file on this machine, or one on the node "
                          "by its absolute path",
                          given.source);
-    /* The files that it names lie beside it, and not beside a link to it. */
+    /* The files that it refers to are next to the real file, not next to a symlink to it. */
     g_autofree char *real = here ? realpath(path, NULL) : NULL;
     import->is_host = !here;
     import->relayed = here ? relayed_file(act, import->connection, real ? real : path, error)
@@ -88,7 +88,7 @@ static gboolean find_source(Import *import, GError **error)
                0;
 }
 
-/* The result of a task that only looks. Steals params. */
+/* Runs a read-only task and returns its result. Takes ownership of params. */
 static json_t *survey(const Import *import, const char *method, json_t *params, GError **error)
 {
     g_autoptr(json_t) begun = act_call(import->act, import->connection, method, params, error);
@@ -136,7 +136,7 @@ static gboolean mark_guests(const Import *import, const json_t *entries, GError 
                                                       .guests = wire_strings(ids)})) == 0;
 }
 
-/* *chosen: the person has marked some in the console, so the import goes on. */
+/* Sets *chosen if the user selected guests in the console, so that the import continues. */
 static gboolean list_guests(const Import *import, gboolean *chosen, GError **error)
 {
     const Act *act = import->act;
@@ -207,7 +207,7 @@ static gboolean check_obstacles(const Import *import, const json_t *plans, GErro
     return TRUE;
 }
 
-/* Until the person agrees to one, or gives up. */
+/* Shows and revises the plan until the user accepts it or gives up. */
 static json_t *agree_on_plan(const Import *import, GError **error)
 {
     const Act *act = import->act;
@@ -238,7 +238,7 @@ static json_t *agree_on_plan(const Import *import, GError **error)
 
 /* ---- the guests ---- */
 
-/* The plan gets "guest", its id here, and the task's "warnings". */
+/* Imports one guest, and adds "guest" (its new id) and the task's "warnings" to the plan. */
 static gboolean import_guest(const Import *import, json_t *plan, GError **error)
 {
     const Act *act = import->act;
@@ -264,7 +264,7 @@ static gboolean import_guest(const Import *import, json_t *plan, GError **error)
     return TRUE;
 }
 
-/* One that fails stops no other, but a person who has stopped one means all. */
+/* A failed import does not stop the others, but cancelling one cancels all. */
 static gboolean import_guests(const Import *import, const json_t *plans, GError **error)
 {
     guint failed = count_plans(plans, is_blocked);

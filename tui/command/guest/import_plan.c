@@ -11,7 +11,7 @@
 
 enum { LABEL = 10, DIALOG = 72, NARROWEST = 40 /* columns */ };
 
-/* A file gets whole lines. */
+/* Output to a file is not wrapped. */
 static int find_width(void)
 {
     struct winsize size = {0};
@@ -40,7 +40,7 @@ static const char *text_of(const json_t *object, const char *member)
     return wire_get_string(object, member, "");
 }
 
-/* In the words of --set. What is off or empty is left out. */
+/* Appends the settings in the syntax of --set, omitting those that are off or empty. */
 static void add_settings(GString *text, const WireParameter *rows, const json_t *settings)
 {
     for (const WireParameter *row = rows; row->name; row++) {
@@ -135,7 +135,8 @@ static void put_guest(const Act *act, const json_t *plan)
             "than its current devices");
 }
 
-/* Obstacles are what is read first in a dialog, and last in a terminal. */
+/* Obstacles go where they are read first: at the top in a dialog, at the bottom in a
+ * terminal. */
 static void put_troubles(const Act *act, const json_t *plan)
 {
     if (ask_is_dialog())
@@ -256,7 +257,7 @@ static void add_questions(Questions *questions, const json_t *plans, const json_
     add_question(questions, "Settings", "set", NULL, set ? set : "");
 }
 
-/* What is mistyped is said, and left as it was. */
+/* An invalid answer is reported, and the parameter stays unchanged. */
 static void take_answer(json_t *params, const char *parameter, const char *old,
                         const char *text)
 {

@@ -1,5 +1,5 @@
-/* guest migrate: a plan for all guests that were named, shown and asked about; then they
- * move, one after the other. */
+/* guest migrate: shows one plan for all named guests and asks for confirmation, then migrates
+ * them one at a time. */
 #include "tui/command/guest/migrate.h"
 #include "backend/wire/params/guest.h"
 #include "tui/command/act.h"
@@ -15,7 +15,7 @@ typedef struct {
     Connection *connection; /* of the node that has the guest */
 } Migration;
 
-/* Runs a task of that method to its end; the object that it ended as, if it is done. */
+/* Runs the method's task to completion. Returns the finished task if it succeeded. */
 static json_t *run_task(const Act *act, const Migration *migration, const char *method,
                         GError **error)
 {
@@ -40,7 +40,7 @@ static gboolean plan_one(const Act *act, Migration *migration, json_t *plans, GE
     return task != NULL;
 }
 
-/* ", memory 96.0 MiB"; nothing for nothing. */
+/* Appends "memory 96.0 MiB, ", or nothing if the size is 0. */
 static void append_size(GString *text, const char *what, gint64 bytes)
 {
     g_autofree char *size = g_format_size_full((guint64)MAX(bytes, 0), G_FORMAT_SIZE_IEC_UNITS);
@@ -60,7 +60,7 @@ static void append_one(GString *text, const json_t *plan)
     const char *reason = wire_get_string(plan, "reason", "");
     if (*reason)
         g_string_append_printf(text, "      why: %s\n", reason);
-    /* Copied, and yet to stay where it is. */
+    /* Files that are copied but also remain on the source. */
     JSON_EACH (entry, json_object_get(plan, "kept"))
         g_string_append_printf(text, "      also kept on the source: %s: %s\n",
                                wire_get_string(entry, "path", "?"),

@@ -6,7 +6,7 @@ enum {
     HIGH = 16,
     WIDE = 8,
     DIGITS = 2 * HIGH,
-    NEAR = 20 /* pixels that a cursor or another font may differ in */
+    NEAR = 20 /* pixels that may differ, for a cursor or another font */
 };
 
 static const struct {
@@ -48,14 +48,14 @@ static void put_cell(GString *line, const Cell *cell, const Cell *before, gboole
     g_string_append(line, cell->letter);
 }
 
-/* ---- letters ---- */
+/* ---- characters ---- */
 
 static guint32 pixel(const Picture *picture, int x, int y)
 {
     return picture->pixels[(size_t)y * (size_t)picture->width + (size_t)x];
 }
 
-/* How many pixels differ from a letter of the font, 128 at the most. */
+/* Returns the number of pixels that differ from a glyph of the font, at most 128. */
 static int distance(const guint8 *lines, const guint8 *letter, guint8 turned)
 {
     int count = 0;
@@ -64,8 +64,8 @@ static int distance(const guint8 *lines, const guint8 *letter, guint8 turned)
     return count;
 }
 
-/* Latin, Greek, Cyrillic, punctuation, arrows and frames. Terminals would turn or join other
- * scripts, and signs of mathematics look like frames. */
+/* Accepts Latin, Greek, Cyrillic, punctuation, arrows and box drawing. Terminals would reorder
+ * or join other scripts, and mathematical symbols look like box drawing. */
 static gboolean is_wanted(gunichar letter)
 {
     return (letter < 0x530 || (letter >= 0x1e00 && letter < 0x2200) ||
@@ -74,8 +74,8 @@ static gboolean is_wanted(gunichar letter)
            !g_unichar_iswide(letter);
 }
 
-/* Unifont's letters of one column, by their lines in hexadecimal digits. Its file has a line
- * "0041:0000...00" for each; of letters that look alike the first one counts. */
+/* Loads Unifont's single-column glyphs, keyed by their bitmap in hexadecimal. The file has a
+ * line "0041:0000...00" for each; of identical glyphs, the first one wins. */
 static GHashTable *read_unifont(void)
 {
     GHashTable *letters = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
@@ -127,7 +127,7 @@ static gboolean find_letter(const guint8 *lines, Cell *cell)
     return best <= NEAR;
 }
 
-/* A letter has two colours, and a blank one. */
+/* Recognizes one cell. A character has two colours; a blank has one. */
 static gboolean read_cell(const Picture *picture, int x, int y, Cell *cell)
 {
     guint8 lines[HIGH] = {0};
@@ -146,7 +146,8 @@ static gboolean read_cell(const Picture *picture, int x, int y, Cell *cell)
     return front == back || find_letter(lines, cell);
 }
 
-/* The letters of a screen whose cells are that wide; NULL: too little of it is text. */
+/* Recognizes the characters of a screen with cells `wide` pixels wide. Returns NULL if too
+ * little of it is text. */
 static Cell *read_text(const Picture *picture, int wide, int *rows, int *columns)
 {
     int strange = 0, letters = 0;
@@ -169,7 +170,7 @@ static Cell *read_text(const Picture *picture, int wide, int *rows, int *columns
     return NULL;
 }
 
-/* It has nothing but the sides of a frame. */
+/* Returns whether the row has only blanks and vertical borders. */
 static gboolean is_empty(const Cell *cells, int row, int width)
 {
     for (int i = 0; i < width; i++) {
@@ -180,8 +181,8 @@ static gboolean is_empty(const Cell *cells, int row, int width)
     return TRUE;
 }
 
-/* Of more lines than there are rows the empty ones go, the lowest first; then those at the top.
- */
+/* If there are more lines than rows, drops empty lines from the bottom up, then lines at the
+ * top. */
 static void put_text(GPtrArray *lines, const Cell *cells, int count, int width, int rows,
                      int columns, gboolean full)
 {
@@ -213,7 +214,8 @@ static guint32 mean(const Picture *picture, int x, int y, int to_x, int to_y)
     return (guint32)(red / count << 16 | green / count << 8 | blue / count);
 }
 
-/* Each letter is two pixels, one above the other, as wide as high on most terminals. */
+/* Draws two pixels per character cell, one above the other, which makes them square on most
+ * terminals. */
 static void put_blocks(GPtrArray *lines, const Picture *picture, int rows, int columns,
                        gboolean full)
 {
@@ -238,7 +240,7 @@ GStrv picture_lines(const Picture *picture, int rows, int columns, gboolean full
 {
     GPtrArray *lines = g_ptr_array_new();
     int count = 0, width = 0;
-    /* VGA's text mode leaves a column between letters; consoles on a picture do not. */
+    /* VGA text mode has a pixel column between characters; framebuffer consoles do not. */
     static const int widths[] = {9, 8};
     g_autofree Cell *cells = NULL;
     for (size_t i = 0; i < G_N_ELEMENTS(widths) && !cells; i++)

@@ -11,8 +11,8 @@
 
 enum {
     SIDE_MAX = 8192, /* pixels */
-    REST = 60,       /* ms between two pictures */
-    LOOK = 250,      /* ms between looks at the terminal's size */
+    REST = 60,       /* ms between two frames */
+    LOOK = 250,      /* ms between checks of the terminal's size */
     SHIFT = 0xffe1,
     CONTROL = 0xffe3,
     ALT = 0xffe9,
@@ -23,7 +23,7 @@ typedef struct {
     const RfbSize *size;
     gboolean full;
     Picture picture;
-    GStrv shown; /* the lines that the terminal has */
+    GStrv shown; /* the lines currently on the terminal */
 } Rfb;
 
 /* ---- bytes ---- */
@@ -47,7 +47,7 @@ static guint32 number32(const guint8 *bytes)
     return (guint32)number16(bytes) << 16 | number16(bytes + 2);
 }
 
-/* ---- the beginning ---- */
+/* ---- handshake ---- */
 
 static gboolean resize(Rfb *rfb, guint width, guint height)
 {
@@ -58,7 +58,7 @@ static gboolean resize(Rfb *rfb, guint width, guint height)
     return TRUE;
 }
 
-/* The agent has been asked who this is, so the screen asks for nothing. */
+/* The agent has already authenticated the user, so the VNC server requires no password. */
 static gboolean greet(Rfb *rfb)
 {
     static const guint8 without_password = 1, shared = 1;
@@ -82,7 +82,8 @@ static gboolean greet(Rfb *rfb)
            resize(rfb, number16(start), number16(start + 2));
 }
 
-/* 32 bits a pixel, of which blue is the first byte; Raw and DesktopSize. */
+/* Requests 32 bits per pixel with blue in the first byte, and the encodings Raw and
+ * DesktopSize. */
 static gboolean choose_format(const Rfb *rfb)
 {
     static const guint8 format[] = {0, 0,   0, 0,   32, 24, 0, 1, 0, 255,
@@ -108,7 +109,7 @@ static gboolean ask_picture(const Rfb *rfb, gboolean changes)
     return io_write_all(rfb->screen, ask, sizeof ask);
 }
 
-/* ---- pictures ---- */
+/* ---- framebuffer updates ---- */
 
 static gboolean get_pixels(const Rfb *rfb, guint x, guint y, guint width, guint height)
 {
@@ -174,7 +175,7 @@ static gboolean on_screen(Rfb *rfb)
         return ask_picture(rfb, !resized);
     case 2: /* a bell */
         return io_write_all(rfb->terminal, "\a", 1);
-    case 3: /* text that was copied there */
+    case 3: /* the server's clipboard text */
         return io_read_all(rfb->screen, head, sizeof head) && skip(rfb, number32(head + 3));
     default:
         return FALSE;
@@ -213,7 +214,7 @@ static gboolean press_letter(const Rfb *rfb, gunichar letter)
     return press(rfb, shift ? SHIFT : 0, letter < 0x100 ? letter : 0x1000000 | letter);
 }
 
-/* What terminals send for keys that have no letter. */
+/* The escape sequences that terminals send for special keys. */
 static const struct {
     const char *bytes;
     guint32 key;
@@ -228,7 +229,8 @@ static const struct {
     {"[20~", 0xffc6}, {"[21~", 0xffc7}, {"[23~", 0xffc8}, {"[24~", 0xffc9},
 };
 
-/* Escape alone, a key without a letter, or Alt and a letter. Returns what it took. */
+/* Sends a lone Escape, a special key, or Alt with a character. Returns the position after the
+ * consumed input, or NULL on error. */
 static const char *press_escape(const Rfb *rfb, const char *at)
 {
     for (size_t i = 0; i < G_N_ELEMENTS(sequences); i++)
@@ -261,7 +263,7 @@ static gboolean on_keys(const Rfb *rfb)
     return TRUE;
 }
 
-/* ---- both ---- */
+/* ---- main loop ---- */
 
 gboolean rfb_run(int screen, int terminal, const RfbSize *size, gboolean full, GError **error)
 {
@@ -273,7 +275,7 @@ gboolean rfb_run(int screen, int terminal, const RfbSize *size, gboolean full, G
         if (poll(ends, G_N_ELEMENTS(ends), LOOK) < 0)
             continue;
         if (rfb.shown && g_atomic_int_get(&size->rows) != (gint)g_strv_length(rfb.shown))
-            good = draw(&rfb); /* the terminal has another size now */
+            good = draw(&rfb); /* the terminal was resized */
         good = good && (!ends[1].revents || on_keys(&rfb)) &&
                (!ends[0].revents || on_screen(&rfb));
     }

@@ -23,7 +23,7 @@ static void on_resized(int rows, int columns, gpointer user)
                  NULL, NULL);
 }
 
-/* The status of the program that ended becomes this one's. A console may end without one. */
+/* Uses the remote program's exit status as this command's. A console may end without one. */
 static gboolean take_end(const Act *act, Connection *connection, const json_t *answer,
                          gboolean program, GError **error)
 {

@@ -31,7 +31,7 @@ static gpointer run_view(gpointer data)
     return NULL;
 }
 
-/* The terminal is joined to one end of a pair, the picture is drawn into the other. */
+/* Connects the terminal to one end of a socket pair, and draws the screen into the other. */
 static gboolean show(const Act *act, int screen, GError **error)
 {
     int pair[2];
@@ -44,7 +44,7 @@ static gboolean show(const Act *act, int screen, GError **error)
         return wire_fail(error, WIRE_ERROR_FAILED,
                          "cannot connect the VM's display to the terminal");
     view.terminal = pair[1];
-    (void)g_unix_set_fd_nonblocking(screen, FALSE, NULL); /* a thread of its own may wait */
+    (void)g_unix_set_fd_nonblocking(screen, FALSE, NULL); /* its own thread may block */
     GThread *thread = g_thread_new("view", run_view, &view);
     const TerminalOptions options = {.raw = TRUE, .resized = on_resized, .user = &view};
     gboolean good = terminal_join(act->client, pair[0], &options, &left, error);

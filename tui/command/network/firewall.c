@@ -1,6 +1,6 @@
-/* Changes of the firewall. Each goes to the node that it concerns, which answers when it is in
- * force. One to the rules of nodes is on trial then: the command connects anew, as the person
- * would, and confirms it over that connection. */
+/* Firewall changes. Each is sent to the affected node, which replies once it is in force. A
+ * change to node rules is then on trial: the command opens a new connection, as the user would,
+ * and confirms the change over it. */
 #include "tui/command/network/firewall.h"
 
 #include "backend/wire/params/firewall.h"
@@ -22,7 +22,7 @@ enum {
     START_TIME_FIELD = 20
 };
 
-/* NULL: it is not reached. */
+/* Returns the connection to the node, or NULL if it is not connected. */
 static Connection *find_node(Client *client, const char *name)
 {
     for (guint i = 0; i < client_count(client); i++) {
@@ -58,14 +58,14 @@ json_t *firewall_look_up(const Act *act, const char *target, GError **error)
     X(STRING, id) X(STRINGS, nodes) X(BOOLEAN, in_force) X(INTEGER, left) X(NUMBER, age)
 WIRE_STRUCT(Trial, trial_of, TRIAL)
 
-/* The trial as that node has it: a new reference, JSON's null when there is none. */
+/* Returns a new reference to the node's current trial, or JSON null if there is none. */
 static json_t *ask_trial(const Act *act, Connection *connection, GError **error)
 {
     g_autoptr(json_t) status = steps_ask(act, connection, "firewall.status", NULL, error);
     return json_incref(json_object_get(status, "trial"));
 }
 
-/* Another node hears of it a moment later. */
+/* Waits until the trial is in force on a node, since other nodes learn of it with a delay. */
 static gboolean await_in_force(const Act *act, Connection *connection, const Trial *trial,
                                GError **error)
 {
@@ -91,7 +91,7 @@ static double read_seconds(const char *path, int field)
     return (int)g_strv_length(fields) > field ? g_ascii_strtod(fields[field], NULL) : 0;
 }
 
-/* Whether this command runs in a login by SSH that began after the change. */
+/* Returns whether this command runs in an SSH login that began after the change. */
 static gboolean is_new_login(const Trial *trial)
 {
     g_autofree char *leader = g_strdup_printf("/proc/%d/stat", (int)getsid(0));
@@ -100,7 +100,8 @@ static gboolean is_new_login(const Trial *trial)
            read_seconds("/proc/uptime", 0) - began < trial->age;
 }
 
-/* The agent's own socket works whatever the rules are, so there a person has to vouch. */
+/* The agent's local socket works under any rules, so there the user must confirm that logins
+ * still work. */
 static gboolean is_vouched_for(const Act *act, const Trial *trial, GError **error)
 {
     g_autofree char *question = g_strdup_printf(
@@ -153,8 +154,8 @@ static gboolean confirm_anew(const Act *act, Connection *first, const Trial *tri
     return done != NULL;
 }
 
-/* Connections that were there before go on working, so the change need not wait for its time.
- */
+/* Reverts the change at once instead of waiting for the timeout, since existing connections
+ * still work. */
 static gboolean undo(const Act *act, Connection *connection, const Trial *trial,
                      GError **failure, GError **error)
 {
@@ -201,7 +202,7 @@ gboolean act_firewall_confirm(const Act *act, GError **error)
            steps_end(act, json_object(), "the new rules of the firewall stay\n");
 }
 
-/* ---- a node that joins ---- */
+/* ---- joining nodes ---- */
 
 gboolean firewall_filters_node(const Act *act, Connection *connection)
 {
@@ -225,9 +226,10 @@ static json_t *ask_rules(const Act *act, Connection *connection, const char *tar
                        error);
 }
 
-/* Some seconds after a join, the members know the joiner and it has their documents. like: the
- * answer that is awaited, or NULL for any. NULL too when that agent falls silent: a node's
- * first rules may cut a connection, which its kernel has not been tracking. */
+/* Waits for the rules after a join: it takes some seconds until the members know the joiner and
+ * it has their documents. like: the expected reply, or NULL for any. Also returns NULL if the
+ * agent stops responding: a node's first rules may cut a connection that its kernel was not
+ * tracking. */
 static json_t *await_rules(const Act *act, Connection *connection, const char *target,
                            const json_t *like)
 {
@@ -295,7 +297,8 @@ void firewall_try_joined(const Act *act, Connection *member, Connection *connect
 #define CHANGED(X) X(STRING, target) X(STRINGS, warnings) X(STRING, trial)
 WIRE_STRUCT(Changed, changed_of, CHANGED)
 
-/* Steals params. *connection: where it was made. */
+/* Makes the change, and sets *connection to the node that made it. Takes ownership of
+ * params. */
 static json_t *change(const Act *act, const char *method, json_t *params,
                       Connection **connection, GError **error)
 {
@@ -304,7 +307,8 @@ static json_t *change(const Act *act, const char *method, json_t *params,
     g_autoptr(json_t) known = target ? firewall_look_up(act, target, error) : json_object();
     *connection =
         known ? firewall_connection(act, wire_get_string(known, "node", NULL), error) : NULL;
-    /* A change to all nodes may keep this command from reaching them afterwards. */
+    /* Connect to all nodes first: a cluster-wide change may block this command from reaching
+     * them. */
     if (*connection && !json_is_string(json_object_get(known, "node")) &&
         !client_add_peers(act->client, act->options, error))
         return NULL;
@@ -314,7 +318,7 @@ static json_t *change(const Act *act, const char *method, json_t *params,
     return answer;
 }
 
-/* answer may be NULL, which fails. */
+/* Confirms a change that is on trial, unless --trial was given. Fails if answer is NULL. */
 static gboolean settle(const Act *act, Connection *connection, json_t *answer, GError **error)
 {
     if (!changed_of(answer).trial)
@@ -341,7 +345,7 @@ gboolean act_firewall_change(const Act *act, GError **error)
     return settle(act, connection, answer, error) && finish(act, answer);
 }
 
-/* Tells of a wrong line, and asks whether to mend it. */
+/* Reports an invalid line, and asks whether to edit the file again. */
 static gboolean edits_again(GError **failure)
 {
     if (!*failure || wire_error_code(*failure) != WIRE_ERROR_PARAMS || !ask_is_possible())
@@ -390,7 +394,7 @@ gboolean act_firewall_edit(const Act *act, GError **error)
 
 /* ---- import ---- */
 
-/* The cluster's file has the names that the others use. */
+/* The cluster's file is imported first, since it defines the names that the others use. */
 typedef enum { OF_CLUSTER, OF_NODE, OF_GUEST } FileKind;
 
 static FileKind kind_of(const char *path)
@@ -423,7 +427,8 @@ static GPtrArray *find_files(WireStrings words)
     return paths;
 }
 
-/* Proxmox VE has a node's file in nodes/NAME/. Elsewhere it is for the node that is asked. */
+/* Proxmox VE keeps a node's file in nodes/NAME/. A host.fw elsewhere applies to the connected
+ * node. */
 static char *target_of(const char *path, Connection *connection, GError **error)
 {
     g_autofree char *name = g_path_get_basename(path), *folder = g_path_get_dirname(path);
@@ -457,7 +462,8 @@ static json_t *import_file(const Act *act, const char *path, Connection **connec
     return answer ? answer : wire_fail_prefix_null(error, "%s: ", path);
 }
 
-/* The files of the cluster and its nodes are one change, as each may need the others. */
+/* The cluster's and the nodes' files are confirmed as one change, since each may depend on the
+ * others. */
 gboolean act_firewall_import(const Act *act, GError **error)
 {
     const FirewallArguments arguments = firewall_arguments(act->params);

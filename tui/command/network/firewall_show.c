@@ -1,4 +1,5 @@
-/* What the firewall has and does: rules with their hits, one packet's verdict, and drops. */
+/* Firewall queries: rules with their hit counts, the verdict for one packet, and dropped
+ * packets. */
 #include "tui/command/network/firewall.h"
 
 #include "backend/wire/params/firewall.h"
@@ -22,7 +23,8 @@ static void tell_remarks(const json_t *answer)
 
 /* ---- rules ---- */
 
-/* With the hits of its own node, or of all where it has none. */
+/* Lists the rules with the hit counts from the target's node, or from all nodes if it has
+ * none. */
 static json_t *list_with_hits(const Act *act, GError **error)
 {
     FirewallListParams params = firewall_list_params(act->params);
@@ -135,8 +137,8 @@ static void print_drop(const Act *act, const json_t *drop)
     (void)act_line(act, "%s", json ? json : line->str);
 }
 
-/* Prints those that are new or have more packets, the oldest first. Returns the packets by
- * drop. */
+/* Prints the drops that are new or have more packets, oldest first. Returns the packet count of
+ * each drop. */
 static json_t *print_news(const Act *act, const json_t *drops, const json_t *before)
 {
     json_t *packets = json_object();

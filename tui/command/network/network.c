@@ -11,7 +11,7 @@ typedef struct {
     guint prefix;
 } Network;
 
-/* "192.0.2.5/24", or without a prefix length. */
+/* Parses "192.0.2.5/24"; the prefix length is optional. */
 static gboolean read_network(const char *text, Network *out)
 {
     g_auto(GStrv) halves = g_strsplit(text ? text : "", "/", 2);
@@ -36,7 +36,8 @@ static gboolean contains(const Network *network, const char *address, gboolean s
     return TRUE;
 }
 
-/* That address of a node's, with its prefix length; NULL when the node does not have it. */
+/* Returns the node's address `own` with its prefix length, or NULL if the node does not have
+ * it. */
 static const char *find_own(const json_t *links, const char *own)
 {
     g_autofree char *start = g_strconcat(own, "/", NULL);

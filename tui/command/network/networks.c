@@ -1,6 +1,6 @@
-/* network set, add, bridge, remove and restore: the difference first, then the change, then the
- * node is reached anew, over the new network, and the person says whether it stays. Without
- * that the node undoes it. */
+/* network set, add, bridge, remove and restore: show the diff, apply the change, reconnect to
+ * the node over the new network, and ask the user whether to keep it. Without confirmation, the
+ * node reverts the change. */
 #include "backend/wire/params/network.h"
 #include "tui/command/act.h"
 #include "tui/command/own.h"
@@ -12,16 +12,16 @@
 enum {
     TRIAL_DEADLINE = 5000, /* ms, over a network that may be gone */
     LOOK_EVERY = 300,      /* ms */
-    GIVE_UP = 180,         /* seconds: in force, on trial and undone by then */
+    GIVE_UP = 180,         /* s: enough to apply, try and revert a change */
 };
 
 typedef struct {
     const Act *act;
-    Connection *connection; /* the last that worked */
+    Connection *connection; /* the last working connection */
     const char *network, *task;
-    GPtrArray *addresses; /* char *: where the node may be found; NULL: where it was */
+    GPtrArray *addresses; /* char *: addresses to try; NULL: the original one */
     guint next;
-    int left; /* seconds to confirm it, when it was last asked */
+    int left; /* seconds left to confirm, as of the last poll */
 } Trial;
 
 static json_t *plan_params(const Act *act)
@@ -67,7 +67,7 @@ static void show_plan(const Act *act, Connection *connection, const json_t *plan
     steps_say(act, "%s", text->str);
 }
 
-/* Where it was, and each address that the change gives it. */
+/* Returns the node's original address (as NULL) and each address that the change gives it. */
 static GPtrArray *find_addresses(const Act *act, const json_t *plan)
 {
     GPtrArray *addresses = g_ptr_array_new_with_free_func(g_free);
@@ -87,7 +87,7 @@ static GPtrArray *find_addresses(const Act *act, const json_t *plan)
     return addresses;
 }
 
-/* A session that began after the change: only that shows that others can come in, too. */
+/* Opens a new session: only one begun after the change proves that others can connect too. */
 static gboolean reach_anew(Trial *trial)
 {
     const char *address = trial->addresses->pdata[trial->next++ % trial->addresses->len];
@@ -116,7 +116,7 @@ static TrialState look(Trial *trial)
     return json_is_number(json_object_get(task, "ended")) ? TRIAL_OVER : TRIAL_BEGINS;
 }
 
-/* Until the change is in force and the node answers over it, or is over. */
+/* Waits until the change is in force and a new session works, or until the trial has ended. */
 static gboolean wait_in_force(Trial *trial, gboolean *open, GError **error)
 {
     gint64 end = g_get_monotonic_time() + (gint64)GIVE_UP * G_USEC_PER_SEC;
@@ -166,7 +166,7 @@ static gboolean follow(Trial *trial, GError **error)
     g_autoptr(GError) failure = NULL;
     if (!wait_in_force(trial, &open, error))
         return FALSE;
-    /* When it was too late, the task says so better. */
+    /* If the confirmation came too late, the task's error is more informative. */
     if (open && !decide(trial, &failure) && wire_error_code(failure) != WIRE_ERROR_STATE)
         return wire_pass(error, &failure);
     if (!steps_finish(trial->act, trial->connection, trial->task, error))
@@ -177,7 +177,8 @@ static gboolean follow(Trial *trial, GError **error)
                      "the change to %s is confirmed\n", trial->network);
 }
 
-/* planner: the method that tells the plan; its params are stolen. */
+/* planner: the method that returns the plan. Takes ownership of params, which are the
+ * planner's. */
 static gboolean change(const Act *act, const char *planner, json_t *params, GError **error)
 {
     Connection *connection = act_find_connection(act, error);

@@ -1,5 +1,5 @@
-/* disk wipe: shows the disk, has its name typed, and wipes that disk even if names move
- * meanwhile, or none. */
+/* disk wipe: shows the disk and asks the user to type its name. If device names change
+ * meanwhile, it wipes either that same disk or none. */
 #include "backend/wire/params/disk.h"
 #include "tui/command/act.h"
 #include "tui/command/output.h"

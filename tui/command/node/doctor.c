@@ -9,9 +9,9 @@
 
 typedef struct {
     json_t *findings;
-    guint nodes; /* that have answered */
+    guint nodes; /* number of nodes that replied */
     gint64 checks;
-    int silence; /* the exit status for the last node that has not; or 0 */
+    int silence; /* exit status for the last node that did not reply, or 0 */
 } Report;
 
 static void report_clear(Report *report)
@@ -54,7 +54,7 @@ static gboolean is_accepted(const json_t *finding)
     return json_is_object(json_object_get(finding, "accepted"));
 }
 
-/* "gantry", with the way to the node that this command took. */
+/* Returns "gantry", with the -H option that this command used. */
 static char *own_words(const Act *act)
 {
     const GPtrArray *targets = act->options->targets;
@@ -72,8 +72,8 @@ static gboolean has_same(const json_t *finding, const json_t *other, const char 
            0;
 }
 
-/* Findings with one and the same remedy are printed as a block, with the remedy at its end.
- * next may be NULL. */
+/* Findings with the same remedy are printed as one block that ends with the remedy. next may be
+ * NULL. */
 static void print_finding(const Act *act, const json_t *finding, const json_t *next,
                           const char *gantry)
 {
@@ -146,8 +146,8 @@ gboolean act_doctor(const Act *act, GError **error)
     return TRUE;
 }
 
-/* Of the ids, the one that a name is a slip for or a short form of: no-backup:web for
- * no-backup:vm/100/web. NULL if there is none. */
+/* Returns the id that name misspells or abbreviates, e.g. no-backup:vm/100/web for
+ * no-backup:web, or NULL. */
 static const char *guess_finding(const char *name, const GPtrArray *ids)
 {
     const char *object = strchr(name, ':');
@@ -159,7 +159,7 @@ static const char *guess_finding(const char *name, const GPtrArray *ids)
     return spelling_nearest(name, ids);
 }
 
-/* It looks first: a mistyped id would accept nothing, in silence. */
+/* Runs the checks first, since a mistyped id would silently accept nothing. */
 gboolean act_doctor_accept(const Act *act, GError **error)
 {
     DoctorAcceptParams params = doctor_accept_params(act->params);

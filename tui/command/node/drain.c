@@ -1,6 +1,6 @@
-/* node drain and undrain: the node's own task makes the plan, which is shown and asked about,
- * and a second one does it, whether this command waits for it or not. guest recover is one
- * task, without a plan. cluster balance, rule mend and rule move go as a drain does. */
+/* node drain and undrain: a task on the node makes the plan, which is shown for confirmation. A
+ * second task carries it out, whether or not this command waits. guest recover is a single task
+ * without a plan. cluster balance, rule mend and rule move work like a drain. */
 #include "backend/placement/answer.h"
 #include "backend/wire/params/node.h"
 #include "tui/command/guest/migrate.h"
@@ -27,8 +27,8 @@ static guint print_rows(const Act *act, const json_t *rows)
     return stay;
 }
 
-/* Waits for the task and says where each guest is; or, with --no-wait, the task's identifier.
- */
+/* Waits for the task and prints where each guest is. With --no-wait, prints the task's
+ * identifier instead. */
 static gboolean follow(const Act *act, Connection *connection, const json_t *begun, guint *stay,
                        GError **error)
 {
@@ -71,7 +71,7 @@ gboolean act_node_drain(const Act *act, GError **error)
         return TRUE;
     if (obstacles && !given.skip)
         return move_refuse(obstacles, error);
-    /* Without guests the node is in maintenance from now on, or no more, all the same. */
+    /* A node without guests still enters or leaves maintenance. */
     gboolean empty = json_array_size(plans) == 0;
     if (!empty && !steps_confirm(act, "moved", error))
         return FALSE;
@@ -134,7 +134,7 @@ gboolean act_arrange(const Act *act, GError **error)
         if (!follow(act, connection, moving, &stay, error))
             return FALSE;
     }
-    /* A balance has planned around those that stay. */
+    /* A balance plan already allows for the guests that cannot migrate. */
     if (stay > 0 && !json_object_get(plan, "nodes"))
         *act->status = 1;
     return TRUE;

@@ -1,5 +1,5 @@
-/* node reboot and node shutdown: a plan, a question, the task; then the command waits until the
- * node has gone, or is back. */
+/* node reboot and node shutdown: show a plan, ask for confirmation, run the task, then wait
+ * until the node is down or is back. */
 #include "backend/wire/params/node.h"
 #include "backend/wire/task.h"
 #include "tui/command/node/updates.h"
@@ -32,7 +32,7 @@ static void print_plan(const Act *act, const json_t *plan, gboolean reboots)
     updates_print_each(act, "Danger: ", json_object_get(plan, "obstacles"));
 }
 
-/* The session may end with the machine before the task's end is heard. */
+/* The machine may go down and end the session before the task's result arrives. */
 static gboolean await_task(const Act *act, Connection *connection, const char *task,
                            GError **error)
 {
@@ -44,7 +44,7 @@ static gboolean await_task(const Act *act, Connection *connection, const char *t
     return wire_pass(error, &failure);
 }
 
-/* Until the node answers from another boot, or, if it is to stay off, does not answer. */
+/* Waits until the node replies with a new boot id or, for a shutdown, stops replying. */
 static gboolean await_node(const Act *act, Connection *connection, const char *task,
                            const char *boot, gboolean reboots, GError **error)
 {

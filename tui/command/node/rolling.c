@@ -1,6 +1,6 @@
-/* node upgrade --all: shows each node's plan, begins the rolling upgrade and follows it. The
- * nodes do it by themselves (backend/updates/rolling.h), so this command may end at any time.
- */
+/* node upgrade --all: shows each node's plan, starts the rolling upgrade and follows it. The
+ * nodes run it on their own (backend/updates/rolling.h), so this command may exit at any
+ * time. */
 #include "backend/wire/params/cluster.h"
 #include "backend/wire/params/node.h"
 #include "tui/command/node/updates.h"
@@ -54,7 +54,7 @@ static void plan_guests(const Act *act, json_t *plan, const json_t *downtime, gb
                 obstacles, json_sprintf("%s can't migrate: --skip shuts it down for the reboot",
                                         wire_get_string(guest, "name", "a guest")));
     }
-    /* What an upgrade warns of, only guests that stay can suffer. */
+    /* The upgrade's notices affect only guests that stay on the node. */
     if (!stays)
         json_object_set_new(plan, "notices", json_array());
     json_t *notices = json_object_get(plan, "notices");
@@ -81,7 +81,7 @@ static void plan_ceph(const Act *act, json_t *plan)
         json_array_append(json_object_get(plan, "obstacles"), unread);
 }
 
-/* That of node.upgrade, with node, reboots and guests. */
+/* Returns the plan of node.upgrade, extended with node, reboots and guests. */
 static json_t *plan_node(const Act *act, Connection *connection, GError **error)
 {
     const ClusterUpgradeParams options = cluster_upgrade_params(act->params);
@@ -132,7 +132,7 @@ static void print_plan(const Act *act, const json_t *plan)
     updates_print_each(act, "  can't: ", json_object_get(plan, "obstacles"));
 }
 
-/* In the order of the upgrade, where the node that is asked comes last. */
+/* Returns the plans in upgrade order; the node that receives the command comes last. */
 static json_t *plan_all(const Act *act, Connection *asked, GError **error)
 {
     g_autoptr(json_t) plans = json_array();
@@ -159,7 +159,7 @@ static json_t *plan_all(const Act *act, Connection *asked, GError **error)
 
 /* ---- while it runs ---- */
 
-/* Each line once for each step. */
+/* Prints each node's new steps and warnings, once each. */
 static void tell_news(const Act *act, const json_t *run, GHashTable *told)
 {
     JSON_EACH (node, json_object_get(run, "nodes")) {
@@ -211,7 +211,7 @@ static gboolean follow(const Act *act, Connection *connection, GError **error)
     }
 }
 
-/* ---- the ways of the command ---- */
+/* ---- the command's modes ---- */
 
 static gboolean show_status(const Act *act, const json_t *run)
 {

@@ -8,7 +8,7 @@
 
 enum { FOLLOW_PAUSE = 500, RETURN_PAUSE = 500 /* ms */, RETURN_TRIES = 120 };
 
-/* While it follows, JSON is an entry a line. */
+/* With --follow, JSON output has one entry per line. */
 static void print_entries(const Act *act, const json_t *answer)
 {
     g_autoptr(GString) text = g_string_new(NULL);
@@ -21,7 +21,7 @@ static void print_entries(const Act *act, const json_t *answer)
     (void)act_write(act, text->str);
 }
 
-/* Until a signal, or until nobody reads the output. */
+/* Follows the log until a signal arrives or the output is closed. */
 static gboolean follow(const Act *act, Connection *connection, const json_t *first,
                        GError **error)
 {

@@ -1,5 +1,6 @@
-/* node updates, and node upgrade of one node: a first task makes the plan, which is shown and
- * asked about, and a second one installs, whether this command stays connected or not. */
+/* node updates, and node upgrade for one node: a first task makes the plan, which is shown for
+ * confirmation. A second task installs the updates, whether or not this command stays
+ * connected. */
 #include "tui/command/node/updates.h"
 
 #include "backend/wire/params/node.h"
@@ -20,7 +21,7 @@ enum {
     AGENT_PATIENCE = 600 /* s */
 };
 
-/* ---- asking ---- */
+/* ---- calls ---- */
 
 json_t *updates_ask_task(const Act *act, Connection *connection, const char *method,
                          json_t *params, GError **error)
@@ -49,7 +50,7 @@ json_t *updates_ask_patiently(const Act *act, Connection *connection, const char
         if (code == WIRE_ERROR_NOT_ALLOWED || code == WIRE_ERROR_METHOD ||
             code == WIRE_ERROR_NOT_FOUND || (seconds && g_get_monotonic_time() > end))
             return wire_pass_null(error, &failure);
-        /* What another try can't mend, a refused key for one, is not tried again. */
+        /* Do not retry a permanent failure, such as a refused key. */
         ConnectionState state = connection_state(connection);
         if (state == CONNECTION_REFUSED && connection_error(connection) &&
             wire_error_code(connection_error(connection)) == WIRE_ERROR_AUTH)
@@ -62,7 +63,7 @@ json_t *updates_ask_patiently(const Act *act, Connection *connection, const char
     }
 }
 
-/* ---- showing ---- */
+/* ---- output ---- */
 
 void updates_progress(const Act *act, const char *format, ...)
 {
@@ -176,7 +177,7 @@ gboolean act_node_updates(const Act *act, GError **error)
 
 /* ---- node upgrade ---- */
 
-/* The upgrade may restart the agent and sshd, so a lost session is waited for. */
+/* The upgrade may restart the agent and sshd, so reconnect if the session is lost. */
 static gboolean follow_log(const Act *act, Connection *connection, const char *task,
                            GError **error)
 {
@@ -199,7 +200,7 @@ static gboolean follow_log(const Act *act, Connection *connection, const char *t
 static gboolean install(const Act *act, Connection *connection, GError **error)
 {
     NodeUpgradeParams params = node_upgrade_params(act->params);
-    params.no_refresh = true; /* the plan has fetched them */
+    params.no_refresh = true; /* the plan already fetched the package lists */
     g_autoptr(json_t) begun =
         steps_ask(act, connection, "node.upgrade", node_upgrade_params_json(&params), error);
     if (!begun || act->no_wait)

@@ -1,4 +1,4 @@
-/* The backups on all storages, also those of guests that are gone. */
+/* The backups on all storages, including those of deleted guests. */
 #include "tui/view/storage/storage.h"
 
 #include "backend/wire/message.h"
@@ -31,7 +31,7 @@ static char *say_loss(const ListPage *page, const json_t *row)
                            others ? "" : " It is the only backup of this guest.");
 }
 
-/* On the node and storage of the selected backup, and at first only for its guest. */
+/* Opens the prune form for the selected backup's node and storage, preset to its guest. */
 static void prune(ListPage *page, const json_t *row)
 {
     const char *storage = wire_get_string(row, "storage", "");

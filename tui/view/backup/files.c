@@ -16,7 +16,8 @@ static bool is_of_vm(const ListPage *page)
     return g_regex_match_simple("(^|/)vm/[^/]+/[^/]+$", text_of(page, "backup"), 0, 0);
 }
 
-/* "@" is above a VM's file systems, and "/" above that. */
+/* Returns the parent path. "@" is the parent of a VM's file systems, and "/" the parent of
+ * "@". */
 static char *parent_of(const char *path)
 {
     return g_str_equal(path, "@") ? g_strdup("/")
@@ -99,7 +100,8 @@ static void show_filesystems(ListPage *page, const json_t *row)
                     "A container's volumes are at their mount points.");
 }
 
-/* A guest must not choose a hidden file, or an option, for whoever just presses Enter. */
+/* Strips leading ".-@" from the default name, so that a guest cannot make it a hidden file or
+ * an option for a user who just presses Enter. */
 static void save_row(ListPage *page, const json_t *row)
 {
     const char *name = wire_get_string(row, "name", "");
@@ -135,7 +137,7 @@ static const ListAction actions_of_files[] = {
     {"@", "file systems", .run = show_filesystems},
     {0}};
 
-/* Nothing changes in a backup, but a question keeps a VM's appliance. */
+/* A backup never changes, but polling keeps the libguestfs appliance of a VM backup alive. */
 static const ListSetup files = {.sources = sources,
                                 .columns = columns,
                                 .actions = actions_of_files,

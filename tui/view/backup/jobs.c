@@ -1,4 +1,4 @@
-/* Backup jobs and how they went; and the guests that none of them backs up. */
+/* Backup jobs and their results, and the guests that no job covers. */
 #include "tui/view/backup/schedules.h"
 
 #include "backend/wire/message.h"

@@ -1,4 +1,4 @@
-/* The replicas of all guests: where each is, how old, and what keeps it from being younger. */
+/* The replicas of all guests: each one's node, its age, and why it lags. */
 #include "tui/app/page/list_page.h"
 
 #include "backend/wire/message.h"

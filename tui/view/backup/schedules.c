@@ -1,4 +1,4 @@
-/* Schedules: what the clock starts. Backup jobs have a page of their own. */
+/* Scheduled tasks. Backup jobs have their own page. */
 #include "tui/view/backup/schedules.h"
 
 #include "backend/wire/message.h"

@@ -1,10 +1,10 @@
-/* What is set for the whole cluster, and whether its nodes serve Proxmox VE's API. */
+/* Cluster-wide settings, and whether the nodes serve Proxmox VE's API. */
 #include "tui/app/page/list_page.h"
 
 #include "backend/wire/message.h"
 #include "tui/app/console_private.h"
 
-/* The method's row has each setting's label and help. */
+/* Takes each setting's label and help from the parameters of cluster.settings_set. */
 static void shape_settings(const ListPage *page, const json_t *answer, json_t *rows)
 {
     const json_t *settings = json_object_get(answer, "settings");

@@ -1,4 +1,4 @@
-/* The clusters that were given or configured: go to another. */
+/* Lists the clusters from the command line or the configuration, and switches between them. */
 #include "tui/app/console_private.h"
 #include "tui/app/page/list.h"
 #include "tui/widget/panel.h"

@@ -1,5 +1,5 @@
-/* The guests under high availability: what each is to do, what it does, whether it is
- * protected, and where it could not go. */
+/* The guests under high availability: each one's requested and actual state, whether it is
+ * protected, and the nodes it cannot run on. */
 #include "tui/app/page/list_page.h"
 
 #include "backend/wire/message.h"
@@ -22,7 +22,7 @@ static void shape(const ListPage *page, const json_t *answer, json_t *rows)
                 ? guest_state_name((GuestState)guest->state)
                 : "unknown";
         json_t *row = json_copy(entry);
-        /* "state" is what the form asks for. */
+        /* "state" is the requested state, under the name that the form uses. */
         json_object_update_new(row, json_pack("{s:s,s:s,s:O?,s:s,s:s*}", "wanted", wanted,
                                               "now", now, "ha", json_object_get(entry, "state"),
                                               "state", runs ? "started" : "stopped", LIST_ROLE,

@@ -1,5 +1,5 @@
-/* The pages behind that of high availability: the rules, what each node's loss would do, and
- * the migrations that would balance the cluster. */
+/* Subpages of the high availability page: the rules, the effect of each node's failure, and the
+ * migrations that would balance the cluster. */
 #include "tui/app/page/list_page.h"
 
 #include "backend/wire/message.h"
@@ -47,7 +47,7 @@ static const ListSetup rules = {
 
 LIST_VIEW(view_rules, rules, .name = "rules", .title = "Rules", .top = true);
 
-/* ---- the loss of a node ---- */
+/* ---- node failure preview ---- */
 
 static void shape_losses(const ListPage *page, const json_t *answer, json_t *rows)
 {

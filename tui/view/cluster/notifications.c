@@ -1,11 +1,11 @@
-/* Who is told of alarms and failed tasks. */
+/* The notification targets for alarms and failed tasks. */
 #include "tui/app/page/list_page.h"
 
 #include "backend/wire/message.h"
 
 #include <string.h>
 
-/* The list has only the beginning of a webhook's URL, so a change asks for that again. */
+/* The list holds only the start of a webhook's URL, so the edit form asks for the URL again. */
 static void shape(const ListPage *page, const json_t *answer, json_t *rows)
 {
     size_t index;

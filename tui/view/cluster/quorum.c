@@ -1,5 +1,5 @@
-/* The cluster as one of its nodes sees it: what is wrong, the votes, and the nodes with their
- * links. Nodes of this console that are in no cluster are listed too. */
+/* The cluster as one of its nodes sees it: problems, votes, and the nodes with their links.
+ * Also lists the console's standalone nodes. */
 #include "tui/app/page/list_page.h"
 
 #include "backend/wire/message.h"
@@ -19,7 +19,8 @@ static json_t *state_of(const json_t *node)
     return since > 0 ? json_sprintf("lost %s", age) : json_string("lost");
 }
 
-/* "2 up", "1 of 2 down"; null for the node that is asked. */
+/* Summarizes the links to a node: "up: 2", "down: 1 of 2". Returns null for the queried
+ * node. */
 static json_t *links_to(const json_t *status, const json_t *node)
 {
     size_t index, count = 0, down = 0;
@@ -100,7 +101,8 @@ static void put_status(const ListPage *page, const json_t *status, Page *out)
                   wire_get_string(problem, "text", ""));
 }
 
-/* The node that is asked has measured them: its row has those to all others. */
+/* Shows the links as the queried node measured them. That node's row lists its links to all
+ * peers. */
 static void put_links(const ListPage *page, const json_t *row, Page *out)
 {
     static const char *const titles[] = {"To",    ">Link",   "State", ">Latency ms",

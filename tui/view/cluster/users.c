@@ -1,4 +1,4 @@
-/* Who may do what: the roles of users and groups, and the tokens of programs. */
+/* Access control: the roles of users and groups, and API tokens. */
 #include "tui/app/page/list_page.h"
 
 #include "backend/wire/message.h"
@@ -53,7 +53,7 @@ static void put_rights(const ListPage *page, const json_t *row, Page *out)
                           : rights[role]);
 }
 
-/* Only an admin may list the roles; everybody has tokens. */
+/* Only an admin may list roles; any user may list tokens. */
 static const ListSource sources[] = {
     {.method = "role.list", .shape = shape_roles, .optional = true},
     {.method = "token.list", .shape = shape_tokens},

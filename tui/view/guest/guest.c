@@ -1,4 +1,4 @@
-/* One guest: its tabs. */
+/* The tabs of a guest's page. */
 #include "tui/app/console_private.h"
 
 #include "tui/app/page/tabbed.h"
@@ -9,7 +9,7 @@
 
 enum { DEADLINE = 20000 /* ms */ };
 
-/* ---- all that its definition says, in words ---- */
+/* ---- details: the whole definition in readable form ---- */
 
 typedef struct {
     Console *console;
@@ -76,7 +76,7 @@ static const ViewClass details_tab = {.open = details_open,
                                       .key = details_key,
                                       .describe = details_describe};
 
-/* ---- its tasks ---- */
+/* ---- the guest's tasks ---- */
 
 typedef struct {
     Subject subject;

@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-enum { AGAIN = 5 /* s: the node reads its storages for these lists */ };
+enum { AGAIN = 5 /* s: the node scans its storages for these lists */ };
 
 /* ---- hardware ---- */
 
@@ -150,8 +150,9 @@ LIST_VIEW(view_guest_snapshots, snapshots, .name = "snapshots", .title = "Snapsh
 
 /* ---- backups ---- */
 
-/* A backup's own "guest" has its namespace in front. The list goes by the number, which a guest
- * that is gone may have had before: "other" is a name that is not this guest's. */
+/* A backup's own "guest" member has a namespace prefix. Backups are listed by guest number,
+ * which a deleted guest may have used before: "other" is the name in the backup if it differs
+ * from this guest's. */
 static void shape_backups(const ListPage *page, const json_t *answer, json_t *rows)
 {
     const Model *model = console_model(list_page_console(page));

@@ -9,11 +9,11 @@
 
 #define AT_NEXT_START " at the next start"
 
-/* Neither shown nor compared: they say what a thing is, or differ by themselves while it runs.
- */
+/* Fields neither shown nor compared: they identify an item, or change by themselves while the
+ * guest runs. */
 #define UNTOLD "name id index kind cdrom seed passthrough connection remembered nvram unknown"
 
-/* The settings that share a row. All others have one only while a change of them waits. */
+/* Settings that share a row. All others get a row only while a change to them is pending. */
 static const struct {
     const char *what, *fields, *none;
 } groups[] = {
@@ -28,7 +28,8 @@ static const struct {
     {"Login", "user password sshkeys shell upgrade userdata", "not set"},
 };
 
-/* What stands around a value. With `is`, only that value has these words, and nothing else. */
+/* The text before and after a value. With `is`, the entry applies only to that value and
+ * replaces it. */
 static const struct {
     const char *field, *is, *before, *after;
 } phrases[] = {
@@ -49,11 +50,12 @@ static const struct {
     {"target", NULL, "as ", ""},
 };
 
-/* These speak for themselves, and are told even where they are what a new guest has. */
+/* BARE fields are shown without a label. ALWAYS fields are shown even with their default
+ * value. */
 #define BARE                                                                                   \
     "volume source mapping size memory cpu machine vga boot bridge model address address6"
 #define ALWAYS BARE " cores bios ostype swap"
-/* Only in the form. */
+/* Shown only in the form, unless changed. */
 #define QUIET "mac ifname format bus aio shell managed"
 
 /* "CPU units" stays, "Discard" becomes "discard". */
@@ -66,7 +68,7 @@ static char *label_of(const WireParameter *row)
     return label;
 }
 
-/* A value that is absent, false, 0 or empty says the same. */
+/* Treats absent, false, 0 and empty values alike. */
 static bool is_nothing(const json_t *value)
 {
     return !value || json_is_null(value) || json_is_false(value) ||
@@ -75,7 +77,8 @@ static bool is_nothing(const json_t *value)
            (json_is_array(value) && !json_array_size(value));
 }
 
-/* The field in words, to be g_freed. NULL where it is not worth any, unless it has changed. */
+/* Formats a field; the caller frees the result. Returns NULL for an unchanged field that is not
+ * worth showing. */
 static char *tell_field(const WireParameter *row, const json_t *value, bool changed)
 {
     char size[16];
@@ -102,7 +105,7 @@ static char *tell_field(const WireParameter *row, const json_t *value, bool chan
                                                : g_strconcat(label, " ", shown, NULL);
 }
 
-/* Takes the words over; they may be NULL. */
+/* Appends words, which may be NULL, and frees them. */
 static void add_words(GString *text, char *words)
 {
     if (words)
@@ -131,7 +134,8 @@ typedef struct {
     const json_t *now, *next;
 } Thing;
 
-/* Where a change waits, only that is told. Adds the fields that change to `changed`. */
+/* Describes an item; if a change is pending, only that change. Adds the changed fields to
+ * `changed`. */
 static char *tell(const Hardware *hardware, const Thing *thing, json_t *changed)
 {
     g_autoptr(GString) all = g_string_new(NULL), old = g_string_new(NULL),
@@ -178,7 +182,8 @@ static bool has_any(const Hardware *hardware, const char *fields)
     return false;
 }
 
-/* none: what it says when nothing is set; NULL: it has a row only while a change waits. */
+/* none: the text shown when nothing is set. If NULL, the row appears only while a change is
+ * pending. */
 static void add_settings(const Hardware *hardware, const char *what, const char *fields,
                          const char *none)
 {
@@ -233,7 +238,7 @@ static const json_t *find_item(const json_t *spec, const Part *part, const char 
     return NULL;
 }
 
-/* The row's kind, and its noun for people. */
+/* Returns the row's kind, and its display name in *noun. */
 static const char *kind_of(const Part *part, const json_t *item, const char **noun)
 {
     static const char *const devices[][2] = {

@@ -1,5 +1,5 @@
-/* Guests to another node: the choice of the node, in the order of the cluster's placement. A
- * node that is drained chooses by itself. */
+/* Migration of guests: the picker for the target node, ordered by the cluster's placement. A
+ * node that is drained chooses the targets itself. */
 #include "tui/app/console_private.h"
 
 #include "backend/placement/answer.h"
@@ -14,9 +14,9 @@ typedef struct {
     const Action *action;
     GArray *subjects; /* Subject of the guests that may move */
     char *title;
-    Overlay *waiting; /* takes the keys until the cluster has answered */
+    Overlay *waiting; /* receives key presses until the cluster has answered */
     Ask *ask;
-    bool accepts;   /* Enter was pressed meanwhile */
+    bool accepts;   /* Enter was pressed while waiting */
     json_t *placed; /* the PlacementAnswer for the first guest; NULL: there is none */
 } Choice;
 
@@ -34,7 +34,7 @@ static void choice_release(gpointer user)
     g_rc_box_release_full(user, choice_clear);
 }
 
-/* The node that the first guest is on; NULL when it is gone. */
+/* Returns the first guest's node, or NULL if the guest no longer exists. */
 static const ModelNode *source_of(const Choice *choice)
 {
     Model *model = console_model(choice->console);
@@ -55,7 +55,7 @@ static bool all_are_on(const Choice *choice, guint node)
     return true;
 }
 
-/* Why no guest could go there; to be g_freed. NULL when one could. */
+/* Returns why no guest can migrate to the node, or NULL if one can. The caller frees. */
 static char *refusal_of(const Choice *choice, const ModelNode *node)
 {
     const ModelNode *source = source_of(choice);
@@ -87,7 +87,7 @@ static char *describe_node(const ModelNode *node, PlacementOption option)
     return g_string_free(text, FALSE);
 }
 
-/* Its place among the options; behind them when the cluster has said nothing of it. */
+/* Returns the node's index in options, or their count if the cluster did not rank it. */
 static size_t rank_of(const json_t *options, const ModelNode *node)
 {
     size_t rank = 0;
@@ -104,8 +104,7 @@ static gint by_rank(gconstpointer a, gconstpointer b)
     return refused ? refused : GPOINTER_TO_INT(one->data) - GPOINTER_TO_INT(two->data);
 }
 
-/* A person may choose a node that the cluster would not: the plan then says what is in the way.
- */
+/* The user may pick a node that the cluster would not: the plan then shows the obstacles. */
 static GPtrArray *node_items(const char *typed, gpointer user)
 {
     const Choice *choice = user;
@@ -152,7 +151,7 @@ static void on_placed(const json_t *result, const GError *error, gpointer user)
     Choice *choice = user;
     Console *console = choice->console;
     choice->ask = NULL;
-    if (!console->screen) /* the console is going down */
+    if (!console->screen) /* the console is shutting down */
         return;
     choice->placed = json_deep_copy(json_array_get(json_object_get(result, "guests"), 0));
     const PlacementAnswer placed = placement_answer(choice->placed);
@@ -183,7 +182,8 @@ static bool waiting_picked(PickerWhat what, const PickerItem *item, gpointer use
     return what != PICKER_CHOSEN;
 }
 
-/* Any node of the cluster gives the same answer, but one of an older release gives none. */
+/* Requests a placement. Every node gives the same answer, but nodes of an older release give
+ * none. */
 static void ask_cluster(Choice *choice, const ModelNode *source)
 {
     const GPtrArray *nodes = model_objects(console_model(choice->console), OBJECT_NODE);
@@ -202,7 +202,7 @@ static void ask_cluster(Choice *choice, const ModelNode *source)
                               guest_place_params_json(&params), DEADLINE, on_placed, choice);
 }
 
-/* Nodes are chosen already, and where each guest goes is for the node to say. */
+/* The selection is a node, which itself decides where each guest goes. */
 static void drain(Console *console, const Action *action, const GPtrArray *targets)
 {
     const ModelObject *node = targets->len ? targets->pdata[0] : NULL;

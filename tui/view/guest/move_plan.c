@@ -1,11 +1,11 @@
-/* The plan of a move: for each guest where to, by what, how much, how long and what stands in
- * the way, as the agents find it (guest.plan); then Enter begins with those that can go.
+/* The migration plan dialog: each guest's target, mode, size, duration and obstacles, as the
+ * agents report them (guest.plan). Enter migrates the guests that have no obstacle.
  *
- * For a node that is drained, or filled again, its own task finds the plan of all guests
- * (node.drain), and another one moves them. Else each guest's plan is a task of its node. At
- * most ASKED are under way at once, so that many marked guests do not flood an agent. What is
- * turned here (with disks, by what) begins all of them anew. The dialog owns its asks: none
- * answers once it is gone. */
+ * When a node is drained or refilled, one task on that node plans all guests (node.drain), and
+ * a second one migrates them. Otherwise each guest is planned by a task on its node. At most
+ * ASKED of these run at once, so that many marked guests do not flood an agent. Changing an
+ * option (disks, mode) restarts all of them. The dialog owns its requests: no callback runs
+ * after it is freed. */
 #include "tui/app/console_private.h"
 
 #include "backend/wire/message.h"
@@ -41,18 +41,18 @@ struct MovePlan {
     Console *console;
     Cluster *cluster;
     const Action *action;
-    char *node;         /* where guests go; or the node that is drained or filled again */
+    char *node;         /* the target node; or the node that is drained or refilled */
     GPtrArray *rows;    /* of Row */
-    Row *head;          /* the node's own plan, which the rows are of; NULL: each has its own */
-    GHashTable *places; /* the nodes that were chosen for single guests, by the guests' ids */
+    Row *head;          /* the node's plan of all rows; NULL: each row is planned separately */
+    GHashTable *places; /* guest id -> target node that the user chose for it */
     guint mode;         /* index of modes */
     bool with_disks;
     Pager *pager;
-    char *text;      /* what the pager has */
-    int rows_wanted; /* never fewer than before: the box does not jump */
+    char *text;      /* the pager's text */
+    int rows_wanted; /* never decreases, so the box does not jump */
 };
 
-/* As guest.plan takes them; the first is what fits the guest's state. */
+/* The modes of guest.plan; the first chooses by the guest's state. */
 static const struct {
     const char *mode, *words;
 } modes[] = {
@@ -90,7 +90,7 @@ static const char *target_of(const Row *row)
     return wire_get_string(row->plan, "node", chosen ? chosen : row->dialog->node);
 }
 
-/* ---- what it says ---- */
+/* ---- display ---- */
 
 static void add_row(PageTable *table, const Row *row)
 {
@@ -120,7 +120,7 @@ static void put_obstacles(Page *page, const Row *row)
     JSON_EACH (obstacle, obstacles) {
         const char *fix = wire_get_string(obstacle, "fix", "");
         g_autoptr(GString) line = g_string_new(fix);
-        /* The agent names the option of the command line; here it is a key. */
+        /* The agent names the command-line option; show the dialog's key instead. */
         (void)g_string_replace(line, "--with-disks", "d", 0);
         g_string_prepend(line, "fix: ");
         page_line(page, ROLE_WARNING, wire_get_string(obstacle, "text", "?"));
@@ -129,7 +129,7 @@ static void put_obstacles(Page *page, const Row *row)
     }
 }
 
-/* What a node's memory will be like with those that can go and run there. */
+/* Shows a node's memory use now and after the planned migrations to it. */
 static void put_memory(Page *page, const MovePlan *plan, const ModelNode *node)
 {
     double more = 0;
@@ -190,7 +190,7 @@ static void show(MovePlan *plan)
     console_changed(plan->console);
 }
 
-/* ---- asking ---- */
+/* ---- requests ---- */
 
 static void ask_more(MovePlan *plan);
 
@@ -200,7 +200,7 @@ static void row_failed(Row *row, const char *why)
     row->trouble = g_strdup(why);
 }
 
-/* The rows are as the node's plan says. */
+/* Creates the rows from the node's plan. */
 static void take_guests(MovePlan *plan)
 {
     JSON_EACH (guest, json_object_get(plan->head->plan, "guests")) {
@@ -246,7 +246,7 @@ static void on_begun(const json_t *result, const GError *error, gpointer user)
                            PLAN_DEADLINE, on_plan, row);
 }
 
-/* "vm/102=node3" of each that was chosen, as node.drain takes them. */
+/* Returns the user's target choices as node.drain takes them: "vm/102=node3". */
 static json_t *places_of(const MovePlan *plan)
 {
     json_t *places = json_array();
@@ -260,7 +260,7 @@ static json_t *places_of(const MovePlan *plan)
     return places;
 }
 
-/* node: where the guests go; of no meaning for a node that chooses by itself. */
+/* node: the target; ignored when the node's own plan chooses the targets. */
 static json_t *params_of(const MovePlan *plan, const char *node)
 {
     json_t *params = json_object();
@@ -333,7 +333,7 @@ static void begin_anew(MovePlan *plan)
 
 /* ---- the dialog ---- */
 
-/* A node without guests, whose maintenance can begin and end. */
+/* True for a node without guests, whose maintenance can still begin or end. */
 static bool is_empty(const MovePlan *plan)
 {
     return plan->head && plan->head->state == PLAN_READY && plan->rows->len == 0;
@@ -381,7 +381,7 @@ static void plan_draw(Overlay *overlay, Screen *screen)
               (Box){inside.row + inside.rows - 1, inside.column + 1, 1, inside.columns - 2});
 }
 
-/* The guests that can go to that node. */
+/* Returns the guests that can migrate to node. */
 static GArray *subjects_for(const MovePlan *plan, const char *node)
 {
     GArray *subjects = g_array_new(FALSE, TRUE, sizeof(Subject));
@@ -391,7 +391,7 @@ static GArray *subjects_for(const MovePlan *plan, const char *node)
     return subjects;
 }
 
-/* The node moves its guests by a task of its own. */
+/* Starts the node's task that migrates its guests. */
 static void begin_head(const MovePlan *plan, bool skip)
 {
     GArray *subjects = g_array_new(FALSE, TRUE, sizeof(Subject));
@@ -402,7 +402,7 @@ static void begin_head(const MovePlan *plan, bool skip)
     console_act_on(plan->console, plan->action, subjects, params);
 }
 
-/* FALSE when there is nothing to begin with, or not yet. */
+/* Starts the migrations. Returns false if the plan is not ready or no guest can migrate. */
 static bool begin(const MovePlan *plan)
 {
     guint ready = count(plan, PLAN_READY, true);
@@ -426,11 +426,11 @@ static bool begin(const MovePlan *plan)
     return true;
 }
 
-/* ---- another node for one guest: first which guest, then which node ---- */
+/* ---- changing one guest's target: pick the guest, then the node ---- */
 
 typedef struct {
-    MovePlan *plan; /* below these choices, and there as long as they are */
-    char *id;       /* of the guest; NULL while it is chosen */
+    MovePlan *plan; /* the dialog below the pickers; outlives them */
+    char *id;       /* of the guest; NULL while the guest is being picked */
 } Place;
 
 static void place_free(gpointer user)

@@ -1,4 +1,5 @@
-/* What needs attention, gravest first: all that the dashboard begins with, and no other. */
+/* Problems that need attention, most severe first: the same list as at the top of the
+ * dashboard. */
 #include "tui/app/page/list_page.h"
 
 #include "backend/wire/message.h"

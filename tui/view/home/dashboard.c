@@ -1,5 +1,5 @@
-/* How things stand: what is wrong first, then the load, the nodes, the busiest guests, storage,
- * backups and what is being done. Tab moves the cursor from panel to panel. */
+/* The dashboard: problems first, then the load, the nodes, the busiest guests, storage, backups
+ * and tasks. Tab moves the focus from panel to panel. */
 #include "tui/app/console_private.h"
 
 #include "tui/app/summary/charts.h"
@@ -13,23 +13,23 @@
 #include <math.h>
 
 enum {
-    TROUBLE_LINES = 3, /* of one: what to do stands at its end */
+    TROUBLE_LINES = 3, /* per problem: the remedy is at the end of its text */
     TROUBLE_INDENT = 3,
     HEADINGS_FROM = 4 /* rows inside a panel */
 };
 
 typedef struct {
     Console *console;
-    Table *tables[HOME_CURSORS]; /* NULL for the list of first steps */
+    Table *tables[HOME_CURSORS]; /* NULL for the "Get started" panel */
     GPtrArray *histories;        /* of each node, NULL until it first answered */
     HomeFacts facts;
     GetStarted started;
     HomePanel focus;
-    bool chosen;            /* the person has placed the focus */
+    bool chosen;            /* the user has moved the focus */
     Box boxes[HOME_PANELS]; /* as last drawn */
 } Dashboard;
 
-/* A shared storage has one row, unless it fares differently on some nodes. */
+/* A shared storage has one row, unless its state differs between nodes. */
 static bool is_worth_a_row(const ModelObject *object, gpointer model)
 {
     const ModelStorage *storage = (const ModelStorage *)object;
@@ -76,7 +76,7 @@ static void dashboard_close(gpointer data)
     g_free(view);
 }
 
-/* A node's past is asked for when it first answers. */
+/* Fetches a node's metrics history when the node first answers. */
 static void keep_histories(const Dashboard *view)
 {
     const Model *model = console_model(view->console);
@@ -123,8 +123,8 @@ static void draw_charts(const Dashboard *view, Box box)
     (void)charts_draw(view->console, box, charts, G_N_ELEMENTS(charts), sources, count);
 }
 
-/* Draws the troubles that fit whole, and the first in any case; with a box without rows it only
- * counts. Returns the lines of all. */
+/* Draws the problems that fit completely, and always the first. If the box has no rows, only
+ * counts. Returns the number of lines that all problems need. */
 static int draw_troubles(const GPtrArray *troubles, Screen *screen, Box box)
 {
     Box inside = panel_inside(box);
@@ -293,7 +293,7 @@ static Table *dashboard_table(gpointer data)
     return view->tables[view->focus];
 }
 
-/* The first steps are about the node, so its actions are at hand there, too. */
+/* "Get started" concerns the node, so the node's actions are available there too. */
 static ModelObject *dashboard_object(gpointer data)
 {
     const Dashboard *view = data;

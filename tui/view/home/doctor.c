@@ -1,4 +1,4 @@
-/* The doctor's findings on all nodes, and below them what is accepted. */
+/* The doctor's findings on all nodes, followed by the accepted findings. */
 #include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/wire/message.h"
@@ -6,7 +6,7 @@
 #include "tui/app/page/list_page.h"
 #include "tui/model/findings.h"
 
-enum { CHECKED /* the source */, AGAIN = 60 /* s: it reads the list of all backups */ };
+enum { CHECKED /* index in sources */, AGAIN = 60 /* s: a check lists all backups */ };
 
 static json_t *answers_of(const ListPage *page)
 {

@@ -16,7 +16,8 @@ static const Model *model_of(const HomeFacts *facts)
     return console_model(facts->console);
 }
 
-/* Each of these says what there is, to be g_freed, or NULL while the step is open. */
+/* Each of these describes a completed step, or returns NULL if it is not done. The caller
+ * frees. */
 
 static char *say_count(guint count, const char *one)
 {
@@ -71,7 +72,7 @@ static char *say_cluster(const HomeFacts *facts)
 static const struct {
     const char *label, *open;
     char *(*say)(const HomeFacts *facts);
-    const char *action, *view; /* one of them */
+    const char *action, *view; /* exactly one is set */
 } steps[] = {
     {"Network", "make a bridge, so that guests can join your network", say_network, NULL,
      "setup"},
@@ -85,7 +86,7 @@ static const struct {
 };
 #define STEPS ((guint)G_N_ELEMENTS(steps))
 
-/* Returns how many are done; *next is the first that is not. */
+/* Returns the number of completed steps; *next is the first incomplete one. */
 static guint count_done(const HomeFacts *facts, guint *next)
 {
     guint done = 0;

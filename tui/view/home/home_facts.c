@@ -9,7 +9,7 @@
 
 enum { DEADLINE = 15000 /* ms */, AGAIN = 30 /* s */, AWAY = 3 /* s */, JOB_NAME = 14 };
 
-/* An older node may refuse a question; what it is about is not shown then. */
+/* An older node may reject a request; its data is then not shown. */
 static bool take_answer(HomeFacts *facts, guint question, const GError *error)
 {
     facts->asks[question] = NULL;
@@ -82,7 +82,7 @@ void home_facts_refresh(HomeFacts *facts)
     ask(facts, HOME_RECIPIENTS, node->base.node, "notify.list", on_recipients);
     if (model_objects(model, OBJECT_NODE)->len > 1)
         ask(facts, HOME_LOSSES, node->base.node, "ha.preview", on_losses);
-    /* The node reads its storages for this, and with a guest the question is settled. */
+    /* This scans the node's storages, and is not needed once a guest exists. */
     if (model_objects(model, OBJECT_GUEST)->len == 0)
         ask(facts, HOME_IMAGES, node->base.node, "volume.list", on_volumes);
 }

@@ -4,7 +4,7 @@
 
 enum {
     FRAME = 2,
-    TABLE = FRAME + 1, /* and the headings */
+    TABLE = FRAME + 1, /* frame plus headings */
     ONE_LINE = FRAME + 1,
     CHARTS_MIN = 4,
     CHARTS_GOOD = 5,
@@ -18,8 +18,8 @@ enum {
     STORAGE_COLUMNS = 34,
 };
 
-/* Takes as many of the rows that are left as are wanted, or none if they are less than least.
- */
+/* Takes up to wanted rows from *left and returns their number; takes none if that is below
+ * least. */
 static int take(int *left, int wanted, int least)
 {
     int rows = MIN(wanted, *left);
@@ -63,7 +63,7 @@ static void stack(Box box, const HomeNeeds *needs, Box *out)
         needs->guests ? take(&left, FRAME + MIN(needs->guests, GUESTS_SURE), ONE_LINE) : 0;
     if (needs->started_rows && !needs->started_first)
         started = take(&left, ONE_LINE, ONE_LINE);
-    /* The rest is dealt out row by row, to those that have more to show. */
+    /* Distribute the remaining rows in turn to the panels that have more to show. */
     for (int round = 0; left > 0; round++) {
         if (nodes && nodes < needs->nodes + TABLE)
             nodes += take(&left, 1, 1);
@@ -92,7 +92,7 @@ static void spread(Box box, const HomeNeeds *needs, Box *out)
         needs->started_first ? needs->started_rows : MIN(needs->started_rows, ONE_LINE);
     out[HOME_TROUBLES] = cut_top(&box, take_troubles(&left, needs));
     out[HOME_STARTED] = cut_top(&box, MIN(started, left / 3));
-    /* Few guests leave more to the charts. */
+    /* With few guests, the charts get more rows. */
     int lists = MAX(needs->nodes + needs->guests + 2 * TABLE, box.rows / 2);
     int charts = MIN(MAX(box.rows - lists, box.rows / 4), box.rows - LISTS_MIN);
     out[HOME_CHARTS] = cut_top(&box, charts >= CHARTS_MIN ? charts : 0);

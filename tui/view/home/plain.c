@@ -1,4 +1,4 @@
-/* The dashboard once, as text. */
+/* Prints the dashboard once, as plain text. */
 #include "backend/base/each.h"
 #include "tui/cluster/cluster.h"
 #include "tui/model/units.h"
@@ -23,7 +23,7 @@ static void on_changed(Cluster *cluster, guint node, gpointer user)
         g_main_loop_quit(plain->loop);
 }
 
-/* There is nobody to answer: a question is a refusal. */
+/* Not interactive: prints any prompt and declines it. */
 static void on_asking(Cluster *cluster, guint node, gpointer user)
 {
     Connection *connection = cluster_connection(cluster, node);
@@ -41,7 +41,7 @@ static gboolean on_deadline(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-/* The last field of a line ends it, without spaces behind. */
+/* The last field ends the line, without trailing spaces. */
 static void print_field(const char *text, int width, gboolean right, gboolean last)
 {
     g_autofree char *clean = text_clean(text);
@@ -121,7 +121,7 @@ static void print_dashboard(const Cluster *cluster)
         printf("\n");
         print_heading(OBJECT_GUEST, guest_columns);
     }
-    /* A few are all shown; of many the busiest. */
+    /* Show all guests if there are few, otherwise the busiest. */
     for (guint i = 0; guests->len <= GUESTS && i < guests->len; i++)
         print_row(model, guests->pdata[i], guest_columns);
     for (int i = 0; guests->len > GUESTS && i < count; i++)

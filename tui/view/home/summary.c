@@ -53,7 +53,7 @@ static void add_node(GPtrArray *troubles, const ModelNode *node)
 {
     char age[16];
     const char *why = node->trouble ? node->trouble : "no reason known";
-    /* The reason often begins with the name that stands before it here. */
+    /* The reason often begins with the node's name, which the message has already. */
     gsize prefix = strlen(node->target);
     if (g_str_has_prefix(why, node->target) && g_str_has_prefix(why + prefix, ": "))
         why += prefix + 2;
@@ -83,8 +83,8 @@ static int compare_troubles(gconstpointer a, gconstpointer b)
     return x->grave != y->grave ? (x->grave ? -1 : 1) : strcmp(x->text, y->text);
 }
 
-/* The beginning of an alarm, which is shown as long as it lasts and not after (core/alarms.h of
- * the agent): it holds, or a later event says that it is over. */
+/* Checks whether the event marks the start of an alarm: the alarm is active, or a later event
+ * ends it. An alarm is shown only while it lasts (the agent's core/alarms.h). */
 static bool is_of_alarm(const Model *model, const ModelEvent *event)
 {
     const GPtrArray *alarms = model_objects(model, OBJECT_ALARM);
@@ -103,7 +103,7 @@ static bool is_of_alarm(const Model *model, const ModelEvent *event)
     return false;
 }
 
-/* What went wrong a moment ago, even when nothing is wrong any more. */
+/* Adds recent error events, even if the problem is over. */
 static void add_errors(GPtrArray *troubles, const Model *model)
 {
     const GPtrArray *events = model_objects(model, OBJECT_EVENT);
@@ -159,7 +159,7 @@ int busiest_guests(const Model *model, const ModelGuest **out, guint count)
     PTR_EACH (const ModelGuest, guest, guests) {
         if (guest->state != GUEST_STATE_RUNNING || isnan(guest->cpu))
             continue;
-        /* Insertion into the short list; ties by number, so that none jumps. */
+        /* Insertion sort; ties are ordered by number, so that rows do not jump. */
         guint at = found;
         while (at > 0 && (out[at - 1]->cpu < guest->cpu ||
                           (out[at - 1]->cpu == guest->cpu &&

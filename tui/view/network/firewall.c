@@ -1,5 +1,5 @@
-/* The firewall's pages: who has rules, the rules with their hits, the names that they use,
- * options, and drops. */
+/* The firewall's pages: the overview of targets, rules with hit counts, aliases and IP sets,
+ * options, and dropped packets. */
 #include "tui/model/firewall.h"
 #include "backend/wire/message.h"
 #include "tui/app/action/answers.h"
@@ -28,14 +28,14 @@ void firewall_show_verdict(Console *console, const json_t *result)
     list_show_page(console, "The firewall's verdict", page);
 }
 
-/* ---- what the pages share ---- */
+/* ---- shared helpers ---- */
 
 static const char *target_of(const ListPage *page)
 {
     return *list_page_subject(page)->id ? list_page_subject(page)->id : "cluster";
 }
 
-/* given is stolen, and gets the page's target unless it has one. */
+/* Takes ownership of given, and adds the page's target unless it has one. */
 static void call(ListPage *page, const char *action, json_t *given)
 {
     const ModelObject *object =
@@ -75,7 +75,7 @@ static void switch_firewall(ListPage *page, const json_t *listed, const char *ta
 
 /* ---- rules ---- */
 
-/* Every node tells of the same rules, with its own hits. */
+/* Every node reports the same rules, with its own hit counts. */
 static void shape_rules(const ListPage *page, const json_t *answer, json_t *rows)
 {
     const GPtrArray *nodes = model_objects(console_model(list_page_console(page)), OBJECT_NODE);
@@ -268,7 +268,7 @@ static const ListSetup names = {
 
 LIST_VIEW(view_firewall_names, names, .name = "firewall-names", .title = "Aliases and IP sets");
 
-/* ---- who has rules ---- */
+/* ---- overview of targets ---- */
 
 static void shape_cluster(const ListPage *page, const json_t *answer, json_t *rows)
 {

@@ -1,5 +1,5 @@
-/* What is plugged into what: bridges, bonds and VLANs with their ports, of all nodes, and of
- * one as a tab of its page. */
+/* Network topology: bridges, bonds and VLANs with their ports, for all nodes or as a tab of one
+ * node's page. */
 #include "tui/app/page/list_page.h"
 
 static const ListColumn columns[] = {{"addresses", "Addresses"}, {"mac", "MAC address"}, {0}};

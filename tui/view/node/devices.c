@@ -1,4 +1,5 @@
-/* A node's PCI and USB devices and disks; and mappings, their names in the whole cluster. */
+/* A node's PCI and USB devices and disks, and mappings, which give devices cluster-wide
+ * names. */
 #include "tui/app/page/list_page.h"
 
 #include "backend/wire/message.h"

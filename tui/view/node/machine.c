@@ -51,13 +51,13 @@ static bool is_for_others(const struct ifaddrs *one)
     return address->sa_family == AF_INET;
 }
 
-/* The address that packets to the world would come from; NULL without a way there. Connecting a
- * datagram socket only looks up the route: nothing is sent. */
+/* Returns the source address for packets to the Internet, or NULL if there is no route.
+ * Connecting a datagram socket only looks up the route: nothing is sent. */
 static char *address_to_world(int family)
 {
     struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = htons(PORT)};
     struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = htons(PORT)};
-    /* Of the ranges that documentation may use: they belong to nobody. */
+    /* Addresses from the ranges reserved for documentation. */
     (void)inet_pton(AF_INET, "192.0.2.1", &v4.sin_addr);
     (void)inet_pton(AF_INET6, "2001:db8::1", &v6.sin6_addr);
     const struct sockaddr *world =
@@ -110,7 +110,7 @@ GPtrArray *machine_addresses(void)
     g_autofree char *v4 = address_to_world(AF_INET);
     put_first(addresses, v6);
     put_first(addresses, v4);
-    g_ptr_array_sort(addresses, compare_addresses); /* which keeps the order of equals */
+    g_ptr_array_sort(addresses, compare_addresses); /* a stable sort */
     return addresses;
 }
 
@@ -122,7 +122,7 @@ static void key_free(gpointer data)
     g_free(data);
 }
 
-/* ED25519 before ECDSA and RSA: ssh asks about the first of these that a machine has. */
+/* Sorts ED25519 before ECDSA and RSA: ssh prompts with the first of these that a host has. */
 static int compare_keys(gconstpointer a, gconstpointer b)
 {
     const SshKey *x = *(SshKey *const *)a, *y = *(SshKey *const *)b;

@@ -1,4 +1,4 @@
-/* One node: its tabs. */
+/* The tabs of a node's page. */
 #include "tui/app/page/tabbed.h"
 #include "tui/app/summary/object_summary.h"
 #include "tui/view/storage/storage.h"

@@ -68,7 +68,7 @@ static char *tell_loss(const ListPage *page, const json_t *row)
                            wire_get_string(row, "use", ""));
 }
 
-/* The form begins with the selected disk, if that is unused. */
+/* Opens the form, preset to the selected disk if that is unused. */
 static void create_storage(ListPage *page, const json_t *row)
 {
     console_call(list_page_console(page), action_find("disk.create"),

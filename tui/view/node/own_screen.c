@@ -1,8 +1,7 @@
-/* The machine's own screen, before anybody has logged in.
+/* The status screen on the machine's local console, shown before login.
  *
- * Knows two kinds of keys: those that move the text, and Enter, which ends the program so that
- * the system's log-in can follow. It shows numbers and states, never the names of guests or
- * what alarms say: that is for those who have logged in. */
+ * Accepts only the scrolling keys and Enter, which exits so that the system's login prompt can
+ * follow. Shows counts and states, never guest names or alarm texts: those require a login. */
 #include "tui/app/console.h"
 #include "tui/app/page/page.h"
 #include "tui/cluster/cluster.h"
@@ -26,11 +25,11 @@ typedef struct {
     Pager *pager;
     char *system;    /* "Debian GNU/Linux 13 (trixie)", or NULL */
     GPtrArray *keys; /* machine.h: SshKey */
-    gint64 painted;  /* monotonic: when every cell was painted last */
-    gboolean login;  /* somebody wants to log in */
+    gint64 painted;  /* monotonic time of the last full repaint */
+    gboolean login;  /* the user wants to log in */
 } OwnScreen;
 
-/* ---- what it says ---- */
+/* ---- content ---- */
 
 static void add_reach(Page *page, const GPtrArray *keys)
 {
@@ -72,7 +71,7 @@ static void add_agent(Page *page, const ModelNode *node)
     }
     units_duration((double)g_get_real_time() / G_USEC_PER_SEC - (double)node->boot, age,
                    sizeof age);
-    /* As a percentage, for a serial line is sent whatever changes. */
+    /* A percentage, because every change is sent over a serial line. */
     units_percent(100 * (double)node->mem_used / (double)node->mem_total, used, sizeof used);
     units_bytes(node->mem_total, total, sizeof total);
     page_factf(page, "Machine", "up %s, %s%% of %s memory in use", age, used, total);
@@ -137,7 +136,7 @@ static void add_state(Page *page, const Model *model)
     }
 }
 
-/* ---- how it is drawn ---- */
+/* ---- drawing ---- */
 
 static void draw_title(Screen *screen, const char *system)
 {
@@ -161,8 +160,8 @@ static void draw_keys(Screen *screen)
               " log in: then the machine can be set up and managed here");
 }
 
-/* Host keys may have been made since; and the kernel writes its messages over this page, which
- * nobody but a whole new painting takes away. */
+/* Reloads the host keys, which may have been generated since, and repaints everything: only a
+ * full repaint removes kernel messages written over this page. */
 static void begin_anew(OwnScreen *own)
 {
     own->painted = g_get_monotonic_time();
@@ -190,9 +189,10 @@ static void draw(OwnScreen *own)
     screen_end(own->screen);
 }
 
-/* ---- what happens ---- */
+/* ---- events ---- */
 
-/* The pager has more keys than these; whoever has not logged in gets no line to type into. */
+/* Allows only the pager's scrolling keys: a user who has not logged in must get no input
+ * line. */
 static gboolean moves(Key key)
 {
     return key == K_UP || key == K_DOWN || key == K_PAGE_UP || key == K_PAGE_DOWN ||
@@ -235,7 +235,8 @@ static gboolean on_second(gpointer user)
     return G_SOURCE_CONTINUE;
 }
 
-/* Figures wait for the next second; that the agent answers, or does not, is shown at once. */
+/* Metrics wait for the next one-second tick; a change of the agent's connection is drawn at
+ * once. */
 static void on_changed(Cluster *cluster, guint node, gpointer user)
 {
     OwnScreen *own = user;
@@ -243,7 +244,7 @@ static void on_changed(Cluster *cluster, guint node, gpointer user)
         draw(own);
 }
 
-/* The agent of this machine asks nothing. */
+/* The connection to the local agent never prompts. */
 static void on_asking(Cluster *cluster, guint node, gpointer user)
 {
 }

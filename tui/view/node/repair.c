@@ -1,5 +1,5 @@
-/* What somebody does at a machine that is in trouble. The setup page leads here, and each row
- * leads to the page or action that the rest of the console has for it. */
+/* The repair menu of a node, opened from the setup page. Each row leads to an existing page or
+ * action of the console. */
 #include "tui/app/page/list_page.h"
 
 #include "backend/wire/message.h"
@@ -9,7 +9,7 @@ extern const ViewClass view_doctor, view_node_services;
 
 static const struct {
     const char *step, *label, *does;
-    const ViewClass *view; /* NULL: it has an action */
+    const ViewClass *view; /* NULL: the row runs an action */
 } remedies[] = {
     {"doctor", "Doctor", "find problems and their remedies", &view_doctor},
     {"network", "Network", "restore the last working network"},

@@ -1,4 +1,4 @@
-/* A node's services, and its journal as it grows. */
+/* A node's services, and a live view of its journal. */
 #include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/wire/message.h"
@@ -12,14 +12,14 @@
 enum {
     DEADLINE = 60000 /* ms */,
     LINES = 1000,
-    AGAIN = 5 /* s, where nothing can be followed */
+    AGAIN = 5 /* s: poll interval when the journal cannot be followed */
 };
 
 /* ---- the journal ---- */
 
 typedef struct {
     Console *console;
-    Subject subject; /* its `what` is the unit to begin with */
+    Subject subject; /* its `what` is the initial unit filter */
     json_t *filter;  /* parameters of node.journal */
     char *cursor;    /* NULL: the next answer replaces the text */
     gboolean is_old; /* the agent has only node.syslog */
@@ -197,7 +197,7 @@ const ViewClass view_node_log = {.name = "node-log",
 static void open_log(ListPage *page, const json_t *row)
 {
     Subject subject = *list_page_subject(page);
-    /* The start of a name that does not fit is a pattern for it. */
+    /* A name that is too long is truncated to a glob pattern. */
     const char *unit = wire_get_string(row, "unit", "");
     const int room = (int)(sizeof subject.what - sizeof "unit=*");
     g_snprintf(subject.what, sizeof subject.what, "unit=%.*s%s", room, unit,

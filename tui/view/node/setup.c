@@ -1,7 +1,6 @@
-/* What a new machine needs, in that order: a keyboard, a name, a network, the time, a password
- * and keys, updates, disks and a storage, a cluster. Each row shows what there is; Enter
- * changes it, by the same actions as everywhere.
- */
+/* The setup steps of a new machine, in order: keyboard, host name, network, time, password and
+ * keys, updates, disks and storage, cluster. Each row shows the current value; Enter changes it
+ * with the console's usual actions. */
 #include "tui/app/page/list_page.h"
 #include "tui/view/home/summary.h"
 
@@ -10,7 +9,7 @@
 
 extern const ViewClass view_node_disks, view_node_updates;
 
-/* ---- what there is ---- */
+/* ---- current values ---- */
 
 static gboolean is_for_others(const char *address)
 {
@@ -18,7 +17,7 @@ static gboolean is_for_others(const char *address)
            !g_str_has_prefix(address, "::1") && !g_str_has_prefix(address, "fe80");
 }
 
-/* The addresses by which others can reach it: "vmbr0 192.0.2.10/24". */
+/* Formats the addresses at which other hosts can reach the node: "vmbr0 192.0.2.10/24". */
 static char *say_networks(const Model *model, guint node)
 {
     const GPtrArray *links = model_objects(model, OBJECT_LINK);
@@ -61,7 +60,7 @@ static char *say_cluster(const Model *model, guint node)
     return g_strdup(own && own->cluster ? own->cluster : "none: standalone node");
 }
 
-/* Takes the value over. */
+/* Takes ownership of value. */
 static json_t *add_step(json_t *rows, const char *step, const char *label, char *value,
                         const char *help)
 {
@@ -109,7 +108,8 @@ static char *say_password(const json_t *setup)
                                                      : state);
 }
 
-/* Only an admin is told the name, the time zone and the keys, so the rows need no answer. */
+/* Only an admin gets the name, the time zone and the keys, so the rows are built without an
+ * answer too. */
 static void shape(const ListPage *page, const json_t *nothing, json_t *rows)
 {
     const Model *model = console_model(list_page_console(page));
@@ -148,9 +148,8 @@ static void shape(const ListPage *page, const json_t *nothing, json_t *rows)
 
 /* ---- changes ---- */
 
-/* How good a guess it is that this link is the network that a person means: a bridge with an
- * address before a port with one, and that before a port without. A new bridge is not made of a
- * bridge. */
+/* Scores how likely the user means this link: a bridge with an address ranks above a port with
+ * one, and that above a port without. A bridge is no candidate for the port of a new bridge. */
 static int worth_of(const ModelLink *link, const Action *action)
 {
     gboolean bridge = g_strcmp0(link->type, "bridge") == 0;

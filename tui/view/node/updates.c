@@ -1,4 +1,4 @@
-/* A node's updates, whether it needs a reboot, and how far a rolling upgrade is. */
+/* A node's updates, whether it needs a reboot, and the progress of a rolling upgrade. */
 #include "tui/app/page/list_page.h"
 
 #include "backend/wire/message.h"
@@ -17,7 +17,7 @@ static void shape_packages(const ListPage *page, const json_t *answer, json_t *r
     }
 }
 
-/* The rolling upgrade stands above the list. */
+/* Adds no rows: the rolling upgrade is shown above the list. */
 static void shape_nothing(const ListPage *page, const json_t *answer, json_t *rows)
 {
 }
@@ -63,7 +63,7 @@ static const ListColumn columns[] = {{"package", "Package"}, {"old", "Installed"
                                      {"new", "New"},         {"security", "Security"},
                                      {"origin", "From"},     {0}};
 
-/* Enter has all of them, for a keyboard with arrows only. */
+/* Enter offers every action, for keyboards that have only arrow keys. */
 static const ListAction actions_of_updates[] = {
     {"Enter", NULL, "node.refresh"},        {"R", "refresh", "node.refresh"},
     {"u Enter", "upgrade", "node.upgrade"}, {"u Enter", NULL, "node.upgrade.all"},

@@ -1,4 +1,4 @@
-/* Images: what guests are made from. Those on the storages come first, then the catalogue. */
+/* Images to create guests from: those on the storages first, then the catalogue. */
 #include "tui/view/storage/storage.h"
 
 #include "backend/wire/message.h"
@@ -19,7 +19,7 @@ static const struct Kind {
     {"template", "\\.(tar(\\.(gz|xz|zst))?|tgz)$", "container", "ct", "template"},
 };
 
-/* NULL: it is no image. */
+/* Returns NULL if the file or content type is not an image. */
 static const struct Kind *kind_of(const char *file, const char *content)
 {
     for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++)

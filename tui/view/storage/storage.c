@@ -1,4 +1,4 @@
-/* Storages: of all nodes, and of one as a tab of its page. */
+/* Storages, for all nodes or as a tab of one node's page. */
 #include "tui/view/storage/storage.h"
 
 #include "backend/wire/message.h"

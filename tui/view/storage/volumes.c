@@ -1,4 +1,4 @@
-/* Volumes: what is on the storages, and which guest needs it. */
+/* The volumes on the storages, and the guests that use them. */
 #include "tui/view/storage/storage.h"
 
 #include "backend/wire/message.h"
@@ -86,7 +86,7 @@ static const ListColumn columns[] = {{"volume", "Volume"},
                                      {"backing", "Based on", .detail = true},
                                      {0}};
 
-/* A guest's disk is changed with its guest. */
+/* Opens the owner's Hardware tab, where a guest's disks are changed. */
 static void open_hardware(ListPage *page, const json_t *row)
 {
     Console *console = list_page_console(page);

@@ -1,4 +1,4 @@
-/* Who did what: the audit logs of all nodes as one list, newest first. */
+/* The audit logs of all nodes as one list, newest first. */
 #include "tui/app/page/list_page.h"
 
 #include "backend/wire/message.h"
@@ -7,7 +7,7 @@
 #include "tui/app/console_private.h"
 #include "tui/model/verbs.h"
 
-/* What came of it: of a task, as the list of tasks has it. */
+/* Returns an entry's result; for a task, the text that the task list shows. */
 static json_t *result_of(const Model *model, const json_t *entry)
 {
     const char *result = wire_get_string(entry, "result", "");
@@ -21,8 +21,8 @@ static json_t *result_of(const Model *model, const json_t *entry)
     return wire_string(text);
 }
 
-/* A node also has copies of the others' weightier entries, which count only for a node that is
- * not reached. The page's identity makes one row of all copies. */
+/* A node also holds copies of other nodes' important entries, which are used only if the origin
+ * is unreachable. The page's identity merges all copies into one row. */
 static void shape(const ListPage *page, const json_t *answer, json_t *rows)
 {
     const Model *model = console_model(list_page_console(page));
@@ -37,7 +37,7 @@ static void shape(const ListPage *page, const json_t *answer, json_t *rows)
         if (guest)
             json_object_set_new(row, "name", wire_string(guest->name));
         g_autofree char *title = phrase_title_of(row);
-        if (wire_get_string(entry, "token", NULL)) /* its name begins with the user's */
+        if (wire_get_string(entry, "token", NULL)) /* a token's name begins with its user's */
             json_object_set(row, "who", json_object_get(entry, "token"));
         json_object_set_new(row, "what", wire_string(title));
         json_object_set_new(row, "outcome", result_of(model, entry));
@@ -45,7 +45,7 @@ static void shape(const ListPage *page, const json_t *answer, json_t *rows)
     }
 }
 
-/* By the labels that the form has. */
+/* Lists the parameters under their form labels. */
 static void put_parameters(const ListPage *page, const json_t *row, Page *out)
 {
     const WireMethod *method = wire_method_find(wire_get_string(row, "method", ""));

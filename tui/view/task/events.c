@@ -1,4 +1,4 @@
-/* What has happened, newest first. */
+/* The event log, newest first. */
 #include "tui/app/page/list_page.h"
 
 static const ListColumn columns[] = {{"text", ""}, {0}};

@@ -1,4 +1,4 @@
-/* One task and its log, which grows before one's eyes. */
+/* One task, with a live view of its log. */
 #include "tui/app/console_private.h"
 
 #include "backend/wire/message.h"
@@ -16,7 +16,7 @@ typedef struct {
     Subject subject;
     Pager *pager;
     Ask *ask;
-    gint64 offset; /* of the next piece */
+    gint64 offset; /* of the next log chunk */
     bool ended;
     char *trouble;
 } TaskView;
@@ -39,7 +39,7 @@ static void on_log(const json_t *result, const GError *error, gpointer user)
         pager_add(view->pager, json_string_value(text), json_string_length(text));
     view->offset = MAX(wire_get_integer(result, "offset", before), before);
     view->ended = wire_get_boolean(result, "end", FALSE);
-    /* More may have been waiting than one piece holds. */
+    /* More than one chunk may be waiting. */
     if (!view->ended && view->offset > before)
         ask_more(view);
     console_changed(view->console);
@@ -79,7 +79,7 @@ static const ModelTask *find(const TaskView *view)
     return (const ModelTask *)subject_find(&view->subject, console_model(view->console));
 }
 
-/* Returns how many rows it took: what came of a task is shown whole. */
+/* Draws the header with the task's full result. Returns the number of rows used. */
 static int draw_head(const TaskView *view, const ModelTask *task, Screen *screen, Box box)
 {
     char from[32], how[2048];
@@ -124,7 +124,7 @@ static void task_draw(gpointer data, Screen *screen, Box box)
         pager_draw(view->pager, screen, log);
 }
 
-/* The log's size comes with the task's changes; that is when to ask. */
+/* Task updates carry the log's size; fetch more when it has grown or the task has ended. */
 static void task_tick(gpointer data)
 {
     TaskView *view = data;

@@ -17,7 +17,7 @@ static gpointer open_tasks(Console *console, const Subject *subject)
             .user = console_model(console)});
 }
 
-/* Once: then the cursor is the person's again. */
+/* Selects the latest task once; after that the user controls the cursor. */
 static void draw_tasks(gpointer data, Screen *screen, Box box)
 {
     const TableView *view = data;

@@ -1,5 +1,5 @@
-/* QEMU's agent in a VM: /nodes/{node}/qemu/{vmid}/agent. Its protocol has bytes in base64, and
- * Proxmox's clients have them as text. */
+/* The QEMU guest agent: /nodes/{node}/qemu/{vmid}/agent. Its protocol encodes bytes in base64,
+ * while Proxmox's clients use plain text. */
 #include "agent/proxmox/routes/row.h"
 
 #include <string.h>
@@ -14,7 +14,7 @@ static json_t *tell(const ProxmoxCall *call, GError **error)
                        error);
 }
 
-/* Steals arguments. What the agent returns, a new reference. */
+/* Takes ownership of arguments. Returns a new reference to the guest agent's result. */
 static json_t *ask(const ProxmoxCall *call, const char *command, json_t *arguments,
                    GError **error)
 {
@@ -84,8 +84,8 @@ static gboolean seek(const ProxmoxCall *call, json_t *handle, GError **error)
     return !offset || moved;
 }
 
-/* Opens the file, has one command done with it at the call's offset, and closes it. Steals
- * arguments. */
+/* Opens the file, runs one command on it at the call's offset, and closes it. Takes ownership
+ * of arguments. */
 static json_t *with_file(const ProxmoxCall *call, const char *mode, const char *command,
                          json_t *arguments, GError **error)
 {
@@ -150,7 +150,7 @@ static json_t *order(const ProxmoxCall *call, GError **error)
     return result ? json_pack("{s:o}", "result", result) : NULL;
 }
 
-/* The older form names in a parameter what the others have in their paths. */
+/* The older form of the call passes the command as a parameter instead of in the path. */
 static json_t *by_name(const ProxmoxCall *call, GError **error)
 {
     const char *command = wire_get_string(call->params, "command", "");

@@ -1,5 +1,5 @@
-/* All guests of a node at once: startall, stopall, migrateall. Each is one task that takes them
- * in turn, and ends at the first that fails. */
+/* All guests of a node at once: startall, stopall, migrateall. Each is one task that handles
+ * the guests in turn, and stops at the first failure. */
 #include "agent/proxmox/routes/row.h"
 #include "backend/formats/pveconf/property.h"
 
@@ -7,7 +7,7 @@
 
 enum { SHUTDOWN_SECONDS = 180 };
 
-/* Guests without a place in the start order come last. */
+/* Guests without a start order come last. */
 static gint64 order_of(const ProxmoxCall *call, const json_t *guest, int number)
 {
     g_autofree char *path = g_strdup_printf(
@@ -21,7 +21,8 @@ static gint64 order_of(const ProxmoxCall *call, const json_t *guest, int number)
     return order ? g_ascii_strtoll(order, NULL, 10) : G_MAXINT32;
 }
 
-/* The node's guests, or those of `vms`, in the order of their start: a new array, or NULL. */
+/* Returns a new array of the node's guests, or of those in `vms`, in start order; NULL on
+ * error. */
 static json_t *find_guests(const ProxmoxCall *call, GError **error)
 {
     const json_t *wanted = json_object_get(call->params, "vms");
@@ -82,7 +83,7 @@ static json_t *migrate_all(const ProxmoxCall *call, GError **error)
     JSON_EACH (guest, guests) {
         gboolean runs = is_in(guest, "running|paused");
         gboolean container = g_str_equal(wire_get_string(guest, "type", ""), "ct");
-        /* Proxmox copies local disks unasked, unless a VM moves while it runs. */
+        /* Proxmox copies local disks by default, except in the live migration of a VM. */
         proxmox_steps_add(
             steps, wire_get_string(guest, "id", ""), "guest.migrate",
             json_pack("{s:O,s:b,s:s*}", "node", json_object_get(call->params, "target"),

@@ -33,8 +33,8 @@ static char *make_ticket(const ProxmoxCall *call, const char *stream, int port, 
                   : g_strdup_printf("PVEVNC:%s::%s", stream, check);
 }
 
-/* Steals params. Clients expect a task, so there is an empty one, for those who may start it.
- */
+/* Takes ownership of params. Clients expect a task, so an empty one is started if the user is
+ * allowed to. */
 static json_t *open_console(const ProxmoxCall *call, gboolean screen, json_t *params,
                             GError **error)
 {
@@ -91,8 +91,8 @@ static json_t *check_ticket(const ProxmoxCall *call, GError **error)
 
 static const ProxmoxParameter terminal_parameters[] = {
     {"serial", PROXMOX_STRING, .choices = "serial0"}, PROXMOX_END};
-/* There is always a password, and no way but the WebSocket. The guest sets its screen's size.
- */
+/* A password is always generated, and WebSocket is the only transport. The guest sets its own
+ * screen size. */
 static const ProxmoxParameter screen_parameters[] = {
     {"websocket", PROXMOX_BOOLEAN, .idle = TRUE},
     {"generate-password", PROXMOX_BOOLEAN, .idle = TRUE},

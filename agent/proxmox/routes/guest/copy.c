@@ -1,9 +1,10 @@
-/* Guests from others: clone, template. */
+/* Cloning and templates: clone, template. */
 #include "agent/proxmox/routes/objects.h"
 
 #include <string.h>
 
-/* Names are unique here, so a further copy has its number too. The caller frees it. */
+/* Returns the default name of a clone. Names are unique in Gantry, so a further copy gets its
+ * VMID appended. The caller frees it. */
 static char *name_copy(const ProxmoxCall *call, const json_t *guest)
 {
     g_autofree char *name = g_strdup_printf("Copy-of-%s", wire_get_string(guest, "name", ""));
@@ -14,8 +15,8 @@ static char *name_copy(const ProxmoxCall *call, const json_t *guest)
                : g_steal_pointer(&name);
 }
 
-/* A clone for another node is made here and migrates, so what would strand it is refused first:
- * a target that does not answer, and links to disks that it can't reach. */
+/* A clone for another node is created here and then migrated, so anything that would strand it
+ * is refused first: an unreachable target, or linked disks that the target cannot access. */
 static gboolean check_target(const ProxmoxCall *call, const char *target, gboolean whole,
                              GError **error)
 {
@@ -42,8 +43,8 @@ static gboolean check_target(const ProxmoxCall *call, const char *target, gboole
     return TRUE;
 }
 
-/* What Proxmox does where nothing is said: a template is cloned by links, anything else whole,
- * and the copy is named after the first one and has its tags. */
+/* Follows Proxmox's defaults: a template gets a linked clone, anything else a full one, and the
+ * clone is named after the original and has its tags. */
 static json_t *copy_guest(const ProxmoxCall *call, GError **error)
 {
     const char *target = wire_get_string(call->params, "target", call->node);
@@ -85,7 +86,7 @@ static json_t *copy_guest(const ProxmoxCall *call, GError **error)
     return proxmox_steps_start(call, steps, "guest.clone", error);
 }
 
-/* Of a VM it is a task, of a container it is done with the answer. */
+/* Returns a task for a VM; for a container it waits until the conversion is done. */
 static json_t *template(const ProxmoxCall *call, GError **error)
 {
     if (call->kind == GUEST_KIND_VM)
@@ -95,7 +96,7 @@ static json_t *template(const ProxmoxCall *call, GError **error)
     return NULL;
 }
 
-/* A copy is as fast as the limit of its storage lets it be. */
+/* bwlimit is ignored: a clone is limited by its storage's own limit. */
 #define CLONE(name)                                                                            \
     PROXMOX_VMID("newid", TRUE), {(name), PROXMOX_STRING, .min = 1, .max = 63},                \
         {"full", PROXMOX_BOOLEAN}, {"pool", PROXMOX_STRING}, {"description", PROXMOX_STRING},  \

@@ -1,7 +1,8 @@
 /* A guest's configuration: POST /nodes/{node}/{kind}, and GET, PUT and POST of config.
  *
- * The keys of a call are read into a spec (backend/formats/pveconf/config.h), and that is one
- * task of the node. */
+ *  A call's keys are parsed into a spec (backend/formats/pveconf/config.h), which the node
+ *  applies in one task.
+ */
 #include "agent/proxmox/routes/compat.h"
 #include "agent/proxmox/routes/objects.h"
 #include "backend/formats/pveconf/schema.h"
@@ -13,9 +14,9 @@
 
 /* ---- reading ---- */
 
-/* Proxmox ends a container's description with a newline, and has a storage and an option in
- * each efidisk0. A volume comes first, without "file=". Terraform's providers count on all
- * that. libvirt keeps the UEFI variables. */
+/* Proxmox ends a container's description with a newline, and every efidisk0 has a storage and
+ * an option. A volume comes first, without "file=". Terraform's providers rely on all of this.
+ * The UEFI variables are actually stored by libvirt. */
 static void add_usual_forms(const GuestSpec *spec, json_t *config)
 {
     static const char *const states[] = {"efidisk0", "tpmstate0"};
@@ -38,7 +39,7 @@ static void add_usual_forms(const GuestSpec *spec, json_t *config)
                                          strchr(efi, ',') ? "" : ",pre-enrolled-keys=0"));
 }
 
-/* Scripts take the lines that have a size for a guest's volumes. */
+/* Scripts identify a guest's volumes as the lines that have a size. */
 static void add_size(json_t *config, const char *key, const char *size)
 {
     const char *text = wire_get_string(config, key, NULL);
@@ -50,13 +51,14 @@ static void add_size(json_t *config, const char *key, const char *size)
     json_object_set_new(config, key, wire_string(sized));
 }
 
-/* With 40 hexadecimal digits that are others when anything else is read. */
+/* Returns the configuration with a digest: 40 hex digits that change whenever any other key
+ * does. */
 static json_t *config_of(const GuestSpec *spec, const json_t *unused)
 {
     json_t *config = proxmox_config_write(spec);
     proxmox_compat_add_keys(spec, config);
     add_usual_forms(spec, config);
-    /* As large as the two are in an archive. */
+    /* The sizes that these two have in an archive. */
     add_size(config, "efidisk0", "528K");
     add_size(config, "tpmstate0", "4M");
     JSON_MEMBERS (key, volume, unused) {
@@ -111,7 +113,7 @@ static gboolean is_unprotected(const ProxmoxCall *call, const ProxmoxGuest *gues
                      call->kind == GUEST_KIND_CT ? "CT" : "VM", call->number);
 }
 
-/* A node of an earlier release has no spec, and no guest with that key. */
+/* A node of an earlier release has no guest.spec method, and no guest with `protection`. */
 gboolean proxmox_guest_permits(const ProxmoxCall *call, const char *act, GError **error)
 {
     g_auto(ProxmoxGuest) guest = {0};
@@ -143,7 +145,7 @@ static json_t *config(const ProxmoxCall *call, GError **error)
                                                                         : guest.config);
 }
 
-/* One entry a key: what holds now, and what will if that is something else. */
+/* Returns one entry per key: the current value, and the pending one if it differs. */
 static json_t *pending(const ProxmoxCall *call, GError **error)
 {
     gboolean cloud_init = g_str_has_suffix(call->row->path, "cloudinit");
@@ -167,7 +169,7 @@ static json_t *pending(const ProxmoxCall *call, GError **error)
     return entries;
 }
 
-/* The seed is written with each change, so only a snippet can have news for it. */
+/* The seed is rewritten on every change, so only a snippet can make it outdated. */
 static json_t *write_seed(const ProxmoxCall *call, GError **error)
 {
     g_auto(ProxmoxGuest) guest = {0};
@@ -182,7 +184,7 @@ static json_t *write_seed(const ProxmoxCall *call, GError **error)
     return NULL;
 }
 
-/* As in Proxmox it is what the keys give, also where a snippet takes its place. */
+/* As in Proxmox, dumps the data generated from the keys, even if a snippet replaces it. */
 static json_t *dump_seed(const ProxmoxCall *call, GError **error)
 {
     const char *type = wire_get_string(call->params, "type", "");
@@ -215,7 +217,7 @@ static json_t *keys_of(const ProxmoxCall *call)
     return keys;
 }
 
-/* A refusal names a key, not a field of the spec. */
+/* Makes the error name the Proxmox key instead of the spec's field. */
 static void name_key(const ProxmoxCall *call, GError **error)
 {
     if (!*error || !wire_error_field(*error))
@@ -225,7 +227,7 @@ static void name_key(const ProxmoxCall *call, GError **error)
     wire_error_set_field(error, wire_error_code(failure), key, "%s", failure->message);
 }
 
-/* A password travels beside the spec, where the node keeps it out of its records. */
+/* The password is sent outside the spec, so that the node keeps it out of its records. */
 static const char *take_password(GuestSpec *spec)
 {
     const char *password = spec->password;
@@ -237,8 +239,8 @@ static const char *take_password(GuestSpec *spec)
 
 /* ---- changing ---- */
 
-/* Puts what the call deletes and reverts into keys, and the volumes that go for good into
- * volumes: those of unusedN, and with force the guest's own disks. */
+/* Adds the call's deletions and reverts to keys, and the volumes to destroy to volumes: those
+ * of unusedN, and with force the guest's own disks. */
 static gboolean add_removals(const ProxmoxCall *call, const ProxmoxGuest *guest, json_t *keys,
                              json_t *volumes, GError **error)
 {
@@ -279,7 +281,7 @@ static gboolean add_removals(const ProxmoxCall *call, const ProxmoxGuest *guest,
     return TRUE;
 }
 
-/* It cannot be undone, so it comes when the change has succeeded. */
+/* Deleting is irreversible, so it runs only after the change has succeeded. */
 static void delete_volumes(const ProxmoxCall *call, const json_t *volumes, GError **error)
 {
     for (size_t i = 0; i < json_array_size(volumes) && !*error; i++) {
@@ -312,12 +314,12 @@ static gboolean is_taken(const ProxmoxCall *call, const char *name)
 
 char *proxmox_guest_free_name(const ProxmoxCall *call, const char *name, int number)
 {
-    /* 63 letters, of which a number has up to 9. */
+    /* 63 characters, of which the number takes up to 9. */
     return is_taken(call, name) ? g_strdup_printf("%.53s-%d", name, number) : g_strdup(name);
 }
 
-/* A guest that runs, or is to get another guest's name, keeps the name `now` until
- * proxmox_guest_take_name(). A name that no guest can have is refused here. */
+/* Defers the rename of a running guest, or to a name that is taken: the guest keeps the name
+ * `now` until proxmox_guest_take_name(). An invalid name is refused here. */
 static gboolean postpone_name(const ProxmoxCall *call, GuestSpec *spec, const char *now,
                               GError **error)
 {
@@ -335,7 +337,7 @@ static gboolean postpone_name(const ProxmoxCall *call, GuestSpec *spec, const ch
     return TRUE;
 }
 
-/* Nobody else creates or renames a guest. */
+/* Only admins create or rename guests. */
 static gboolean is_by_admin(const ProxmoxCall *call)
 {
     return g_str_equal(wire_get_string(call->greeting, "role", ""), "admin");
@@ -358,7 +360,7 @@ void proxmox_guest_take_name(const ProxmoxCall *call)
     json_decref(proxmox_finish(call, "guest.change", guest_change_params_json(&params), NULL));
 }
 
-/* With PUT the answer comes when all is done; with POST it is the task. */
+/* PUT returns when the change is done; POST returns the task. */
 static json_t *change(const ProxmoxCall *call, GError **error)
 {
     gboolean waits = strcmp(call->row->verb, "PUT") == 0;
@@ -449,7 +451,7 @@ static json_t *create(const ProxmoxCall *call, json_t *keys, GError **error)
     return task;
 }
 
-/* A new VM's disks may have been resized since. */
+/* Disk resizes since the VM's creation are ignored. */
 gboolean proxmox_guest_runs_as_created(const ProxmoxCall *call)
 {
     g_autoptr(json_t) tasks =
@@ -465,7 +467,7 @@ gboolean proxmox_guest_runs_as_created(const ProxmoxCall *call)
     return FALSE;
 }
 
-/* STORAGE:backup/NAME of a file in a storage's dump/, or NULL. The caller frees it. */
+/* Returns STORAGE:backup/NAME for a file in a storage's dump/, or NULL. The caller frees it. */
 static char *archive_at(const ProxmoxCall *call, const char *path)
 {
     g_autoptr(json_t) storages = proxmox_ask_list(call, "storage.list", NULL, "storages", NULL);
@@ -480,8 +482,7 @@ static char *archive_at(const ProxmoxCall *call, const char *path)
     return NULL;
 }
 
-/* A backup brings its own configuration. With force it takes the place of the guest that has
- * the number. */
+/* A backup brings its own configuration. With force it replaces the guest that has the VMID. */
 static json_t *restore(const ProxmoxCall *call, json_t *keys, const char *archive,
                        GError **error)
 {
@@ -503,7 +504,7 @@ static json_t *restore(const ProxmoxCall *call, json_t *keys, const char *archiv
     if (!proxmox_config_read(given, keys, NULL, error) ||
         (there && !proxmox_guest_permits(call, "restore", error)))
         return NULL;
-    /* A container has the host name all the same. */
+    /* The container gets the requested hostname even if that guest name is taken. */
     if (given->hostname && !there)
         given->name =
             guest_spec_take(given, proxmox_guest_free_name(call, given->name, call->number));

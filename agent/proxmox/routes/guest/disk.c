@@ -24,7 +24,7 @@ static json_t *options_of(const ProxmoxGuest *guest, const char *key)
     return proxmox_property_parse(wire_get_string(guest->config, key, ""), "file", NULL);
 }
 
-/* For what only reads back: gives the key these options, in a task of the type `as`. */
+/* Stores options that are only read back, in a task that is reported as type `as`. */
 static json_t *remember(const ProxmoxCall *call, ProxmoxGuest *guest, const char *key,
                         const json_t *options, const char *as, GError **error)
 {
@@ -40,8 +40,8 @@ static json_t *remember(const ProxmoxCall *call, ProxmoxGuest *guest, const char
     return proxmox_task_name(call, as, call->guest, started);
 }
 
-/* "20G", or "+10G" beyond what it has. A container's volume in a directory has no limit, only
- * the size that it was said to have. */
+/* The size is "20G", or "+10G" to grow by that much. A container's volume on directory storage
+ * has no limit, only a recorded size. */
 static json_t *resize(const ProxmoxCall *call, GError **error)
 {
     const char *text = wire_get_string(call->params, "size", ""),
@@ -77,7 +77,8 @@ static json_t *resize(const ProxmoxCall *call, GError **error)
                          call->guest, error);
 }
 
-/* libvirt keeps UEFI variables and a TPM's state, wherever their keys say that they are. */
+/* Only updates the key: libvirt stores UEFI variables and TPM state, whichever storage their
+ * keys name. */
 static json_t *move_state(const ProxmoxCall *call, const char *key, GError **error)
 {
     const char *storage = wire_get_string(call->params, "storage", "");
@@ -114,7 +115,7 @@ static json_t *move(const ProxmoxCall *call, GError **error)
                          call->guest, error);
 }
 
-/* A size without a unit is KiB here. The answer is the volume. */
+/* A size without a unit is in KiB here. Returns the volume id. */
 static json_t *allocate(const ProxmoxCall *call, GError **error)
 {
     const char *text = wire_get_string(call->params, "size", "");
@@ -127,7 +128,7 @@ static json_t *allocate(const ProxmoxCall *call, GError **error)
         json_pack("{s:s,s:I,s:s*}", "name", name[0], "size", (json_int_t)size, "format",
                   wire_get_string(call->params, "format", name[1]));
     proxmox_pass(params, "storage", call, "storage");
-    /* A name with another guest's number says whose it is. */
+    /* A name that contains another guest's number already determines the owner. */
     if ((!named || named == vmid) && !compat_keeps(COMPAT_DISK_PATHS))
         proxmox_pass(params, "folder", call, "vmid");
     g_autoptr(GError) failure = NULL;

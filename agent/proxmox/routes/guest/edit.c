@@ -9,7 +9,7 @@
 
 enum { LINES_MAX = 4096 };
 
-/* What needs no percent-encoding in a comment. */
+/* Characters that need no percent-encoding in a comment. */
 #define PLAIN " !\"#$&'()*+,/;<=>?@[\\]^`{|}"
 /* The parameter that has all lxc.* lines of a container. */
 #define RAW "lxc"
@@ -69,7 +69,7 @@ static void add_description(json_t *keys, const char *encoded)
     add_line(keys, "description", plain && g_utf8_validate(plain, -1, NULL) ? plain : encoded);
 }
 
-/* Only the schema's keys pass: PUT config has parameters such as `delete` too. */
+/* Accepts only the schema's keys, since PUT config also has parameters such as `delete`. */
 static gboolean read_line(GuestKind kind, json_t *keys, const char *line, GError **error)
 {
     if (*line == '#')
@@ -124,8 +124,8 @@ static gboolean is_unused(const char *name)
     return proxmox_name_fits("unused[n]", name);
 }
 
-/* The volume with the guest's data that a key names, to be freed. NULL for other keys, and for
- * a CD, cloud-init's seed or a directory of the node. */
+/* Returns the data volume that a key names; the caller frees it. Returns NULL for other keys,
+ * and for a CD, cloud-init's seed or a host directory. */
 static char *volume_of(GuestKind kind, const char *name, const char *text)
 {
     const ProxmoxKey *key = find_key(kind, name);
@@ -150,7 +150,7 @@ static gboolean has_volume(GuestKind kind, const json_t *keys, const char *volum
     return FALSE;
 }
 
-/* A volume may get another key. */
+/* Checks that the new text still has every volume, possibly under another key. */
 static gboolean keeps_volumes(GuestKind kind, const json_t *old, const json_t *new,
                               GError **error)
 {
@@ -170,7 +170,7 @@ static gboolean keeps_volumes(GuestKind kind, const json_t *old, const json_t *n
 
 /* ---- the difference ---- */
 
-/* A writer that has died leaves the start of what it has read. */
+/* Detects truncation: a writer that died leaves a prefix of the text that it read. */
 static gboolean is_cut_off(const char *before, const char *after)
 {
     size_t length = strlen(after);
@@ -194,7 +194,7 @@ json_t *proxmox_edit_request(GuestKind kind, const char *before, const char *aft
     JSON_MEMBERS (name, text, new)
         if (!json_equal(text, json_object_get(old, name)))
             json_object_set(request, name, text);
-    /* To delete unusedN would erase the volume, which has another key now. */
+    /* Deleting unusedN would erase the volume, which now has another key. */
     JSON_MEMBERS (name, text, old)
         if (!json_object_get(new, name) && !is_unused(name))
             g_string_append_printf(deleted, "%s%s", deleted->len ? "," : "", name);

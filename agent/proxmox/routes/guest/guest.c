@@ -11,8 +11,8 @@ static const ProxmoxField fields[] = {{"name", "name", PROXMOX_COPY},
                                       {"tags", "tags", PROXMOX_WORDS},
                                       PROXMOX_FIELDS_END};
 
-/* Since the start of a guest that runs. A later row replaces an earlier one: without a balloon
- * a VM does not say what it uses. */
+/* Metrics since a running guest's start. A later row overrides an earlier one: a VM without a
+ * balloon does not report its used memory. */
 static const ProxmoxField live_fields[] = {{"uptime", "started", PROXMOX_SINCE},
                                            {"mem", "mem_rss", PROXMOX_WHOLE},
                                            {"mem", "mem_used", PROXMOX_WHOLE},
@@ -22,7 +22,7 @@ static const ProxmoxField live_fields[] = {{"uptime", "started", PROXMOX_SINCE},
                                            {"diskwrite", "disk_write_total", PROXMOX_WHOLE},
                                            PROXMOX_FIELDS_END};
 
-/* One that is paused runs, for Proxmox; its qmpstatus says more. */
+/* For Proxmox a paused guest is "running"; qmpstatus gives the detail. */
 static const struct {
     const char *status, *qmpstatus;
 } states[GUEST_STATE_COUNT] = {
@@ -49,8 +49,8 @@ static gboolean is_running(const json_t *guest)
     return strcmp(states[state_of(guest)].status, "running") == 0;
 }
 
-/* The detail is read now; the inventory lags behind an operation that has just ended. A task or
- * high availability may be about to change the state. */
+/* Reads the live state, since the inventory lags behind an operation that has just ended. A
+ * task or high availability may be about to change the state. */
 gboolean proxmox_state_is_wrong(const ProxmoxCall *call)
 {
     if (call->row->needs == PROXMOX_ANY_STATE)
@@ -62,7 +62,7 @@ gboolean proxmox_state_is_wrong(const ProxmoxCall *call)
            is_running(now) != (call->row->needs == PROXMOX_RUNNING);
 }
 
-/* Percent of one processor, as a fraction of those that it has. */
+/* Converts a percentage of one CPU to a fraction of all the guest's CPUs. */
 static double cpu_part(const json_t *guest)
 {
     double processors = wire_get_number(guest, "vcpus", 1);
@@ -120,15 +120,15 @@ void proxmox_sizes_add(const json_t *sizes, const json_t *guest, json_t *made)
     static const ProxmoxField live[] = {
         {"disk", "used", PROXMOX_COPY}, {"pid", "pid", PROXMOX_COPY}, PROXMOX_FIELDS_END};
     const json_t *own = json_object_get(sizes, wire_get_string(guest, "id", ""));
-    /* As in Proxmox, `disk` stays 0 for VMs and stopped containers. What a VM's image occupies
-     * would pass for a full disk. */
+    /* As in Proxmox, `disk` stays 0 for VMs and stopped containers. The allocated size of a
+     * VM's image would be mistaken for a full disk. */
     proxmox_fields_add(made, own, always);
     if (is_running(guest))
         proxmox_fields_add(made, own, live);
 }
 
-/* A VM's boot disk, a container's swap and the process as they are now. guest: as guest.show
- * answers. */
+/* Adds the current boot disk size of a VM, swap of a container, and pid. guest: the result of
+ * guest.show. */
 static void add_details(const json_t *guest, json_t *made)
 {
     static const ProxmoxField now[] = {{"pid", "pid"},
@@ -195,7 +195,7 @@ static json_t *current(const ProxmoxCall *call, GError **error)
     return made;
 }
 
-/* ---- acts ---- */
+/* ---- actions ---- */
 
 static json_t *suspend(const ProxmoxCall *call, GError **error)
 {
@@ -203,8 +203,8 @@ static json_t *suspend(const ProxmoxCall *call, GError **error)
     return proxmox_act(call, to_disk ? "guest.save" : "guest.pause", error);
 }
 
-/* Another stop may end between the look at the guest and this one's turn. A node of version
- * 0.1.0 can't be told so. */
+/* Passes if_running, since another stop may finish between the state check and this one.
+ * Retries without it for a node of version 0.1.0. */
 static json_t *start_power_off(const ProxmoxCall *call, const char *method, json_t *params,
                                GError **error)
 {
@@ -239,8 +239,8 @@ static json_t *power_off(const ProxmoxCall *call, const char *method, json_t *pa
     return proxmox_steps_start(call, no_steps, method, error);
 }
 
-/* Under high availability Proxmox only notes that the guest is to run, so it is no error that
- * the manager was quicker. Telmate's provider asks both for that state and for a start. */
+/* Under high availability Proxmox only records that the guest should run, so it is no error if
+ * the HA manager started it first. Telmate's provider requests both that state and a start. */
 static json_t *start_managed(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(GError) failure = NULL;
@@ -278,13 +278,13 @@ static json_t *stop(const ProxmoxCall *call, GError **error)
     return power_off(call, "guest.stop", params, error);
 }
 
-/* In Proxmox a reboot applies the changes that wait for the next start. */
+/* In Proxmox a reboot applies pending changes. */
 static json_t *reboot(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) guest = proxmox_ask_guest(call, "guest.show", NULL), steps = json_array();
     if (wire_get_integer(call->params, "timeout", 1) == 0)
         json_object_set_new(call->params, "timeout", json_integer(1));
-    /* The list does not tell of a change just made, nor of a container's addresses. */
+    /* The guest list does not reflect a change just made, nor a container's addresses. */
     g_auto(ProxmoxGuest) keys = {0};
     if (!wire_get_boolean(guest, "pending", FALSE) &&
         (!proxmox_guest_read(call, &keys, NULL) || json_equal(keys.config, keys.current)))
@@ -296,7 +296,7 @@ static json_t *reboot(const ProxmoxCall *call, GError **error)
     return proxmox_steps_start(call, steps, "guest.reboot", error);
 }
 
-/* Proxmox waits a minute where nothing is said, and clients count on it. */
+/* Proxmox's default timeout is a minute, and clients rely on it. */
 static json_t *shut_down(const ProxmoxCall *call, GError **error)
 {
     gint64 seconds = MAX(wire_get_integer(call->params, "timeout", 60), 1);
@@ -306,8 +306,8 @@ static json_t *shut_down(const ProxmoxCall *call, GError **error)
     return power_off(call, "guest.shutdown", params, error);
 }
 
-/* Whether efidisk0 or tpmstate0 names that volume. Scripts allocate such ones, and name them
- * with or without a folder and an ending; libvirt does not use them. */
+/* Returns whether efidisk0 or tpmstate0 names the volume. Scripts allocate such volumes, and
+ * name them with or without a folder and an extension; libvirt does not use them. */
 static gboolean is_for_firmware(const json_t *config, const char *volume)
 {
     static const char *const keys[] = {"efidisk0", "tpmstate0"};
@@ -324,9 +324,9 @@ static gboolean is_for_firmware(const json_t *config, const char *volume)
     return found;
 }
 
-/* As in Proxmox only what the guest's number owns goes: its disks, its unusedN, and the rest if
- * that is asked for. A node of version 0.1.0 says nothing of owners, and knows only all_disks.
- */
+/* As in Proxmox, deletes only volumes owned by the guest's VMID: its disks, its unusedN, and
+ * unreferenced ones on request. A node of version 0.1.0 reports no owners, and knows only
+ * all_disks. */
 static void choose_disks(const ProxmoxCall *call, const json_t *disks, json_t *params)
 {
     gboolean unreferenced = wire_get_boolean(call->params, "destroy-unreferenced-disks", FALSE);
@@ -347,7 +347,7 @@ static void choose_disks(const ProxmoxCall *call, const json_t *disks, json_t *p
     json_object_set_new(params, "disks", named);
 }
 
-/* The name is asked for so that it is this one. */
+/* Looks up the guest's name, which guest.delete requires as confirmation. */
 static json_t *destroy(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) guest = proxmox_ask_guest(call, "guest.show", error);
@@ -376,7 +376,7 @@ static gboolean is_shared(const json_t *storages, const char *volume)
     return wire_get_boolean(wire_array_find(storages, "id", name), "shared", *volume != '/');
 }
 
-/* The disks that no other node has, as far as their storages tell: a new array. */
+/* Returns a new array of the disks that are not on shared storage. */
 static json_t *local_disks(const ProxmoxCall *call)
 {
     g_auto(ProxmoxGuest) guest = {0};
@@ -397,7 +397,7 @@ static json_t *local_disks(const ProxmoxCall *call)
 
 static json_t *migrate(const ProxmoxCall *call, GError **error)
 {
-    /* Containers write it with a hyphen. */
+    /* For containers the parameter has a hyphen. */
     json_t *storage = json_object_get(call->params, "target-storage");
     if (storage)
         json_object_set(call->params, "targetstorage", storage);
@@ -409,7 +409,7 @@ static json_t *migrate(const ProxmoxCall *call, GError **error)
         return NULL;
     (void)json_object_del(call->params, "bwlimit");
     (void)json_object_set(call->params, "bwlimit", json_object_get(limit, "bandwidth"));
-    /* Proxmox copies local disks unasked, unless a VM moves while it runs. */
+    /* Proxmox copies local disks by default, except in the live migration of a VM. */
     g_autoptr(json_t) local = local_disks(call);
     if (json_array_size(local) > 0 &&
         (!wire_get_boolean(call->params, "online", FALSE) || is_off(call)) &&
@@ -418,7 +418,8 @@ static json_t *migrate(const ProxmoxCall *call, GError **error)
     return proxmox_act(call, "guest.migrate", error);
 }
 
-/* Why the guest can't go to that node, with its local disks: a new array of sentences. */
+/* Returns a new array of the reasons why the guest cannot migrate to target with its local
+ * disks. */
 static json_t *find_obstacles(const ProxmoxCall *call, const char *target, gboolean copies,
                               GError **error)
 {
@@ -427,7 +428,7 @@ static json_t *find_obstacles(const ProxmoxCall *call, const char *target, gbool
         call, "guest.plan",
         json_pack("{s:s,s:s,s:b}", "guest", call->guest, "node", target, "with_disks", copies),
         &refusal);
-    if (g_error_matches(refusal, WIRE_ERROR, WIRE_ERROR_STATE)) /* as by a rule */
+    if (g_error_matches(refusal, WIRE_ERROR, WIRE_ERROR_STATE)) /* e.g. by a rule */
         return json_pack("[o]", wire_string(refusal->message));
     if (!plan)
         return wire_pass_null(error, &refusal);
@@ -441,7 +442,8 @@ static json_t *find_obstacles(const ProxmoxCall *call, const char *target, gbool
     return reasons;
 }
 
-/* Where it could go by name. Only a target that is named is asked what stands in the way. */
+/* Lists the possible target nodes by name. Obstacles are checked only for an explicitly given
+ * target. */
 static json_t *migration(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) guest = proxmox_ask_guest(call, "guest.show", error);
@@ -471,9 +473,9 @@ static json_t *migration(const ProxmoxCall *call, GError **error)
                      "mapped-resource-info", "has-dbus-vmstate", FALSE);
 }
 
-/* ---- what the guest says ---- */
+/* ---- data reported by the guest ---- */
 
-/* "10.0.0.5/24" in its parts. */
+/* Splits addresses such as "10.0.0.5/24" into their parts. */
 static json_t *agent_addresses(const json_t *addresses)
 {
     const gboolean old = compat_keeps(COMPAT_API_WORDS);

@@ -1,12 +1,13 @@
-/* Guests that a task is at work on: what Proxmox calls their locks.
+/* Guests with a running task, which Proxmox shows as locks.
  *
- * Proxmox has two kinds. Long operations write a `lock` into the configuration, and whatever
- * meets it is refused at once. For all others a caller waits. */
+ *  Proxmox has two kinds. Long operations write a `lock` into the configuration, and any other
+ *  operation is then refused at once. For all others a caller waits.
+ */
 #include "agent/proxmox/routes/objects.h"
 
 enum { PAUSE_US = 500000 };
 
-/* at_once: it takes minutes, so that nobody waits for it. */
+/* at_once: the operation takes minutes, so callers fail instead of waiting. */
 static const struct {
     const char *method, *lock;
     gboolean at_once;
@@ -16,7 +17,7 @@ static const struct {
              {"guest.snapshot", "snapshot"},     {"guest.snapshot_delete", "snapshot-delete"},
              {"guest.save", "suspending"}};
 
-/* G_N_ELEMENTS(locks): none of them. */
+/* Returns the index in locks of the guest's task, or G_N_ELEMENTS(locks) if none matches. */
 static size_t find_lock(const ProxmoxCall *call, const json_t *guest)
 {
     const char *id = wire_get_string(guest, "task", NULL);
@@ -41,7 +42,8 @@ void proxmox_lock_add(const ProxmoxCall *call, const json_t *guest, json_t *made
         wire_set_text(made, "lock", "suspended");
 }
 
-/* Each try is in the audit log, so the task is waited for where it is known. */
+/* Every retry is written to the audit log, so this waits for the blocking task if it is
+ * known. */
 gboolean proxmox_lock_await(const ProxmoxCall *call, gint64 deadline, GError **refusal)
 {
     gint64 left = (deadline - g_get_monotonic_time()) / G_USEC_PER_SEC;

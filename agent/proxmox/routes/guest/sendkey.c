@@ -1,9 +1,10 @@
-/* Keys that are pressed on a VM's keyboard: QEMU's names as those of Linux. */
+/* Sends keys to a VM's keyboard, translating QEMU's key names to Linux's. */
 #include "agent/proxmox/routes/row.h"
 
 #include <string.h>
 
-/* Where they are more than KEY_ and the same name; letters, digits and F keys are that. */
+/* Keys whose Linux name is not just KEY_ plus the QEMU name, as it is for letters, digits and F
+ * keys. */
 static const char *const names[][2] = {{"ret", "ENTER"},
                                        {"spc", "SPACE"},
                                        {"ctrl", "LEFTCTRL"},
@@ -46,7 +47,8 @@ static json_t *name_of(const char *key)
     return wire_string(made);
 }
 
-/* "ctrl-alt-delete"; clients send the next one when this one is done. */
+/* Sends a combination such as "ctrl-alt-delete"; clients send the next one when this call
+ * returns. */
 static json_t *sendkey(const ProxmoxCall *call, GError **error)
 {
     g_auto(GStrv) keys = g_strsplit(wire_get_string(call->params, "key", ""), "-", -1);

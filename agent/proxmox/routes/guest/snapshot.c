@@ -14,7 +14,7 @@ static json_t *find_all(const ProxmoxCall *call, GError **error)
                             "snapshots", error);
 }
 
-/* The last entry is the guest as it is now, and stands on the snapshot that it runs on. */
+/* The last entry is the guest's current state; its parent is the current snapshot. */
 static json_t *list(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) all = find_all(call, error);

@@ -1,4 +1,4 @@
-/* Saving a VM: running ones through frozen.h, others from their images. */
+/* Backing up a VM: a running one through frozen.h, a stopped one from its images. */
 #include "backend/backup/disk.h"
 #include "backend/base/wait.h"
 #include "backend/guest/backup/boot_test.h"
@@ -19,7 +19,8 @@
 
 /* ---- names of disks ---- */
 
-/* As Proxmox names them: the bus and a number, from the letters of libvirt's target. */
+/* Returns the archive name as in Proxmox: the bus, and a number from libvirt's target
+ * letters. */
 static char *archive_name(const char *target, const char *bus)
 {
     static const struct {
@@ -47,10 +48,10 @@ static json_t *name_archives(const GuestSpec *spec)
     return names;
 }
 
-/* ---- what is no disk ---- */
+/* ---- definition, NVRAM and TPM state ---- */
 
-/* UEFI's variables, a TPM's state: small, and each is written as a whole. One that the VM has
- * not made yet is no error. */
+/* Adds UEFI variables or TPM state: small files that are written as a whole. A file that the VM
+ * has not created yet is not an error. */
 static gboolean add_small(const GuestBackup *backup, const char *name, const char *path,
                           GBytes **kept, GError **error)
 {
@@ -124,12 +125,12 @@ static GuestSpec *add_definition(GuestBackup *backup, KvmDomain *domain, KvmXml 
 typedef struct {
     GuestBackup *backup;
     KvmFrozen frozen;
-    GPtrArray *before; /* of BackupIndex or NULL, one a disk */
+    GPtrArray *before; /* of BackupIndex or NULL, one per disk */
     guint64 done, all; /* bytes of disks */
 } Live;
 
-/* Only what changed is read where the list of changes, the size and the last backup's chunks
- * fit together. */
+/* Chooses an incremental read for each disk whose dirty bitmap, size and chunk size match the
+ * last backup. */
 static void decide(Live *live, const json_t *archives)
 {
     PTR_EACH (KvmFrozenDisk, disk, live->frozen.disks) {
@@ -151,7 +152,7 @@ static void decide(Live *live, const json_t *archives)
     }
 }
 
-/* Fails when the scratch files have no room left, or somebody wants it to stop. */
+/* Wraps the job, and cancels it when scratch space runs low or on request. */
 typedef struct {
     const Live *live;
     const Job *job;
@@ -215,8 +216,8 @@ static gboolean save_disks(Live *live, const json_t *archives, GError **error)
     return TRUE;
 }
 
-/* Whoever reads ends by himself when he hears of it; one whom the target's storage holds does
- * not. */
+/* Guard condition. The reader ends by itself when cancelled, unless it is blocked on the target
+ * storage. */
 static gboolean has_to_end(gpointer user)
 {
     const KvmFrozen *frozen = user;
@@ -243,7 +244,7 @@ static gboolean save_frozen(Live *live, const json_t *archives, GError **error)
                     save_disks(live, archives, &failure) &&
                     guest_backup_finish(live->backup, &failure);
     gboolean ended = guest_guard_stop(guard);
-    /* Who reads from a server that was taken away can't say why it was. */
+    /* If the guard stopped the NBD server, report its reason and not the read error. */
     if (!good && (!ended || (job_continue(live->backup->job, error) &&
                              kvm_frozen_goes_on(&live->frozen, error))))
         g_propagate_error(error, g_steal_pointer(&failure));
@@ -281,7 +282,7 @@ static gboolean save_running(GuestBackup *backup, KvmDomain *domain, const json_
     return good;
 }
 
-/* ---- disks that nobody writes to ---- */
+/* ---- disks that are not in use ---- */
 
 /* The path of a volume in one of libvirt's pools, or NULL. The caller frees it. */
 static char *find_in_pool(KvmConnection *connection, const GuestDiskSpec *disk)
@@ -330,8 +331,8 @@ static gboolean save_image(GuestBackup *backup, KvmConnection *connection,
     return backup_writer_add_index(backup->writer, archive, index, error);
 }
 
-/* Of a VM that runs these are cloud-init's seed, and disks that it has from its next start on.
- */
+/* Backs up the disks that are not in use. For a running VM these are the cloud-init seed, and
+ * disks that are only attached at the next start. */
 static gboolean save_resting(GuestBackup *backup, KvmConnection *connection, KvmDomain *domain,
                              KvmXml *live, const json_t *archives, GError **error)
 {
@@ -360,10 +361,10 @@ static int on_lifecycle(virConnectPtr connection, virDomainPtr domain, int event
     return 0;
 }
 
-/* Nothing keeps QEMU from the disks while they are read. libvirt's events tell of a start even
- * when the VM is off again in the end. The events get a connection of their own: libvirtd hangs
- * up on one with an event loop when it is silent for 30 s, which must not end a running VM's
- * backup. */
+/* Backs up a stopped VM. Nothing keeps QEMU from opening the disks meanwhile, so libvirt's
+ * events are used to detect a start, even if the VM is off again by the end. The events get
+ * their own connection: libvirtd drops a connection with an event loop after 30 s of silence,
+ * which must not end a running VM's backup. */
 static gboolean save_stopped(const GuestSettings *settings, const char *native,
                              GuestBackup *backup, const json_t *archives, GError **error)
 {

@@ -20,7 +20,7 @@ enum { AGENT_SECONDS = 5 };
 
 /* ---- the definition ---- */
 
-/* Removes all child elements but those with these names, which have blanks around them. */
+/* Removes all child elements except those in `names`, where each name is enclosed in spaces. */
 static void keep_only(xmlNode *element, const char *names)
 {
     xmlNode *next = element ? xmlFirstElementChild(element) : NULL;
@@ -33,7 +33,8 @@ static void keep_only(xmlNode *element, const char *names)
     }
 }
 
-/* The only element at the path: libvirt would also read a second one. */
+/* Returns the first element at the path, and removes the others, which libvirt would read
+ * too. */
 static xmlNode *only(xmlNode *parent, const char *name)
 {
     xmlNode *first = kvm_edit_find(parent, name);
@@ -81,7 +82,7 @@ static void write_devices(xmlNode *devices, const GuestSpec *spec, const char *c
     kvm_edit_text(devices, "rng[@model=virtio]/backend[@model=random]", "/dev/urandom");
 }
 
-/* libvirt makes the variables from their template if the file is not there. */
+/* libvirt creates the NVRAM from its template if the file does not exist. */
 static void write_firmware(xmlNode *os, const char *variables)
 {
     keep_only(os, " type firmware loader nvram boot kernel initrd cmdline dtb ");
@@ -119,16 +120,16 @@ static gboolean write_state(const char *path, GBytes *content, GError **error)
     if (!path || !content)
         return TRUE;
     g_autofree char *directory = g_path_get_dirname(path);
-    (void)guest_directories_make(directory); /* writing to it tells what is wrong */
+    (void)guest_directories_make(directory); /* the write below reports any error */
     return g_file_set_contents_full(path, g_bytes_get_data(content, NULL),
                                     (gssize)g_bytes_get_size(content), G_FILE_SET_CONTENTS_NONE,
                                     0600, &failure) ||
            wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
 }
 
-/* ---- the copy ---- */
+/* ---- the test VM ---- */
 
-/* The kernel would kill a real guest to make room for it. */
+/* Without enough free memory, the OOM killer would kill a real guest. */
 static gboolean check_memory(const GuestSpec *spec, GError **error)
 {
     const gint64 available = (gint64)proc_memory_available();
@@ -193,7 +194,7 @@ static gboolean boot(BootTest *test, const GuestSource *source, const GuestSpec 
     return good;
 }
 
-/* A libvirtd that was restarted has forgotten whose domain it was. */
+/* A restarted libvirtd no longer knows which connection owns the domain, so destroy it here. */
 static gboolean stop(const BootTest *test, GError **error)
 {
     g_autoptr(KvmConnection) connection =

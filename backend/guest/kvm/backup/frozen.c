@@ -17,7 +17,7 @@
 
 enum { QEMU_WITH_IOTHREADS = 10, CBW_SECONDS = 30, RESERVE_PART = 20 };
 
-/* Gives back the space of its scratch file, once QEMU has let go, too. */
+/* Closes the scratch file. Its space is freed once QEMU has closed it too. */
 static void kvm_frozen_drop_scratch(KvmFrozenDisk *disk)
 {
     if (disk->scratch >= 0)
@@ -44,8 +44,8 @@ void kvm_frozen_clear(KvmFrozen *frozen)
 
 /* ---- which disks ---- */
 
-/* A list of changes must tell apart just the backup's chunks, or parts of one could not be
- * read. */
+/* Returns whether the previous dirty bitmap is usable. Its granularity must equal the backup's
+ * chunk size, or parts of a chunk could not be read. */
 static gboolean can_be_trusted(const KvmFrozen *frozen, const json_t *inserted)
 {
     const char *name = frozen->before;
@@ -81,7 +81,7 @@ static gboolean add_disk(KvmFrozen *frozen, const json_t *drives, KvmXml *xml,
     return TRUE;
 }
 
-/* A disk's own, or its controller's. */
+/* Returns whether any disk or controller has an iothread. */
 static gboolean has_iothread(const xmlNode *devices)
 {
     for (const xmlNode *at = devices ? devices->children : NULL; at; at = at->next)
@@ -128,13 +128,13 @@ gboolean kvm_frozen_look(KvmFrozen *frozen, GError **error)
 
 /* ---- the scratch files ---- */
 
-/* "gantry-cbw-vda"; to be freed. */
+/* Returns a node name such as "gantry-cbw-vda". The caller frees it. */
 static char *kvm_frozen_node(const char *kind, const char *target)
 {
     return g_strdup_printf(KVM_NODE_PREFIX "%s-%s", kind, target);
 }
 
-/* A file without a name: it is gone when QEMU and this process have let go. */
+/* Uses an unnamed file, which disappears when QEMU and this process have closed it. */
 static gboolean add_scratch(KvmFrozen *frozen, KvmFrozenDisk *disk, GError **error)
 {
     disk->scratch = open(frozen->backup->scratch, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
@@ -176,7 +176,7 @@ gboolean kvm_frozen_goes_on(const KvmFrozen *frozen, GError **error)
                      frozen->backup->scratch);
 }
 
-/* ---- the moment ---- */
+/* ---- the point-in-time snapshot ---- */
 
 static json_t *bitmap_action(const KvmFrozen *frozen, const char *type,
                              const KvmFrozenDisk *disk, const char *name)
@@ -187,7 +187,7 @@ static json_t *bitmap_action(const KvmFrozen *frozen, const char *type,
     return json_pack("{s:s,s:o}", "type", type, "data", data);
 }
 
-/* The node below a drive now; to be freed. */
+/* Returns the name of the drive's current block node. The caller frees it. */
 static char *drive_node(KvmDomain *domain, const char *device)
 {
     g_autoptr(json_t) drives = kvm_monitor(domain, "query-block", NULL, -1, NULL);
@@ -198,7 +198,8 @@ static char *drive_node(KvmDomain *domain, const char *device)
     return NULL;
 }
 
-/* Puts a node below a drive, unless it is there: QEMU crashes when it is told so twice. */
+/* Attaches a block node to a drive. Fails if it is already attached, since that would crash
+ * QEMU. */
 static gboolean kvm_frozen_set_drive(KvmDomain *domain, const char *device, const char *node,
                                      GError **error)
 {
@@ -247,7 +248,7 @@ static gboolean insert_all(const KvmFrozen *frozen, GError **error)
     return TRUE;
 }
 
-/* What ending it needs to know, as notes have it: a new object. */
+/* Returns a new object with the state needed for cleanup, in the journal's format. */
 static json_t *kvm_frozen_describe(const KvmFrozen *frozen)
 {
     json_t *disks = json_array();
@@ -267,7 +268,7 @@ static gboolean keep_note(const KvmFrozen *frozen, GError **error)
                              json_pack("{s:o}", "frozen", kvm_frozen_describe(frozen)), error);
 }
 
-/* The limit belongs to the domain, not to the call; libvirt's default is none. */
+/* The timeout applies to the domain, not to one call; libvirt's default is none. */
 static void limit_agent(KvmDomain *domain, int seconds)
 {
     (void)virDomainAgentSetResponseTimeout(domain, seconds, 0);
@@ -313,7 +314,8 @@ gboolean kvm_agent_ensure_thawed(KvmDomain *domain)
     return xml != NULL;
 }
 
-/* Whether the VM goes on, as far as libvirt can tell: it may have been killed just now. */
+/* Resumes and thaws the VM. Returns whether it is running as far as libvirt can tell: it may
+ * have just been killed. */
 static gboolean let_go(KvmDomain *domain, gboolean quiet)
 {
     int state = 0, reason = 0;
@@ -323,8 +325,8 @@ static gboolean let_go(KvmDomain *domain, gboolean quiet)
            thawed;
 }
 
-/* All disks at one moment, with the guest's file systems at rest where its agent can do
- * that. The VM goes on whatever happens. */
+/* Captures all disks at one point in time, with the guest's file systems frozen if its agent
+ * can do that. Resumes the VM on failure too. */
 static gboolean freeze(KvmFrozen *frozen, GError **error)
 {
     int state = 0, reason = 0;
@@ -404,7 +406,8 @@ gboolean kvm_frozen_begin(KvmFrozen *frozen, GError **error)
     return TRUE;
 }
 
-/* ---- the end: each step asks QEMU first, so it can be taken at any point, and again ---- */
+/* ---- cleanup: each step queries QEMU first, so it is safe at any point, and repeatable
+ * ---- */
 
 enum { TRIES = 100, PAUSE_US = 50000, CONNECTIONS = 3 };
 
@@ -419,7 +422,7 @@ static gboolean has_node(KvmDomain *domain, const char *name)
     return FALSE;
 }
 
-/* A reader's connection may hold it for a moment longer. */
+/* Retries, since a reader's connection may hold the node for a moment longer. */
 static void remove_node(KvmDomain *domain, const char *kind, const char *target, const Job *job)
 {
     g_autofree char *name = kvm_frozen_node(kind, target);
@@ -454,8 +457,9 @@ static json_t *bitmap_words(const char *node, const char *name)
     return json_pack("{s:s,s:s}", "node", node, "name", name);
 }
 
-/* The old list gets what the new one has, and goes on alone. QEMU crashes when a transaction is
- * to enable a bitmap that is not there, so a first merge shows that both are. */
+/* Merges the new dirty bitmap into the old one, re-enables the old and removes the new. QEMU
+ * crashes if a transaction enables a missing bitmap, so a first merge checks that both
+ * exist. */
 static void join_lists(KvmDomain *domain, const char *node, const char *before,
                        const char *bitmap)
 {
@@ -528,8 +532,8 @@ static void end_from(KvmDomain *domain, const json_t *frozen, gboolean good, con
     }
 }
 
-/* The same VM over a connection that works: when libvirtd was started anew while the disks were
- * read, the old one is of no use. */
+/* Returns the same domain on a working connection. Reconnects if libvirtd was restarted while
+ * the disks were being read. */
 static KvmDomain *reach(KvmDomain *domain, KvmConnection **connection, GError **error)
 {
     char native[VIR_UUID_STRING_BUFLEN];
@@ -546,7 +550,7 @@ gboolean kvm_frozen_end(KvmFrozen *frozen, gboolean good, GError **error)
 {
     g_autoptr(json_t) all = kvm_frozen_describe(frozen);
     g_autoptr(GError) failure = NULL;
-    /* When libvirtd ends in the middle, the next one does the rest. */
+    /* If libvirtd exits during the cleanup, retry with the next one. */
     for (int i = 0; i < CONNECTIONS; i++) {
         g_autoptr(KvmConnection) connection = NULL;
         g_autoptr(KvmDomain) domain = reach(frozen->domain, &connection, &failure);

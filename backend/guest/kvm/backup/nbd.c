@@ -44,7 +44,7 @@ void kvm_nbd_stop(KvmDomain *domain)
     g_autoptr(json_t) exports = kvm_monitor(domain, "query-block-exports", NULL, -1, NULL);
     JSON_EACH (export, exports)
         ours |= g_str_has_prefix(wire_get_string(export, "id", ""), KVM_NODE_PREFIX);
-    /* libvirt has a server of its own for a moment when disks are migrated. */
+    /* Leave alone the NBD server that libvirt runs during a disk migration. */
     if (ours || json_array_size(exports) == 0)
         (void)kvm_monitor_do(domain, "nbd-server-stop", NULL, NULL);
 }

@@ -1,11 +1,10 @@
-/* The end of a VM's restore (guest/backup/restore.h): its firmware's and its TPM's state under
- * passing names, then its definition; then these files get their names.
+/* The last step of a VM's restore (guest/backup/restore.h): writes its NVRAM and TPM state
+ * under temporary names, defines the VM, then renames the files.
  *
- * The journal gets {"uuid", "mark", "files": [{"from", "to", "kept"}]}. kept is the second name
- * of what was there, and mark is a text that only the restored definition has. Where that
- * definition is there, a crash is rolled forward; else the files, which nobody can know yet,
- * are removed.
- */
+ * The journal gets {"uuid", "mark", "files": [{"from", "to", "kept"}]}. kept is a second name
+ * for the file being replaced, and mark is a string that only the restored definition contains.
+ * If that definition exists, a crash is rolled forward; otherwise the files, which nothing
+ * references yet, are removed. */
 #include "backend/guest/backup/restore.h"
 
 #include "backend/guest/file.h"
@@ -30,9 +29,9 @@ WIRE_STRUCT(StateFile, state_file, STATE_FILE)
 typedef struct {
     const GuestRestore *restore;
     KvmXml *xml;
-    char id[9];          /* part of the names of its files, which nobody else has */
+    char id[9];          /* random part that makes its file names unique */
     json_t *files;       /* of the journal */
-    GBytes *contents[2]; /* of each */
+    GBytes *contents[2]; /* one per entry of files */
 } Defining;
 
 /* ---- small files ---- */
@@ -50,9 +49,8 @@ static void plan_file(Defining *defining, const char *name, GBytes *content, con
         defining->files, state_file_json(&(StateFile){.from = from, .to = path, .kept = kept}));
 }
 
-/* The firmware's variables get a name of their own, since those of another VM of this name may
- * be there; the definition says it. The TPM may have the keys of the disks: libvirt finds it by
- * the VM's UUID. */
+/* The NVRAM file gets a unique name, set in the definition, since another VM of this name may
+ * have left one. The TPM may hold the disks' keys; libvirt finds its state by the VM's UUID. */
 static void plan_firmware(Defining *defining)
 {
     const GuestSource *source = defining->restore->source;
@@ -78,7 +76,7 @@ static gboolean fill_files(const Defining *defining, GError **error)
         const char *path = state_file(json_array_get(defining->files, i)).from;
         g_autofree char *directory = g_path_get_dirname(path);
         g_autoptr(GError) failure = NULL;
-        (void)guest_directories_make(directory); /* writing to it tells what is wrong */
+        (void)guest_directories_make(directory); /* the write below reports any error */
         if (!g_file_set_contents_full(path, g_bytes_get_data(defining->contents[i], NULL),
                                       (gssize)g_bytes_get_size(defining->contents[i]),
                                       G_FILE_SET_CONTENTS_CONSISTENT, 0600, &failure))
@@ -88,9 +86,9 @@ static gboolean fill_files(const Defining *defining, GError **error)
     return TRUE;
 }
 
-/* Each gets its name, if it has not yet. The state of a TPM is the only file that takes the
- * place of another. The old one gets a second name first: without its keys the old disks may be
- * worth nothing. */
+/* Gives each file its final name, unless that is already done. Only the TPM state replaces an
+ * existing file. The old state is hard-linked to a second name first, since the old disks may
+ * be useless without its keys. */
 static gboolean name_files(const json_t *files, GError **error)
 {
     for (size_t i = 0; i < json_array_size(files); i++) {
@@ -145,7 +143,7 @@ static gboolean check(const GuestRestore *restore, GuestSpec **present, GError *
     return text && (*present = kvm_spec_parse(text, error));
 }
 
-/* Where a disk is that the VM did not have. */
+/* Returns the source of a disk that is not in the backed-up definition. */
 static const char *find_mark(const GuestSpec *saved, const GuestSpec *spec)
 {
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
@@ -179,7 +177,8 @@ static gboolean define(const GuestRestore *restore, const GuestSpec *saved, Gues
     spec->name = restore->name;
     spec->uuid = restore->native;
     kvm_spec_write(xml, saved, spec);
-    /* What must not be there twice. Its snapshots have stayed in the old disks. */
+    /* Remove the SMBIOS UUID, which must be unique, and the snapshots, which stay in the old
+     * disks. */
     kvm_edit_remove(kvm_edit_find(kvm_edit_root(xml), "sysinfo/system"), "entry", "name",
                     "uuid");
     kvm_edit_drop(kvm_edit_find(kvm_edit_root(xml), "metadata/snapshots"));
@@ -196,8 +195,8 @@ static gboolean define(const GuestRestore *restore, const GuestSpec *saved, Gues
     return TRUE;
 }
 
-/* What in a definition has the node run something besides the system's QEMU, or lets the VM
- * write to what is the node's; or NULL. */
+/* Returns the part of a definition that makes the node run anything but the system's QEMU, or
+ * lets the VM write to the node's own resources. Returns NULL if there is none. */
 static char *find_privilege(const char *definition)
 {
     static const char qemu[] = "^(/usr)?/(bin|libexec)/(qemu-system-\\w+|qemu-kvm|kvm)$";
@@ -240,7 +239,7 @@ static char *find_privilege(const char *definition)
     }
     xmlXPathFreeContext(context);
     g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
-    /* The two words of smbios_uuid are harmless. */
+    /* The two arguments for smbios_uuid are harmless. */
     if (!found && (spec->args ||
                    (!spec->smbios_uuid && kvm_edit_find(kvm_edit_root(xml), "commandline"))))
         found = "qemu:commandline";

@@ -1,5 +1,5 @@
-/* The definition for a VM that comes from another hypervisor (guest/backup/restore.h): as close
- * to what it had as this node's QEMU allows. */
+/* Builds the definition of a VM from another hypervisor (guest/backup/restore.h), as close to
+ * the original as this node's QEMU allows. */
 #include "backend/guest/backup/restore.h"
 
 #include "backend/guest/kvm/spec/cpu.h"
@@ -58,7 +58,7 @@ static void fit_board(KvmConnection *connection, GuestSource *source)
     }
 }
 
-/* ---- the places of NICs, after which Linux names them ---- */
+/* ---- PCI addresses of NICs, from which Linux derives their names ---- */
 
 static xmlNode *add_address(xmlNode *device, int bus, int slot, int function)
 {
@@ -115,11 +115,11 @@ static void place_nics(KvmXml *xml, GuestSource *source)
     }
 }
 
-/* ---- a rehearsal ---- */
+/* ---- dry run ---- */
 
-/* libvirt checks a definition as it makes QEMU's command line of it, and keeps nothing. Better
- * now than after hours of copying. Other errors are about the disks, which are not there yet,
- * or about what the node may have by the time that the VM starts. */
+/* Validates the definition before hours of copying, by having libvirt convert it to a QEMU
+ * command line, which stores nothing. Other errors are ignored: they concern the disks, which
+ * do not exist yet, or resources that the node may have by the time the VM starts. */
 static gboolean rehearse(KvmConnection *connection, GuestSource *source, const char *text,
                          GError **error)
 {

@@ -1,5 +1,6 @@
-/* QEMU has a command for this only from 10.0 on. But each version activates a block node that
- * it exports, so the drives are exported for a moment, read-only and to nobody. */
+/* Activates a VM's block nodes. QEMU has a command for this only from 10.0 on, but every
+ * version activates a node that it exports. So the drives are briefly exported, read-only and
+ * with no client. */
 #include "backend/guest/migration/activate.h"
 
 #include "backend/guest/kvm/backup/nbd.h"
@@ -55,7 +56,7 @@ static gboolean activate_medium(KvmDomain *domain, const json_t *medium, GError 
 static gboolean activate_drives(KvmDomain *domain, const char *socket, GError **error)
 {
     g_autoptr(json_t) drives = kvm_monitor(domain, "query-block", NULL, -1, error);
-    kvm_nbd_stop(domain); /* of an attempt that was killed */
+    kvm_nbd_stop(domain); /* left by a killed attempt */
     gboolean good = drives && kvm_nbd_start(domain, socket, error);
     for (size_t i = 0; good && i < json_array_size(drives); i++)
         good = activate_medium(domain, json_object_get(json_array_get(drives, i), "inserted"),

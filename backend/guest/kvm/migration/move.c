@@ -8,10 +8,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* ---- the definition at its new place ---- */
+/* ---- the definition on the target ---- */
 
-/* A copied disk is one image without anything below it. A file that stays one keeps what else
- * its <source> says. */
+/* Points a <disk> at its copy, a single image without a backing chain. A file disk that remains
+ * a file keeps the other settings of its <source>. */
 static void repoint(xmlNode *disk, const MigrationDestination *to)
 {
     xmlNode *source = kvm_edit_find(disk, "source");
@@ -43,7 +43,7 @@ static gboolean have_same_source(const xmlNode *one, const xmlNode *other)
     return TRUE;
 }
 
-/* element: the disk's in the present definition; NULL for a file of a snapshot. */
+/* element: the <disk> in the current definition; NULL for a snapshot's memory or NVRAM file. */
 static void repoint_snapshot(xmlNode *snapshot, const MigrationDisk *disk,
                              const xmlNode *element, const MigrationDestination *to)
 {
@@ -80,7 +80,8 @@ char *kvm_host_uuid(KvmConnection *connection)
     return g_strdup(kvm_xml_text(kvm_edit_find(kvm_edit_root(xml), "host/uuid")));
 }
 
-/* "+64055:+64055" of <secmodel><model>dac</model><baselabel>; without DAC it is root. */
+/* Parses "+64055:+64055" in <secmodel><model>dac</model><baselabel>; without DAC, QEMU is
+ * root. */
 gboolean kvm_move_owner(KvmConnection *connection, uid_t *uid, gid_t *gid, GError **error)
 {
     char *text = virConnectGetCapabilities(connection);
@@ -112,7 +113,7 @@ gboolean kvm_move_define(KvmConnection *connection, const char *xml, gboolean au
     return TRUE;
 }
 
-/* ---- where it is ---- */
+/* ---- the domain's state on this node ---- */
 
 gboolean kvm_move_state(KvmConnection *connection, const char *native, GuestPresence *state,
                         GError **error)
@@ -135,7 +136,8 @@ gboolean kvm_move_state(KvmConnection *connection, const char *native, GuestPres
     state->defined = TRUE;
     state->active = now != VIR_DOMAIN_SHUTOFF && now != VIR_DOMAIN_CRASHED;
     state->paused = now == VIR_DOMAIN_PAUSED;
-    /* While libvirt ends a domain that has migrated, it is paused still and tells of no job. */
+    /* While libvirt stops a domain that has migrated, it still shows as paused, and its job
+     * info is unavailable. */
     state->working = state->active &&
                      (virDomainGetJobInfo(domain, &job) < 0 || job.type != VIR_DOMAIN_JOB_NONE);
     return TRUE;
@@ -148,7 +150,7 @@ void kvm_move_abort(KvmConnection *connection, const char *native)
         (void)virDomainAbortJob(domain);
 }
 
-/* Whether libvirt gives this disk to QEMU's user, and takes it back. */
+/* Returns whether libvirt changes this disk's owner to QEMU's user, and back afterwards. */
 static gboolean is_relabelled(const xmlNode *disk)
 {
     return !kvm_edit_choose(disk, "source/seclabel", "", "model", "dac") &&
@@ -216,7 +218,7 @@ gboolean kvm_move_remove(KvmConnection *connection, const char *native, GError *
                                            VIR_DOMAIN_UNDEFINE_CHECKPOINTS_METADATA |
                                            VIR_DOMAIN_UNDEFINE_SNAPSHOTS_METADATA) < 0 &&
         virGetLastErrorCode() != VIR_ERR_NO_DOMAIN) {
-        /* One that was never persistent went with its end. */
+        /* A transient domain disappeared when it was destroyed. */
         GuestPresence after;
         if (kvm_move_state(connection, native, &after, NULL) && !after.defined)
             return TRUE;

@@ -1,5 +1,5 @@
-/* Whether a domain of another node could live here. Everything that stands in the way is
- * said at once. */
+/* Checks whether another node's domain could run on this node. All obstacles are reported at
+ * once. */
 #include "backend/base/proc.h"
 #include "backend/guest/kvm/migration/move.h"
 #include "backend/guest/kvm/spec/spec.h"
@@ -13,12 +13,12 @@ typedef struct {
     KvmConnection *connection;
     const MigrationOffer *offer;
     MigrationVerdict *verdict;
-    KvmXml *xml; /* the one that will run, else the saved one */
+    KvmXml *xml; /* the live definition if there is one, else the saved one */
 } KvmMoveCheck;
 
 /* ---- versions ---- */
 
-/* 8.2 of 8002001. */
+/* Formats 8002001 as "8.2". */
 static char *version_text(guint64 version)
 {
     return g_strdup_printf("%u.%u", (guint)(version / 1000000), (guint)(version / 1000 % 1000));
@@ -53,7 +53,7 @@ static void check_versions(const KvmMoveCheck *check)
     kvm_move_check_versions(check->offer, libvirt, qemu, check->verdict);
 }
 
-/* Of cloned machines, and of boards whose maker wrote none. */
+/* Detects equal host UUIDs, as on cloned machines, or on boards whose vendor set none. */
 static void check_host(const KvmMoveCheck *check)
 {
     g_autofree char *own = kvm_host_uuid(check->connection);
@@ -86,8 +86,8 @@ static void check_file(const KvmMoveCheck *check, const xmlNode *parent, const c
                               "%s, %s, is missing on the target node", what, path);
 }
 
-/* Firmware is a file that the definition names, or of a kind for which libvirt finds one when
- * the domain starts; its variables come from a template where there are none yet. */
+/* The firmware is either a file named in the definition, or a type that libvirt resolves at
+ * start. If there is no NVRAM yet, it is created from a template. */
 static void check_firmware(const KvmMoveCheck *check, const xmlNode *os, const char *known)
 {
     const char *kind = kvm_xml_attribute(os, "firmware");
@@ -128,7 +128,7 @@ static void check_machine(const KvmMoveCheck *check)
     free(known);
 }
 
-/* libvirt compares a CPU as it would start it; what it can't compare it does not refuse. */
+/* libvirt compares the CPU as it would at start. A CPU that it cannot compare is accepted. */
 static void check_cpu(const KvmMoveCheck *check)
 {
     const xmlNode *root = kvm_xml_root(check->xml), *cpu = kvm_xml_child(root, "cpu");
@@ -153,7 +153,7 @@ static void check_cpu(const KvmMoveCheck *check)
     xmlBufferFree(buffer);
 }
 
-/* versions, machine type, firmware, processor. */
+/* Checks versions, machine type, firmware and CPU. */
 static void kvm_check_machine(const KvmMoveCheck *check)
 {
     check_host(check);
@@ -185,7 +185,7 @@ static void check_secrets(const KvmMoveCheck *check)
     }
 }
 
-/* ---- its memory ---- */
+/* ---- memory ---- */
 
 static void check_memory(const KvmMoveCheck *check)
 {
@@ -238,7 +238,7 @@ static void check_networks(const KvmMoveCheck *check)
     }
 }
 
-/* ---- who is there already ---- */
+/* ---- name and UUID conflicts ---- */
 
 static void check_names(const KvmMoveCheck *check)
 {

@@ -1,5 +1,5 @@
-/* libvirt's migration, from the process between both daemons, in a thread; beside it its
- * progress is told and a options to stop is heard. */
+/* Runs libvirt's migration in a thread, with this process connected to both daemons. The
+ * calling thread reports progress and handles cancellation. */
 #include "backend/guest/kvm/migration/move.h"
 #include "backend/wire/message.h"
 
@@ -28,7 +28,8 @@ static gpointer migrate(gpointer data)
                                            (unsigned)work->count, work->flags);
     if (!moved)
         kvm_error_set(&error, "libvirt could not migrate the VM");
-    /* A target with Gantry 0.1.0 does not, and all these files are the same here. */
+    /* A target with Gantry 0.1.0 does not reclaim the disks itself; all are shared with this
+     * node. */
     if (moved && !(work->flags & VIR_MIGRATE_NON_SHARED_DISK))
         kvm_move_reclaim_disks(moved);
     g_mutex_lock(&work->lock);
@@ -42,7 +43,7 @@ static gpointer migrate(gpointer data)
     return NULL;
 }
 
-/* ---- what is asked of libvirt ---- */
+/* ---- migration parameters ---- */
 
 static gboolean add_text(Work *work, int *room, const char *key, const char *text)
 {
@@ -80,8 +81,9 @@ static gboolean fill(Work *work, GError **error)
     if (!good)
         wire_error_set(error, WIRE_ERROR_INTERNAL,
                        "cannot build libvirt's migration parameters");
-    /* Paused there: it runs when both sides have said so, see move.h. libvirt can't know
-     * that a directory is shared in a way that it has no name for; here it was proved. */
+    /* PAUSED: the VM resumes on the target only when both sides agree, see move.h. UNSAFE:
+     * libvirt does not recognize every kind of shared directory, and Gantry has verified the
+     * sharing. */
     work->flags = VIR_MIGRATE_LIVE | VIR_MIGRATE_PAUSED | VIR_MIGRATE_AUTO_CONVERGE |
                   VIR_MIGRATE_ABORT_ON_ERROR | VIR_MIGRATE_UNSAFE;
     if (move->offer->persistent)
@@ -91,7 +93,7 @@ static gboolean fill(Work *work, GError **error)
     return good;
 }
 
-/* ---- how far it is ---- */
+/* ---- progress ---- */
 
 static guint64 number(virTypedParameterPtr params, int count, const char *key)
 {
@@ -159,7 +161,7 @@ static gboolean grow_disks(const KvmLiveMove *move, GError **error)
     return TRUE;
 }
 
-/* Until the migration has ended. TRUE: somebody wished that it stops. */
+/* Waits until the migration has ended. Returns TRUE if cancellation was requested. */
 static gboolean follow(Work *work)
 {
     gboolean cancelled = FALSE;

@@ -1,4 +1,4 @@
-/* What there is of a domain, and what at its own node stands in the way of moving it. */
+/* Describes a domain for migration, and finds the obstacles on the source node. */
 #include "backend/guest/kvm/image.h"
 #include "backend/guest/kvm/migration/move.h"
 #include "backend/guest/kvm/needs.h"
@@ -17,8 +17,8 @@ typedef struct {
     const MigrationOptions *options;
     MigrationOffer *offer;
     MigrationVerdict *verdict;
-    KvmXml *xml;     /* of what runs, else as saved */
-    GuestSpec *spec; /* of that */
+    KvmXml *xml;     /* live definition for a live migration, else the saved one */
+    GuestSpec *spec; /* read from xml */
 } Offering;
 
 static char *definition(KvmDomain *domain, unsigned flags, GError **error)
@@ -47,7 +47,7 @@ static void add_sizes(const Offering *work, MigrationDisk *disk)
     }
 }
 
-/* The disk takes the address over. */
+/* Takes ownership of address. */
 static MigrationDisk *offer_disk(const Offering *work, const char *target,
                                  StorageAddress address, const char *format)
 {
@@ -75,8 +75,9 @@ static void look_at_disk(const Offering *work, const GuestDiskSpec *disk)
     g_auto(StorageAddress) address = kvm_disk_address(work->connection, disk);
     gboolean medium = disk->cdrom || (disk->readonly && !disk->seed);
     if (disk->passthrough)
-        return; /* look_at_devices() */
-    /* A node that can reach it has it. Only an image of Ceph can be a storage's volume. */
+        return; /* see look_at_devices() */
+    /* A network disk needs no copy on a node that can reach it. Only a Ceph image can be a
+     * storage's volume. */
     if (address.kind == STORAGE_AT_NETWORK &&
         (!disk->own || !disk->source ||
          g_strcmp0(wire_get_string(address.network, "protocol", NULL), "rbd") != 0))
@@ -102,7 +103,7 @@ static void look_at_disk(const Offering *work, const GuestDiskSpec *disk)
     offered->linked = backing != NULL;
 }
 
-/* Everything below <devices> that is of this node and no other. */
+/* Reports the devices that tie the VM to this node. */
 static void look_at_devices(const Offering *work)
 {
     static const struct {
@@ -124,7 +125,7 @@ static void look_at_devices(const Offering *work)
                                   "a network card of this node is passed through to it");
 }
 
-/* What goes along; libvirt does it itself when it moves a VM live. */
+/* Offers the NVRAM and TPM state files. In a live migration libvirt transfers them itself. */
 static void look_beside(const Offering *work)
 {
     g_autofree char *variables = kvm_xml_nvram(work->xml, work->offer->name);
@@ -139,8 +140,8 @@ static void look_beside(const Offering *work)
     offer_state(work, "tpm", tpm, FALSE);
 }
 
-/* libvirt's AppArmor profile lets QEMU use the sockets of a migration only if their names end
- * in the VM's. */
+/* libvirt's AppArmor profile lets QEMU use migration sockets only if their names end in the
+ * VM's name. */
 static void look_at_profile(const Offering *work)
 {
     const char *name = work->offer->name;
@@ -182,7 +183,7 @@ static void look_at_snapshot(const Offering *work, const xmlNode *snapshot)
     }
 }
 
-/* The record of Gantry's own is in the definition. */
+/* Gantry's own snapshots are recorded in the definition. */
 static void look_at_snapshots(const Offering *work)
 {
     const xmlNode *metadata = kvm_xml_child(kvm_xml_root(work->xml), "metadata");

@@ -1,4 +1,4 @@
-/* The face of move.h that the agent sees: each call has a connection of its own. */
+/* The agent's interface to move.h. Each call opens its own connection. */
 #include "backend/base/error.h"
 #include "backend/guest/kvm/migration/move.h"
 #include "backend/guest/kvm/observe/events.h"
@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-/* libvirt gives up a connection that is silent for so long: a busy host is, for a while. */
+/* libvirt drops a connection after this much silence. A busy host can be silent for a while. */
 enum { KEEPALIVE_INTERVAL = 5, KEEPALIVE_COUNT = 24 };
 
 static MigrationOffer *offer(const GuestSettings *settings, const char *native,
@@ -63,7 +63,7 @@ static gboolean live(const GuestSettings *settings, const GuestLiveMigration *mo
     return TRUE;
 }
 
-/* libvirt makes its definition there, but whether it starts with the node is not part of it. */
+/* Sets autostart, which is not part of the definition that libvirt creates on the target. */
 static void complete(const GuestSettings *settings, const MigrationOffer *offered)
 {
     g_autoptr(KvmConnection) connection = offered->autostart && offered->persistent
@@ -132,7 +132,8 @@ static gboolean remove_here(const GuestSettings *settings, const char *native, c
     g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
     if (!connection || !kvm_move_remove(connection, native, error))
         return FALSE;
-    /* Or it would be a guest here again after a loss of power, and elsewhere, too. */
+    /* Otherwise, after a power loss, the VM could be defined both here and on the other
+     * node. */
     kvm_files_sync(settings->libvirt_uri);
     return TRUE;
 }

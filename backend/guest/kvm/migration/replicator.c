@@ -1,4 +1,4 @@
-/* A VM for its replicas: running disks go through backup/frozen.h, as for a backup. */
+/* Replication of a VM. Disks in use are read through backup/frozen.h, as for a backup. */
 #include "backend/guest/migration/replicator.h"
 
 #include "backend/base/error.h"
@@ -36,7 +36,7 @@ static gboolean vm_open(Vm *vm, const GuestSettings *settings, const char *nativ
     return vm->domain != NULL;
 }
 
-/* ---- all but its disks ---- */
+/* ---- everything but the disks ---- */
 
 static void add_snapshots(const xmlNode *one, GuestDescription *description)
 {
@@ -101,8 +101,8 @@ static gboolean hold(const GuestSettings *settings, const char *native, const Jo
 
 /* ---- bitmaps ---- */
 
-/* Removes those of the family (may be NULL), but for the one to keep. Returns that one;
- * borrowed, or NULL. */
+/* Removes the dirty bitmaps whose names begin with `family` (may be NULL), except `keep`.
+ * Returns that bitmap (borrowed), or NULL. */
 static const json_t *weed(KvmDomain *domain, const json_t *inserted, const char *family,
                           const char *keep)
 {
@@ -157,7 +157,7 @@ static const char *find_mark(KvmDomain *domain, WireStrings marks)
     return NULL;
 }
 
-/* By its source: the saved definition may give it another name from the next start on. */
+/* Matches by source: the saved definition may rename the disk at the next start. */
 static GuestTrackedDisk *find_tracked(const GuestTracking *tracking, const GuestSpec *live,
                                       const char *name)
 {
@@ -168,8 +168,8 @@ static GuestTrackedDisk *find_tracked(const GuestTracking *tracking, const Guest
     return NULL;
 }
 
-/* Leaves the frozen disks that are asked for, under those names. One answer of QEMU's tells of
- * all, so that being clean is a moment, too. */
+/* Keeps only the requested disks in frozen, under the requested names. A single QEMU query
+ * covers all disks, so *clean refers to one point in time. */
 static gboolean choose(KvmFrozen *frozen, const GuestTracking *tracking, gboolean *clean,
                        GError **error)
 {
@@ -200,13 +200,14 @@ static gboolean choose(KvmFrozen *frozen, const GuestTracking *tracking, gboolea
         g_free(disk->target);
         disk->target = g_strdup(tracked->name);
     }
-    /* Else the moment is still to come, and the VM may write to any disk until then. */
+    /* If any disk is dirty, the snapshot is taken later, and the VM may write to any disk until
+     * then. */
     for (guint i = 0; !*clean && tracking->bitmap && i < tracking->count; i++)
         tracking->disks[i].clean = FALSE;
     return TRUE;
 }
 
-/* The job of whoever reads. */
+/* Wraps the job for the reader. */
 typedef struct {
     const KvmFrozen *frozen;
     GError *failure;
@@ -248,8 +249,8 @@ static gboolean read_frozen(KvmFrozen *frozen, const GuestTracking *tracking, GE
            job_note(tracking->job, NULL, good ? error : NULL) && good;
 }
 
-/* The disks of a VM that has migrated need no filter. The note is for its NBD server, should
- * the VM go on here after all. */
+/* Reads the disks of a VM that has migrated, which need no copy-before-write filter. The
+ * journal lets recovery stop the NBD server if the VM resumes here after all. */
 static gboolean read_still(KvmFrozen *frozen, const GuestTracking *tracking, GError **error)
 {
     char place[] = "/run/gantry-backup-XXXXXX";

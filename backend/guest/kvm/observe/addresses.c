@@ -1,4 +1,4 @@
-/* The addresses of a domain's NICs, from whoever knows them. */
+/* The IP addresses of a domain's NICs, from the guest agent, DHCP leases or ARP. */
 #include "backend/guest/kvm/observe/describe.h"
 
 #include "backend/wire/message.h"
@@ -7,7 +7,7 @@
 
 enum { AGENT_TIMEOUT = 2 }; /* seconds */
 
-/* Joins what one source knows; what is there already stays. */
+/* Adds the addresses from one source, skipping NICs that an earlier source has filled in. */
 static void add_source(json_t *all, virDomainPtr domain, unsigned source, const char *name)
 {
     virDomainInterfacePtr *interfaces = NULL;
@@ -35,7 +35,7 @@ static void add_source(json_t *all, virDomainPtr domain, unsigned source, const 
     free(interfaces);
 }
 
-/* What the asking thread and the waiting one share. */
+/* State shared by the querying thread and the waiting one. */
 typedef struct {
     virDomainPtr domain;
     GMutex lock;

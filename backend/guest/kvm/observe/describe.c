@@ -30,14 +30,14 @@ char *kvm_definition(const GuestSettings *settings, const char *native, gboolean
     return copy;
 }
 
-/* The numbers of virDomainGetBlockInfo; a disk without medium has none. */
+/* Adds the sizes from virDomainGetBlockInfo; an empty drive has none. */
 static void add_sizes(virDomainPtr domain, json_t *disks)
 {
     JSON_EACH (disk, disks) {
         virDomainBlockInfo info;
         const char *target = wire_get_string(disk, "target", NULL);
         const char *source = wire_get_string(disk, "source", NULL);
-        /* libvirt looks at the file, and hangs with its storage. */
+        /* libvirt accesses the file, and would hang if its storage does. */
         if (!target || !source || guest_needs_avoids(source) ||
             virDomainGetBlockInfo(domain, target, &info, 0) < 0)
             continue;

@@ -1,8 +1,8 @@
-/* The contract that is kept here: https://libvirt.org/html/libvirt-libvirt-event.html
- * Identifiers count from 1 and are never used again. Callbacks run in the thread
- * of the loop and without the lock, so they may come back to any function here;
- * what is freed for a handle or timer that was removed is freed in that thread
- * too, hence never while its callback runs. */
+/* An implementation of https://libvirt.org/html/libvirt-libvirt-event.html
+ *
+ * Identifiers start at 1 and are never reused. Callbacks run in the loop's thread without the
+ * lock, so they may call any function here. A removed handle or timer is freed in that thread
+ * too, and so never while its callback runs. */
 #include "backend/guest/kvm/observe/events.h"
 
 #include <errno.h>
@@ -28,7 +28,7 @@ typedef struct {
 static struct {
     GMutex lock;
     int poll, clock; /* epoll, and the timerfd in it */
-    gint64 alarm;    /* what the timerfd is set to; 0: nothing */
+    gint64 alarm;    /* the timerfd's expiry time; 0: disarmed */
     int last_key;
     GHashTable *handles, *timers; /* of Entry by key */
     GSList *removed;              /* of Entry, to be freed by the loop */
@@ -48,8 +48,8 @@ static int from_epoll(uint32_t events)
            (events & EPOLLHUP ? VIR_EVENT_HANDLE_HANGUP : 0);
 }
 
-/* With the lock held. A descriptor without events is taken out altogether, for
- * epoll would still report its hang-up, again and again. */
+/* Call with the lock held. A descriptor without events is removed from epoll, which would
+ * otherwise keep reporting its hang-up. */
 static int watch(Entry *entry, int events)
 {
     struct epoll_event event = {.events = to_epoll(events), .data.u32 = (uint32_t)entry->key};
@@ -64,9 +64,9 @@ static int watch(Entry *entry, int events)
                      entry->descriptor, &event);
 }
 
-/* With the lock held: sets the clock to the next timer, or at once when there is
- * something to free. libvirt puts its keepalive off with each message: only the
- * loop itself (again) sets the clock to a later time, when it was woken. */
+/* Arms the timerfd for the next timer, or immediately if entries wait to be freed. Call with
+ * the lock held. libvirt postpones its keepalive with each message, so only the loop itself
+ * (`again`) moves the expiry to a later time, after it has woken up. */
 static void set_clock(gboolean again)
 {
     GHashTableIter iterator;
@@ -114,7 +114,7 @@ static int add_handle(int descriptor, int events, virEventHandleCallback callbac
     int key = entry->key;
     if (watch(entry, events) < 0) {
         g_hash_table_remove(loop.handles, GINT_TO_POINTER(key));
-        g_free(entry); /* opaque stays the caller's */
+        g_free(entry); /* the caller still owns opaque */
         key = -1;
     }
     g_mutex_unlock(&loop.lock);
@@ -200,7 +200,7 @@ static void run_handle(int key, uint32_t events)
     copy.handle(key, copy.descriptor, from_epoll(events), copy.opaque);
 }
 
-/* The timers that are due, each once; a callback may remove any of them. */
+/* Runs each due timer once. A callback may remove any of them. */
 static void run_timers(void)
 {
     gint64 now = g_get_monotonic_time();
@@ -295,8 +295,8 @@ static void on_flush(int timer, void *done)
     g_async_queue_push(done, done);
 }
 
-/* libvirt delivers events by a timer that is due at once. Timers that are due run in any order,
- * so only a second round is sure to come after that timer. */
+/* libvirt delivers events from a zero-delay timer. Due timers run in any order, so only a
+ * second round is certain to run after that timer. */
 void kvm_events_flush(void)
 {
     g_autoptr(GAsyncQueue) done = g_async_queue_new();

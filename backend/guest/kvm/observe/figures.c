@@ -10,10 +10,10 @@ enum { VCPU_MAX = 4096 };
 
 typedef struct {
     KvmCounter time;
-    double rate; /* percent, as last told */
+    double rate; /* percent, as last reported */
 } Vcpu;
 
-/* What is remembered of a domain from turn to turn. */
+/* A domain's state between samples. */
 typedef struct {
     unsigned char uuid[VIR_UUID_BUFLEN]; /* first: it is the key */
     char native[VIR_UUID_STRING_BUFLEN];
@@ -21,10 +21,10 @@ typedef struct {
     guint64 current, maximum; /* processors, KiB */
     KvmCounter cpu, disk_read, disk_write, disk_operations, net_in, net_out;
     Vcpu *vcpu;
-    guint vcpu_room, vcpu_count; /* as many as were told of last */
+    guint vcpu_room, vcpu_count; /* count: vCPUs in the last report */
 } History;
 
-/* The parameters of one domain, added up. seen: at least one was there. */
+/* The sums of one domain's parameters. *_seen: at least one was present. */
 typedef struct {
     guint64 cpu, disk_read, disk_write, disk_operations, net_in, net_out;
     gboolean cpu_seen, disk_seen, net_seen;
@@ -36,7 +36,7 @@ struct KvmFigures {
     GHashTable *histories; /* of History by its uuid */
     GArray *figures;       /* of GuestFigures; vcpu is an index until the end */
     GArray *vcpu;          /* of double */
-    guint count;           /* of the turn before */
+    guint count;           /* of the previous sample */
     guint turn;
     gint64 now;
 };
@@ -128,8 +128,8 @@ static guint64 value_of(const virTypedParameter *parameter)
     }
 }
 
-/* What follows the prefix, or NULL. There are dozens of names a domain and second, which
- * mostly differ at once: this is quicker than strncmp(). */
+/* Returns the text after the prefix, or NULL. This runs on dozens of names per domain and
+ * second, which mostly differ in the first character, so it is faster than strncmp(). */
 static inline const char *after(const char *name, const char *prefix)
 {
     for (; *prefix; name++, prefix++)
@@ -144,7 +144,7 @@ static inline gboolean is(const char *name, const char *word)
     return rest && !*rest;
 }
 
-/* "12.rest": the number before the dot, and what follows it in *rest. */
+/* Parses "12.rest" into the number before the dot and, in *rest, the text after it. */
 static gboolean numbered(const char *text, guint *number, const char **rest)
 {
     guint value = 0;
@@ -201,7 +201,7 @@ static void add_balloon(Sums *sums, const char *name, const virTypedParameter *p
     }
 }
 
-/* One virtual processor's time. Those of lower numbers that are not told of are off. */
+/* Records one vCPU's time. Lower-numbered vCPUs that were not reported are offline. */
 static void add_vcpu(const KvmFigures *figures, History *history, guint number,
                      guint64 nanoseconds)
 {
@@ -237,7 +237,7 @@ static void add_parameter(const KvmFigures *figures, History *history, Sums *sum
     } else if ((rest = after(field, "balloon."))) {
         add_balloon(sums, rest, parameter);
     } else if ((rest = after(field, "vcpu."))) {
-        if (is(rest, "current")) { /* the first of them */
+        if (is(rest, "current")) { /* the first vcpu.* field */
             sums->current = value_of(parameter);
             history->vcpu_count = 0;
         } else if (numbered(rest, &number, &rest) && is(rest, "time")) {
@@ -249,7 +249,7 @@ static void add_parameter(const KvmFigures *figures, History *history, Sums *sum
     }
 }
 
-/* The guest's own word: what it has less what it could give away. */
+/* Returns the used memory as reported by the guest: its total minus what it could give up. */
 static double memory_used(const Sums *sums)
 {
     guint64 left = sums->usable_seen ? sums->usable : sums->unused;
@@ -289,7 +289,7 @@ gboolean kvm_figures_add(KvmFigures *figures, const unsigned char *uuid,
         .net_in_total = sums.net_seen ? (double)sums.net_in : NAN,
         .net_out_total = sums.net_seen ? (double)sums.net_out : NAN,
     };
-    /* After a restart what was told of its processors before is no longer so. */
+    /* After a restart the earlier vCPU data is stale. */
     if (!sums.current && isnan(figure.cpu))
         history->vcpu_count = 0;
     figure.vcpu_count = (int)history->vcpu_count;
@@ -315,7 +315,7 @@ KvmBatch *kvm_figures_end(KvmFigures *figures)
 {
     KvmBatch *batch = g_new0(KvmBatch, 1);
     size_t count = figures->figures->len;
-    /* The identifiers outlive the histories that they came from. */
+    /* Copy the identifiers, which must outlive their histories. */
     gsize strings = count * VIR_UUID_STRING_BUFLEN;
     batch->figures = g_malloc0(count * sizeof(GuestFigures) + strings + 1);
     if (count)

@@ -1,5 +1,5 @@
-/* See inotify(7). The descriptor is one more of libvirt's event loop, which has a
- * thread already. */
+/* See inotify(7). The descriptor is added to libvirt's event loop, which already has a
+ * thread. */
 #include "backend/guest/kvm/observe/files.h"
 
 #include <fcntl.h>
@@ -38,7 +38,7 @@ static int watch(const KvmFiles *files, const char *path)
     return inotify_add_watch(files->descriptor, path, CHANGES | IN_ONLYDIR);
 }
 
-/* Tells of a file, if its name is one that libvirt gives. */
+/* Reports a changed file if it is one of libvirt's: NAME.xml or NAME.save. */
 static void tell(const KvmFiles *files, const char *file)
 {
     static const char *const ends[] = {".xml", ".save"};
@@ -54,8 +54,8 @@ static void handle_event(const KvmFiles *files, const struct inotify_event *even
     if (event->mask & IN_Q_OVERFLOW) {
         files->changed(NULL, files->user);
     } else if (event->mask & IN_ISDIR) {
-        /* libvirt makes autostart/ when it first needs it; what was put there
-         * before it was watched was not heard. */
+        /* libvirt creates autostart/ on first use. Files created there before the watch was
+         * added were missed. */
         if (event->wd == files->definitions && event->mask & (IN_CREATE | IN_MOVED_TO) &&
             strcmp(event->name, "autostart") == 0 && watch(files, files->autostart) >= 0)
             files->changed(NULL, files->user);
@@ -90,7 +90,7 @@ static void directories_clear(Directories *directories)
 
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Directories, directories_clear)
 
-/* FALSE where the driver is not on this machine, or not one that keeps files so. */
+/* Returns FALSE for a remote URI, or for a driver that does not use this file layout. */
 static gboolean find_directories(const char *text, Directories *directories)
 {
     g_autoptr(GUri) uri = g_uri_parse(text, G_URI_FLAGS_PARSE_RELAXED, NULL);

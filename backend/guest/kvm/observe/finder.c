@@ -14,7 +14,7 @@ enum {
 
 typedef struct {
     virConnectPtr connection;
-    guint64 serial; /* tells it from an earlier entry of the domain */
+    guint64 serial; /* distinguishes it from an earlier entry for the domain */
     gboolean running, agent;
     gint64 due, pause; /* due: G_MAXINT64 for never */
 } Entry;
@@ -58,7 +58,7 @@ static GStrv plain_addresses(const json_t *all)
     return (GStrv)g_ptr_array_free(list, FALSE);
 }
 
-/* With the lock held: who is to be looked at first. */
+/* Returns the entry that is due first. Call with the lock held. */
 static Entry *first_due(const KvmFinder *finder, const char **native)
 {
     Entry *first = NULL;
@@ -75,7 +75,7 @@ static Entry *first_due(const KvmFinder *finder, const char **native)
     return first;
 }
 
-/* With the lock held, which is left while it asks. */
+/* Call with the lock held; it is released during the query. */
 static void look(KvmFinder *finder, Entry *entry, const char *key)
 {
     g_autofree char *native = g_strdup(key);
@@ -95,7 +95,7 @@ static void look(KvmFinder *finder, Entry *entry, const char *key)
     GStrv addresses = plain_addresses(all);
     gboolean some = addresses[0] != NULL;
     g_mutex_lock(&finder->lock);
-    /* Forgotten or begun anew in the meantime: then the answer is an old one. */
+    /* The result is stale if the entry was removed or replaced meanwhile. */
     entry = g_hash_table_lookup(finder->entries, native);
     if (!entry || entry->serial != serial || finder->stop) {
         g_strfreev(addresses);

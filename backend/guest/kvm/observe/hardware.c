@@ -1,9 +1,9 @@
-/* The hardware part of kvm_describe(): the spec in the words of guest.show, and what libvirt
- * tells besides, such as the ports and terminals of a VM that runs. */
+/* The hardware part of kvm_describe(): the spec in the format of guest.show, and further data
+ * from libvirt, such as the ports and terminals of a running VM. */
 #include "backend/guest/kvm/spec/spec.h"
 #include "backend/wire/message.h"
 
-/* Each leaves out what is not known. */
+/* These return NULL for an unknown value, so that it is omitted. */
 static json_t *text_of(const char *text)
 {
     return text && *text ? wire_string(text) : NULL;
@@ -60,9 +60,9 @@ static json_t *spec_of(const GuestSpec *spec)
                      "hostdevs", hostdevs);
 }
 
-/* ---- what is no part of a spec ---- */
+/* ---- data that is not part of a spec ---- */
 
-/* Of two with one key the last that is there counts. */
+/* If two facts have the same key, the last one present wins. */
 typedef struct {
     const char *key, *path, *attribute; /* attribute NULL: the element's text */
     gboolean is_number;

@@ -1,4 +1,4 @@
-/* What the reader knows of each domain, and what it reports when that is no longer so. */
+/* The reader's cached state of each domain, and the reports of its changes. */
 #include "backend/guest/backup/boot_test.h"
 #include "backend/guest/kvm/observe/private.h"
 
@@ -16,7 +16,7 @@ static gboolean has_addresses(const GuestSummary *summary)
     return summary->state == GUEST_STATE_RUNNING || summary->state == GUEST_STATE_PAUSED;
 }
 
-/* A guest that is paused answers nobody, so what it was known by stays. */
+/* A paused guest cannot answer queries, so it keeps its known addresses. */
 static void find_addresses(GuestObserver *observer, virConnectPtr connection,
                            const GuestSummary *summary)
 {
@@ -35,7 +35,7 @@ void kvm_known_update(GuestObserver *observer, virConnectPtr connection, GuestSu
         return;
     }
     const GuestSummary *old = g_hash_table_lookup(observer->known, summary->native);
-    /* The start is computed from two clocks: a second's difference is none. */
+    /* The start time is computed from two clocks, so ignore a difference of one second. */
     gboolean same_run = old && ABS(old->started - summary->started) <= 1;
     if (same_run)
         summary->started = old->started;

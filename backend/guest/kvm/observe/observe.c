@@ -1,11 +1,11 @@
-/* The observer itself: what its threads share, whether libvirt answers, and the face. */
+/* The observer: the state shared by its threads, libvirt's health, and the public interface. */
 #include "backend/guest/kvm/observe/events.h"
 #include "backend/guest/kvm/observe/private.h"
 
 enum {
     SECOND = G_USEC_PER_SEC,
     STALE_AFTER = 10 * SECOND,   /* of silence */
-    ABSENT_AFTER = 120 * SECOND, /* the same before the first answer: it is slow at boot */
+    ABSENT_AFTER = 120 * SECOND, /* before the first answer: libvirtd is slow at boot */
     STOP_PATIENCE = SECOND,
     FIGURES_THREADS_MAX = 3, /* each may block one of libvirtd's workers */
 };
@@ -99,7 +99,8 @@ void kvm_observer_push(GuestObserver *observer, KvmNoteKind kind, const char *na
 
 /* ---- the watchdog, in the main context ---- */
 
-/* In a thread. Other connections may be full of calls that wait for one domain. */
+/* Runs in a thread, on a new connection: the others may be full of calls blocked on one
+ * domain. */
 static gpointer ping(gpointer pointer)
 {
     GuestObserver *observer = pointer;
@@ -150,7 +151,7 @@ static gboolean watch(GSource *source, GSourceFunc callback, gpointer user)
 
 static GSourceFuncs watchdog_functions = {.dispatch = watch};
 
-/* ---- the face ---- */
+/* ---- public interface ---- */
 
 GuestObserver *kvm_observe(const GuestSettings *settings, GMainContext *context,
                            const GuestEvents *events, gpointer user)
@@ -188,7 +189,7 @@ void kvm_observe_stop(GuestObserver *observer)
     g_mutex_lock(&observer->lock);
     observer->stop = TRUE;
     g_cond_broadcast(&observer->wake);
-    /* A thread that waits for an answer is left: it ends when that comes. */
+    /* A thread that is blocked in libvirt is abandoned; it ends when the call returns. */
     while (observer->threads > 0 && g_cond_wait_until(&observer->wake, &observer->lock, until))
         ;
     g_mutex_unlock(&observer->lock);

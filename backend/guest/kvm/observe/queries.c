@@ -1,8 +1,8 @@
-/* Reads domains in short-lived threads, so that one that libvirt has locked delays no other.
+/* Reads domains in short-lived threads, so that a domain locked by libvirt delays no other.
  *
- * Queries normally run one after the other on the main connection. When one is overdue, the
- * next starts beside it on a connection of its own. A domain has one running query at most,
- * which keeps its reports in order. */
+ * Queries normally run one at a time on the main connection. When one is overdue, the next
+ * starts in parallel on its own connection. A domain has at most one running query, which keeps
+ * its reports in order. */
 #include "backend/guest/kvm/observe/private.h"
 
 #include "backend/base/each.h"
@@ -21,7 +21,7 @@ struct KvmQuery {
     gboolean exclusive; /* it opens a connection of its own */
     gint64 started;     /* monotonic */
 
-    /* The thread's, until it has posted its note. */
+    /* Owned by the thread until it has posted its message to the inbox. */
     GuestObserver *observer;
     virConnectPtr connection;
     GuestSummary *summary;
@@ -152,8 +152,8 @@ gint64 kvm_queries_run(GuestObserver *observer, virConnectPtr connection)
     return observer->running->len > 0 ? now + OVERDUE_AFTER / 2 : 0;
 }
 
-/* Known domains are queried even if the list lacks them, which finds that they are gone. They
- * come first, since a new domain may have taken the name of one. */
+/* Queries known domains even if the list lacks them, to detect their removal. They come first,
+ * since a new domain may have taken the name of one. */
 static void query_all(GuestObserver *observer, GPtrArray *natives)
 {
     GHashTableIter iterator;
@@ -168,7 +168,7 @@ static void query_all(GuestObserver *observer, GPtrArray *natives)
 gboolean kvm_queries_finish(GuestObserver *observer, virConnectPtr connection, KvmQuery *query)
 {
     if (!g_ptr_array_remove(observer->running, query))
-        return TRUE; /* of an earlier connection */
+        return TRUE; /* from an earlier connection */
     if (!*query->native) {
         if (query->natives)
             query_all(observer, query->natives);

@@ -1,4 +1,5 @@
-/* The reader: the connection, what it tells, and the notes that the others leave. */
+/* The reader thread: the libvirt connection, its events, and messages from the other
+ * threads. */
 #include "backend/guest/kvm/observe/private.h"
 
 enum {
@@ -11,7 +12,7 @@ enum {
     KEEPALIVE_COUNT = 6,
 };
 
-/* ---- what is told ---- */
+/* ---- event callbacks ---- */
 
 static void on_domain(const char *native, gpointer user)
 {
@@ -72,8 +73,8 @@ static json_t *versions_read(virConnectPtr connection)
     return versions;
 }
 
-/* Opens, subscribes, lists: in this order, so that what happens during the list
- * is heard and read once more. */
+/* Connects, subscribes, then lists the domains. In this order, a change during the listing
+ * raises an event and is read again. */
 static virConnectPtr reader_connect(GuestObserver *observer)
 {
     g_autoptr(GError) error = NULL;
@@ -95,7 +96,7 @@ static virConnectPtr reader_connect(GuestObserver *observer)
     (void)virConnectSetKeepAlive(connection, KEEPALIVE_INTERVAL, KEEPALIVE_COUNT);
     observer->subscription =
         kvm_subscribe(connection, &news, kvm_observer_ref(observer), kvm_observer_unref);
-    g_atomic_int_inc(&observer->happened); /* for those of the time without connection */
+    g_atomic_int_inc(&observer->happened); /* for events missed while disconnected */
     json_t *versions = versions_read(connection);
     g_mutex_lock(&observer->lock);
     json_decref(observer->versions);
@@ -106,8 +107,8 @@ static virConnectPtr reader_connect(GuestObserver *observer)
     return connection;
 }
 
-/* The driver is healthy only after all domains: the agent concludes that there are no others.
- */
+/* Reports the driver as healthy only after all domains were reported, since the agent then
+ * assumes that there are no others. */
 static void finish_connecting(GuestObserver *observer, virConnectPtr connection)
 {
     observer->connecting = FALSE;
@@ -136,8 +137,8 @@ static void reader_disconnect(GuestObserver *observer, virConnectPtr connection)
 
 /* ---- the inbox ---- */
 
-/* The domains of that name, or all (NULL), are to be read soon. One that is not
- * known yet has an event coming. */
+/* Schedules a query for the domains with this name, or for all (NULL). A domain that is not
+ * known yet will raise an event. */
 static void add_named(GuestObserver *observer, const char *name)
 {
     GHashTableIter iterator;
@@ -161,8 +162,8 @@ static void query_edited(GuestObserver *observer)
     observer->edited_due = 0;
 }
 
-/* Handles one note and all that are there already; a domain that several of them
- * name is read once. FALSE when the connection is to be given up. */
+/* Handles this message and all queued ones; a domain named in several is read once. Returns
+ * FALSE if the connection must be closed. */
 static gboolean handle_notes(GuestObserver *observer, virConnectPtr connection, KvmNote *note)
 {
     gboolean go_on = TRUE;
@@ -191,7 +192,7 @@ static gboolean handle_notes(GuestObserver *observer, virConnectPtr connection, 
     return go_on && virConnectIsAlive(connection) == 1;
 }
 
-/* Waits before the next try; the notes of a time without connection say nothing. */
+/* Waits before the next connection attempt, and discards messages that arrive meanwhile. */
 static void pause_reader(GuestObserver *observer, gint64 pause)
 {
     gint64 until = g_get_monotonic_time() + pause;
@@ -203,8 +204,7 @@ static void pause_reader(GuestObserver *observer, gint64 pause)
     }
 }
 
-/* Waits for something to do, and does it. FALSE when the connection is to be given
- * up. */
+/* Waits for work and does it. Returns FALSE if the connection must be closed. */
 static gboolean serve_inbox(GuestObserver *observer, virConnectPtr connection)
 {
     KvmNote *note;

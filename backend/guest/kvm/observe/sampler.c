@@ -1,4 +1,4 @@
-/* The figures of all domains, once a second, in a thread of their own. */
+/* Samples the statistics of all domains once a second, in a dedicated thread. */
 #include "backend/guest/kvm/observe/figures.h"
 #include "backend/guest/kvm/observe/private.h"
 
@@ -6,23 +6,22 @@
 
 enum {
     SECOND = G_USEC_PER_SEC,
-    SLOW_TURNS = 5,          /* what few look at is asked for every so many seconds */
-    LOOKED_AT = 10 * SECOND, /* so long after a look at a guest it is asked for each second */
+    SLOW_TURNS = 5,          /* seconds between samples of rarely viewed statistics */
+    LOOKED_AT = 10 * SECOND, /* those are sampled each second for so long after a query */
 };
 
-/* What a figures thread keeps from turn to turn. */
+/* A sampler thread's state between samples. */
 typedef struct {
     KvmFigures *figures;
     KvmConnection *connection; /* its own, since its calls wait for any locked domain */
     guint generation, turns;
     GHashTable *uuids; /* of domains, by name */
-    guint happened;    /* of the observer, when the first of them was asked for */
+    guint happened;    /* the observer's event count when uuids was begun */
 } Figures;
 
-/* libvirt writes out a domain's UUID for its log in each call about it, which costs more
- * than all figures of that domain; its name it just returns. So the UUID of a name is
- * asked for once, and again after anything happened to a domain: a name that goes to
- * another one is such an event. */
+/* Gets a domain's UUID, cached by name. libvirt formats the UUID for its log in each call on a
+ * domain, which costs more than all of that domain's statistics; getting the name is free. Any
+ * domain event clears the cache, which covers a name that passes to another domain. */
 static gboolean identify(const Figures *own, virDomainPtr domain, unsigned char *uuid)
 {
     const char *name = virDomainGetName(domain);
@@ -79,13 +78,13 @@ static void ask_figures(GuestObserver *observer, Figures *own, guint statistics)
                                             VIR_CONNECT_GET_ALL_DOMAINS_STATS_ACTIVE |
                                                 VIR_CONNECT_GET_ALL_DOMAINS_STATS_NOWAIT);
     if (count < 0)
-        return; /* the close callback, or the watchdog, sees to the rest */
+        return; /* the close callback or the watchdog handles the failure */
     g_mutex_lock(&observer->lock);
     gboolean current = observer->generation == own->generation && !observer->stop;
     g_mutex_unlock(&observer->lock);
     if (current) {
         kvm_observer_note_answer(observer, TRUE);
-        /* Each domain was asked at some time during the call. */
+        /* Use the midpoint: each domain was sampled at some time during the call. */
         kvm_figures_begin(own->figures, before + (g_get_monotonic_time() - before) / 2);
         add_figures(observer, own, records, count);
         KvmBatch *batch = kvm_figures_end(own->figures);
@@ -119,7 +118,7 @@ static gpointer run_figures(gpointer pointer)
         g_mutex_unlock(&observer->lock);
         ask_figures(observer, &own, statistics);
         g_mutex_lock(&observer->lock);
-        /* A late turn does not shorten the next one. */
+        /* A late sample does not shorten the next interval. */
         next = MAX(next + SECOND, g_get_monotonic_time() + SECOND / 2);
     }
     g_mutex_unlock(&observer->lock);

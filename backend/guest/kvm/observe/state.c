@@ -1,4 +1,4 @@
-/* A domain's state in our words, and its summary. */
+/* Maps a domain's libvirt state to a GuestState, and builds its summary. */
 #include "backend/guest/kvm/kvm.h"
 #include "backend/guest/kvm/spec/xml.h"
 
@@ -110,7 +110,7 @@ gboolean kvm_state_read(KvmDomain *domain, GuestState *state, const char **reaso
     return TRUE;
 }
 
-/* A small file under a directory, without following a link at its end. */
+/* Reads a small file relative to a directory, without following a final symlink. */
 static gboolean read_small(int directory, const char *name, char *out, size_t size)
 {
     int file = openat(directory, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
@@ -124,8 +124,8 @@ static gboolean read_small(int directory, const char *name, char *out, size_t si
     return TRUE;
 }
 
-/* When a process was started, in seconds since 1970: proc(5), field 22 of
- * /proc/PID/stat, in ticks since boot. */
+/* Returns a process's start time in seconds since 1970, from field 22 of /proc/PID/stat (ticks
+ * since boot, see proc(5)). */
 static gint64 process_start(gint64 pid)
 {
     char path[64], text[1024];
@@ -180,7 +180,7 @@ gint64 kvm_started_read(const char *name)
     return pid ? process_start(pid) : 0;
 }
 
-/* Whether the next start will bring another definition than the live one. */
+/* Returns whether the saved definition differs from the live one. */
 static gboolean is_pending(KvmDomain *domain, const KvmXml *live)
 {
     g_autoptr(KvmXml) saved = kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE, NULL);

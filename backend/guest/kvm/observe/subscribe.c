@@ -1,5 +1,5 @@
-/* One callback for each shape of libvirt's events, all to the same end. Each holds a
- * reference, for one may still be under way when the subscription ends. */
+/* One callback per signature of libvirt's events; all just report the domain. Each holds a
+ * reference, since it may still be running when the subscription ends. */
 #include "backend/guest/kvm/observe/subscribe.h"
 
 #include "backend/guest/kvm/observe/files.h"

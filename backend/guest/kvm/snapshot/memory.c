@@ -1,10 +1,10 @@
-/* The live save of a VM's memory, for a snapshot with it.
+/* The live save of a VM's memory, for a snapshot with memory.
  *
- * QEMU writes the memory into a pipe while the guest runs on, and stops just before the end
- * (pause-before-switchover). The guest stands still from there for some tenths of a second: the
- * disks are taken in that moment, the rest is written, and it goes on. libvirt does not know of
- * this migration; the file that comes of it has the header of libvirt's own saved images, so
- * virDomainRestoreFlags() brings it back. Its form: libvirt's src/qemu/qemu_saveimage.h. */
+ * QEMU writes the memory into a pipe while the guest keeps running, and pauses just before the
+ * end (pause-before-switchover). During that pause of some tenths of a second the disks are
+ * snapshotted and the remaining memory is written. libvirt does not know of this migration. The
+ * file has the header of libvirt's own saved images, so virDomainRestoreFlags() can restore it.
+ * For the format, see libvirt's src/qemu/qemu_saveimage.h. */
 #include "backend/guest/kvm/snapshot/snapshots.h"
 
 #include "backend/base/io.h"
@@ -22,9 +22,9 @@
 enum {
     PIECE = 1 << 20,
     LOOK_EVERY = 20000, /* microseconds */
-    STILL = 300,        /* milliseconds that the guest may stand still for the last memory */
+    STILL = 300,        /* milliseconds of downtime allowed for the last pass */
     STILL_MAX = 60000,
-    PATIENT_ROUNDS = 5, /* of QEMU through changed memory, before it may stand still longer */
+    PATIENT_ROUNDS = 5, /* passes over dirty memory before the downtime limit is raised */
     BANDWIDTH_SHIFT = 40,
 };
 
@@ -40,7 +40,7 @@ typedef struct {
     int failure; /* errno; 0: all is written */
 } Copy;
 
-/* When the file can't take more, the pipe is closed: QEMU gives up, and the guest runs on. */
+/* On a write error the pipe is closed: QEMU aborts the save, and the guest keeps running. */
 static gpointer run_copy(gpointer data)
 {
     Copy *copy = data;
@@ -107,8 +107,8 @@ static void report(const KvmAct *act, const json_t *state)
                      "writing its memory");
 }
 
-/* A guest that changes its memory faster than it can be written would never end: from the
- * sixth round on it may stand still for twice as long each time. */
+/* Doubles the downtime limit with each pass from the sixth on. Otherwise the save would never
+ * end for a guest that dirties memory faster than it can be written. */
 static void be_less_patient(const KvmAct *act, const json_t *state, gint64 *round)
 {
     gint64 now = wire_get_integer(json_object_get(state, "ram"), "dirty-sync-count", 0);
@@ -120,7 +120,7 @@ static void be_less_patient(const KvmAct *act, const json_t *state, gint64 *roun
                          MIN(still, STILL_MAX), NULL);
 }
 
-/* Until QEMU's migration has come so far. */
+/* Waits until QEMU's migration reaches the status `wanted`. */
 static gboolean wait_for(const KvmAct *act, const char *wanted, gboolean may_stop,
                          GError **error)
 {
@@ -141,7 +141,7 @@ static gboolean wait_for(const KvmAct *act, const char *wanted, gboolean may_sto
     }
 }
 
-/* Ends a migration that is not wanted any more, and sees to it that the guest runs. */
+/* Cancels the migration if it is still active, and makes sure that the guest runs. */
 static void let_go_on(KvmDomain *domain)
 {
     Waiter waiter = wait_tries(NULL, 500, LOOK_EVERY);
@@ -154,8 +154,8 @@ static void let_go_on(KvmDomain *domain)
         if (strcmp(status, "cancelling") != 0)
             (void)kvm_monitor_do(domain, "migrate_cancel", NULL, NULL);
     } while (wait_next(&waiter));
-    /* QEMU reports the end before it has left finish-migrate, and refuses to go on until then.
-     */
+    /* QEMU reports completion before it leaves finish-migrate, and refuses "cont" until
+     * then. */
     waiter = wait_tries(NULL, 500, LOOK_EVERY);
     do {
         g_autoptr(json_t) now = kvm_monitor(domain, "query-status", NULL, -1, NULL);
@@ -175,7 +175,7 @@ void kvm_memory_recover(KvmDomain *domain, const Job *job)
     (void)set_capability(domain, FALSE, NULL);
 }
 
-/* QEMU writes into the pipe from now on. */
+/* Starts the migration into the pipe. */
 static gboolean begin(const KvmAct *act, int into, GError **error)
 {
     g_autoptr(json_t) given =
@@ -195,7 +195,8 @@ static gboolean save(const KvmAct *act, KvmStill still, gpointer user, GError **
     return wait_for(act, "completed", FALSE, error);
 }
 
-/* A guest whose disks have no room left stands still: the memory must not take it. */
+/* The memory file must not fill the file system: a guest pauses when its disks run out of
+ * space. */
 static gboolean has_room(const KvmAct *act, const char *path, GError **error)
 {
     struct statvfs room;

@@ -11,8 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
-/* libvirt does not make the file: the request of a killed task could come after its recovery.
- */
+/* Creates the file here, not in libvirt, which could process a killed task's request after that
+ * task's recovery. */
 gboolean kvm_overlay_add(KvmDomain *domain, const GuestSpec *live, const GuestDisk *disk,
                          guint64 size, GError **error)
 {
@@ -45,7 +45,7 @@ gboolean kvm_overlay_is_top(const xmlNode *disk, const char *overlay)
            g_strcmp0(kvm_xml_attribute(kvm_xml_child(disk, "source"), "file"), overlay) == 0;
 }
 
-/* Makes the <disk> what its <backingStore> says. */
+/* Replaces the <disk>'s source with that of its <backingStore>. */
 static gboolean drop_top(xmlNode *disk)
 {
     xmlNode *below = kvm_edit_find(disk, "backingStore");
@@ -80,7 +80,7 @@ gboolean kvm_overlay_merge(KvmDomain *domain, KvmXml *saved, const char *name,
                     name, virDomainGetName(domain));
 }
 
-/* QEMU is asked too: a libvirtd that was killed may not have recorded what it told it. */
+/* Checks QEMU too: a killed libvirtd may not have recorded a change that it made there. */
 gboolean kvm_overlay_remove(KvmDomain *domain, const char *overlay, GError **error)
 {
     g_autofree char *base = g_path_get_basename(overlay);

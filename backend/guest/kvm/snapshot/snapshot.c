@@ -25,13 +25,13 @@ WIRE_STRUCT(Journal, journal_from, JOURNAL)
 
 static const char *const state_files[] = {KVM_SNAPSHOT_FILES};
 
-/* An act on one snapshot. */
+/* An operation on one snapshot. */
 typedef struct {
     const KvmAct *act;
     const char *name;
     char *tag; /* its name on the volumes */
     KvmXml *record;
-    xmlNode *entry;   /* the snapshot's in the record; NULL: there is none */
+    xmlNode *entry;   /* this snapshot in the record, or NULL */
     GPtrArray *disks; /* of KvmSnapshotDisk */
 } Work;
 
@@ -54,7 +54,7 @@ static gboolean work_open(Work *work, const KvmAct *act, const char *name, GErro
     return work->record != NULL;
 }
 
-/* What the snapshot is in from now on, on disk. */
+/* Sets the snapshot's state and stores the record. */
 static gboolean set_state(const Work *work, const char *state, GError **error)
 {
     kvm_edit_attribute(work->entry, "state", state);
@@ -107,7 +107,7 @@ static const KvmSnapshotDisk *disk_at(const GPtrArray *disks, guint index)
     return disks->pdata[index];
 }
 
-/* The one of disks that has the same volume, or NULL. */
+/* Returns the element of disks with this address, or NULL. */
 static const KvmSnapshotDisk *find_disk(const GPtrArray *disks, const StorageAddress *address)
 {
     for (guint i = 0; i < disks->len; i++)
@@ -117,14 +117,14 @@ static const KvmSnapshotDisk *find_disk(const GPtrArray *disks, const StorageAdd
     return NULL;
 }
 
-/* The definition that it runs with; *live stays NULL when it is off. */
+/* Reads the live definition; *live stays NULL if the VM is off. */
 static gboolean read_live(const KvmAct *act, KvmXml **live, GError **error)
 {
     return virDomainIsActive(act->domain) != 1 ||
            (*live = kvm_domain_xml(act->domain, 0, error)) != NULL;
 }
 
-/* The disks that the snapshot has. */
+/* Opens the disks that the snapshot includes. */
 static gboolean open_disks(Work *work, GError **error)
 {
     g_autoptr(KvmXml) then = kvm_snapshot_definition(work->entry), live = NULL;
@@ -133,7 +133,7 @@ static gboolean open_disks(Work *work, GError **error)
     return work->disks != NULL;
 }
 
-/* ---- taking one ---- */
+/* ---- taking a snapshot ---- */
 
 static gboolean check_name(const Work *work, GError **error)
 {
@@ -173,8 +173,8 @@ static gboolean check_disks(const Work *work, GError **error)
                      work->act->name);
 }
 
-/* A rollback restores the saved definition, so the snapshot is of that one's disks. A running
- * VM may have others. */
+/* A rollback restores the saved definition, so a snapshot covers that definition's disks.
+ * Checks whether the running VM has others. */
 static gboolean check_live(const Work *work, const KvmXml *live, gboolean memory,
                            GError **error)
 {
@@ -197,7 +197,7 @@ static gboolean check_live(const Work *work, const KvmXml *live, gboolean memory
     return TRUE;
 }
 
-/* Adds it to the record, as one that is being made. */
+/* Adds the snapshot to the record, in the state "making". */
 static gboolean add_entry(Work *work, KvmXml *saved, const char *description, gboolean memory,
                           GError **error)
 {
@@ -241,7 +241,7 @@ static gboolean copy_firmware(const Work *work, gboolean back, GError **error)
     return TRUE;
 }
 
-/* While the guest stands still, or is off. */
+/* Called while the guest is paused or off. */
 static gboolean take_in_use(gpointer user, GError **error)
 {
     const Work *work = user;
@@ -249,7 +249,7 @@ static gboolean take_in_use(gpointer user, GError **error)
            copy_firmware(work, FALSE, error);
 }
 
-/* A storage takes one volume after the other, and knows nothing of what QEMU has cached. */
+/* Storage drivers snapshot one volume at a time, and do not see QEMU's caches. */
 static gboolean needs_pause(const Work *work)
 {
     for (guint i = 0; i < work->disks->len; i++)
@@ -267,8 +267,8 @@ static guint count_in_use(const Work *work)
     return count;
 }
 
-/* QEMU writes out its caches when it pauses. A single volume is of one moment by itself, so the
- * VM need not wait for its storage. */
+/* QEMU flushes its caches when it pauses. The snapshot of a single volume is atomic, so in that
+ * case the VM resumes without waiting for the storage. */
 static gboolean take_paused(Work *work, GError **error)
 {
     const KvmAct *act = work->act;
@@ -304,9 +304,9 @@ static gboolean take_at_rest(Work *work, gboolean pauses, GError **error)
     return taken;
 }
 
-/* ---- deleting one, also one that was never whole ---- */
+/* ---- deleting a snapshot, even an incomplete one ---- */
 
-/* Those that stood on it stand on what it stood on. */
+/* Removes the entry, and reparents its children to its parent. */
 static void remove_entry(Work *work)
 {
     xmlNode *root = kvm_edit_root(work->record);
@@ -379,7 +379,7 @@ gboolean kvm_act_snapshot(const KvmAct *act, GError **error)
     return set_state(&work, "made", error) && job_note(act->job, NULL, error);
 }
 
-/* As work_open(), for one that must be there. */
+/* Like work_open(), but fails if the snapshot does not exist. */
 static gboolean work_open_known(Work *work, const KvmAct *act, const char *name, GError **error)
 {
     return work_open(work, act, name, error) &&
@@ -413,7 +413,7 @@ gboolean kvm_act_snapshot_delete(const KvmAct *act, GError **error)
     return delete_snapshot(act, WIRE_OR(params, snapshot, ""), error);
 }
 
-/* ---- back to one ---- */
+/* ---- rolling back ---- */
 
 static gboolean check_entry(const Work *work, GError **error)
 {
@@ -438,7 +438,8 @@ static gboolean check_entry(const Work *work, GError **error)
                name);
 }
 
-/* The VM's own snapshot with that name on a volume; NULL: it is somebody else's. */
+/* Returns the name of the VM's snapshot for a volume snapshot `tag`, or NULL if it is
+ * foreign. */
 static const char *own_name(const Work *work, const char *tag)
 {
     const char *name =
@@ -446,8 +447,8 @@ static const char *own_name(const Work *work, const char *tag)
     return name && kvm_snapshot_find(work->record, name) ? name : NULL;
 }
 
-/* Whether all volumes have it. newer gets the names of their snapshots that must go, and names
- * the same as people know them, borrowed. */
+/* Checks that all volumes have the snapshot. newer receives the volume snapshots that must be
+ * discarded, and names their user-visible names (borrowed). */
 static gboolean check_volumes(const Work *work, GPtrArray *newer, GPtrArray *names,
                               GError **error)
 {
@@ -468,7 +469,8 @@ static gboolean check_volumes(const Work *work, GPtrArray *newer, GPtrArray *nam
     return TRUE;
 }
 
-/* The VM's own goes as a whole, from its other disks too. */
+/* Discards a newer snapshot. One of the VM's own is deleted entirely, from its other disks
+ * too. */
 static gboolean discard(const Work *work, const char *tag, GError **error)
 {
     const char *name = own_name(work, tag);
@@ -506,7 +508,7 @@ static gboolean put_disks_back(const Work *work, const GPtrArray *newer, GError 
     return TRUE;
 }
 
-/* The definition of then, with the name and the record of now. */
+/* Restores the snapshot's definition, keeping the current name and snapshot record. */
 static gboolean put_definition_back(const Work *work, GError **error)
 {
     const KvmAct *act = work->act;
@@ -541,8 +543,8 @@ void kvm_checkpoints_forget(KvmDomain *domain)
     free(checkpoints);
 }
 
-/* The definition in the memory file, with the disks where the record has them: a migration may
- * have put them elsewhere since. NULL: they are where they were. The caller frees it. */
+/* Returns the memory file's definition with the disk addresses from the record, since a
+ * migration may have changed them. Returns NULL if none has changed. The caller frees it. */
 static char *relocate_disks(const Work *work, const char *memory)
 {
     g_autofree char *text = virDomainSaveImageGetXMLDesc(work->act->connection, memory,
@@ -576,7 +578,7 @@ static gboolean let_run(const Work *work, gboolean runs, GError **error)
     return kvm_fail(error, "vm %s was rolled back, but cannot be started", act->name);
 }
 
-/* Each step may be done again. */
+/* Performs the rollback. Each step is idempotent. */
 static gboolean put_back(const Work *work, const GPtrArray *newer, gboolean runs,
                          GError **error)
 {
@@ -591,7 +593,7 @@ static gboolean put_back(const Work *work, const GPtrArray *newer, gboolean runs
         return FALSE;
     kvm_checkpoints_forget(act->domain);
     gboolean started = let_run(work, runs, error);
-    /* An earlier rollback that was given up is made good by this one. */
+    /* This rollback supersedes an earlier one that was abandoned. */
     XML_EACH (one, kvm_edit_root(work->record), "snapshot")
         if (is_in_state(one, "rolling-back"))
             kvm_edit_attribute(one, "state", "made");
@@ -600,7 +602,7 @@ static gboolean put_back(const Work *work, const GPtrArray *newer, gboolean runs
            job_note(act->job, NULL, started ? error : NULL) && started;
 }
 
-/* Whoever stands on one of its disks would find another one below. */
+/* Checks that nothing else uses the disks: a rollback would change its backing image. */
 static gboolean is_alone(const Work *work, GError **error)
 {
     g_autoptr(GPtrArray) paths = g_ptr_array_new_with_free_func(g_free);
@@ -612,8 +614,7 @@ static gboolean is_alone(const Work *work, GError **error)
     return guest_needs_allow(work->act->settings, &question, error);
 }
 
-/* Adds the disks that the VM writes to by one of its definitions: their names by where they
- * are. */
+/* Adds the writable disks of one of the VM's definitions to names, mapping address to name. */
 static gboolean add_attached(const KvmAct *act, unsigned flags, GHashTable *names,
                              GError **error)
 {
@@ -628,8 +629,8 @@ static gboolean add_attached(const KvmAct *act, unsigned flags, GHashTable *name
     return xml != NULL;
 }
 
-/* Who detaches a disk is told that it is kept. A rollback that has begun must end, though.
- * dropped gets the disks that the VM will lose. */
+/* Refuses to overwrite a detached disk, which the user was told is kept, unless the rollback
+ * has already begun. dropped receives the disks that the VM will lose. */
 static gboolean compare_disks(const Work *work, GHashTable *dropped, GError **error)
 {
     if (!add_attached(work->act, 0, dropped, error) ||
@@ -645,7 +646,7 @@ static gboolean compare_disks(const Work *work, GHashTable *dropped, GError **er
     return TRUE;
 }
 
-/* What a rollback costs beside the guest's newer data. */
+/* What a rollback discards besides the guest's newer data. */
 typedef struct {
     GPtrArray *newer, *names; /* see check_volumes() */
     json_t *warnings;
@@ -699,7 +700,7 @@ json_t *kvm_rollback_plan(const KvmAct *act, const char *snapshot, GError **erro
                                  snapshot);
 }
 
-/* Everything that can be known before is found out before. */
+/* Runs all possible checks before changing anything. */
 static gboolean roll_back(const KvmAct *act, const GuestRollbackParams *params, GError **error)
 {
     g_auto(Work) work = {0};
@@ -727,7 +728,7 @@ gboolean kvm_act_rollback(const KvmAct *act, GError **error)
 
 /* ---- after a crash ---- */
 
-/* QEMU that died within a transaction may leave images with wrong counts, which further writes
+/* If QEMU died within a transaction, images may have wrong refcounts, which further writes
  * would make worse. */
 static gboolean repair(const Work *work, GError **error)
 {
@@ -753,7 +754,7 @@ static gboolean undo_taking(const KvmAct *act, const Journal *journal, char **ou
     }
     kvm_memory_recover(act->domain, act->job);
     if (journal->pauses)
-        (void)virDomainResume(act->domain); /* refused when it runs */
+        (void)virDomainResume(act->domain); /* fails if it is running */
     (void)virDomainFSThaw(act->domain, NULL, 0, 0);
     if (work.entry &&
         (!open_disks(&work, error) || !repair(&work, error) || !release(&work, error)))
@@ -764,8 +765,9 @@ static gboolean undo_taking(const KvmAct *act, const Journal *journal, char **ou
     return TRUE;
 }
 
-/* A recovery that failed is tried again when the agent starts, maybe weeks later. By then
- * another task may have ended the work, and the guest have written what must not be lost. */
+/* Returns whether the operation is still unfinished. A failed recovery is retried when the
+ * agent starts, maybe weeks later. By then another task may have finished the work, and the
+ * guest may have written data that must not be lost. */
 static gboolean is_under_way(const KvmAct *act, const char *name)
 {
     g_auto(Work) work = {0};
@@ -787,7 +789,7 @@ gboolean kvm_snapshot_recover(const KvmAct *act, char **outcome, GError **error)
         *outcome =
             g_strdup_printf("vm %s and its snapshot '%s' need no recovery", act->name, name);
     } else if (act->act == GUEST_ACT_ROLLBACK) {
-        /* It has a journal only when the user has agreed to what it discards. */
+        /* A rollback is journaled only after the user has confirmed what it discards. */
         const GuestRollbackParams again = {
             .snapshot = name, .start = journal.runs, .discard_newer = true};
         good = roll_back(act, &again, error);

@@ -103,7 +103,7 @@ gboolean kvm_snapshots_let_start(KvmDomain *domain, GError **error)
                      virDomainGetName(domain), kvm_xml_attribute(one, "name"));
 }
 
-/* ---- the definition as it was ---- */
+/* ---- the snapshot's definition ---- */
 
 KvmXml *kvm_snapshot_definition(xmlNode *entry)
 {
@@ -122,8 +122,8 @@ void kvm_snapshots_strip(xmlNode *domain)
         kvm_edit_remove(domain, "metadata", NULL, NULL);
 }
 
-/* Passwords are not in the record, which all may read who may look at the VM. A definition that
- * brings a password of its own keeps that one. */
+/* Copies the current passwords into a definition that has none of its own. The record omits
+ * them, since every viewer of the VM can read it. */
 static void keep_passwords(xmlNode *domain, const KvmXml *now)
 {
     static const char *const keys[] = {"passwd", "passwdValidTo"};
@@ -188,7 +188,7 @@ static void disk_free(gpointer data)
     g_free(disk);
 }
 
-/* It may run with that volume under another name. */
+/* Matches by volume, since the running VM may have it under another disk name. */
 static char *alias_of(KvmXml *live, const GuestDiskSpec *disk)
 {
     g_autoptr(GuestSpec) spec = live ? kvm_spec_read(live) : NULL;
@@ -226,7 +226,7 @@ gboolean kvm_snapshot_disk_is_qemus(const KvmSnapshotDisk *disk)
     return disk->alias && disk->volume.address.format == STORAGE_QCOW2;
 }
 
-/* The arguments that name the disk's snapshot to QEMU; its node is another after each start. */
+/* Returns the QMP arguments for the disk's snapshot. The node name changes at each start. */
 static json_t *qemu_snapshot(const KvmAct *act, const KvmSnapshotDisk *disk, const char *tag,
                              GError **error)
 {
@@ -282,7 +282,7 @@ static gboolean take_by_qemu(const KvmAct *act, const GPtrArray *disks, const ch
                           error);
 }
 
-/* All at once: the VM may be standing still. */
+/* Snapshots all disks in parallel, since the VM may be paused. */
 gboolean kvm_snapshot_disks_take(const KvmAct *act, const GPtrArray *disks, gboolean in_use,
                                  const char *tag, GError **error)
 {
@@ -324,7 +324,7 @@ char *kvm_snapshot_state_prefix(const KvmAct *act, const GPtrArray *disks, GErro
     StoragePlace place;
     for (guint i = 0; i < disks->len; i++) {
         volume = &((const KvmSnapshotDisk *)disks->pdata[i])->volume;
-        /* On btrfs that is beside the subvolume, which a rollback replaces. */
+        /* On btrfs this path is outside the subvolume, which a rollback replaces. */
         if (volume->address.kind == STORAGE_AT_FILE)
             return volume->adhoc ? g_strdup(volume->address.path)
                                  : volume->driver->where(&volume->place, volume->volume,

@@ -1,7 +1,7 @@
-/* What QEMU is told past libvirt: the fields `args` and `smbios_uuid`. See spec.h.
+/* QEMU arguments that bypass libvirt: the fields `args` and `smbios_uuid`. See spec.h.
  *
- * The words go into <qemu:commandline>, some of them adapted, and the text as it was given into
- * the metadata. That text counts as long as it still leads to these words. */
+ * The arguments go into <qemu:commandline>, some of them adapted, and the original text into
+ * the metadata. That text is valid as long as it still produces these arguments. */
 #include "backend/guest/kvm/spec/row.h"
 
 #include "backend/guest/spec/words.h"
@@ -13,11 +13,12 @@
 #define UUID_OPTION "type=1,uuid="
 #define FW_CFG      "sysinfo[@type=fwcfg]"
 
-/* libvirt fills the root bus from below, and keeps the slots above for the chipset. */
+/* libvirt assigns root bus slots from the bottom up, and reserves the top ones for the
+ * chipset. */
 enum { SLOT_FIRST = 0x19, SLOT_LAST = 0x10 };
 
 typedef struct {
-    GPtrArray *words; /* ended by NULL */
+    GPtrArray *words; /* NULL-terminated */
     GPtrArray *files; /* of fw_cfg: name, path, name, path ... */
     int slot;
 } Plan;
@@ -29,7 +30,8 @@ static void plan_clear(Plan *plan)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Plan, plan_clear)
 
-/* QEMU is not root here, and AppArmor lets it open only the files that libvirt knows of. */
+/* Turns a -fw_cfg file option into a libvirt entry. QEMU does not run as root, and AppArmor
+ * lets it open only the files that libvirt knows of. */
 static gboolean plan_file(Plan *plan, const char *value)
 {
     g_auto(GStrv) parts = g_regex_split_simple(
@@ -41,9 +43,10 @@ static gboolean plan_file(Plan *plan, const char *value)
     return TRUE;
 }
 
-/* libvirt gives its devices as JSON, and QEMU makes those after all others. So one of these
- * would take the first slot from libvirt's, or find no USB controller. One without options can
- * be JSON too; QEMU alone knows the types of options. */
+/* Adapts a -device argument. libvirt passes its devices as JSON, which QEMU creates after all
+ * others, so a user's device would take the first slot from libvirt's, or find no USB
+ * controller. A device without options can be passed as JSON too; only QEMU knows the types of
+ * options. */
 static char *plan_device(Plan *plan, const char *value)
 {
     static const char pci[] =
@@ -147,8 +150,8 @@ static void write_files(xmlNode *domain, const Plan *old, const Plan *plan)
     drop_if_empty(kvm_edit_find(domain, FW_CFG));
 }
 
-/* libvirt knows a VM by its UUID and lets the firmware tell no other, but QEMU takes the last
- * that it is given. */
+/* Writes <qemu:commandline>. libvirt rejects an SMBIOS UUID that differs from the domain's, but
+ * QEMU uses the last one on its command line. */
 static void write_words(xmlNode *domain, const char *uuid, const Plan *plan)
 {
     xmlNode *line = kvm_edit_find(domain, "commandline");
@@ -160,7 +163,7 @@ static void write_words(xmlNode *domain, const char *uuid, const Plan *plan)
         (void)kvm_edit_add(line, "arg", "value", i ? option : "-smbios", NULL);
     for (char **word = (char **)plan->words->pdata; *word; word++)
         (void)kvm_edit_add(line, "arg", "value", *word, NULL);
-    /* The schema has the variables after the words. */
+    /* The schema requires <env> elements after the <arg> elements. */
     xmlNode *variable = xmlFirstElementChild(line);
     for (; kvm_edit_find(line, "arg") && xmlStrEqual(variable->name, BAD_CAST "env");
          variable = xmlFirstElementChild(line)) {
@@ -172,7 +175,7 @@ static void write_words(xmlNode *domain, const char *uuid, const Plan *plan)
 
 void kvm_args_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
 {
-    /* A copy is another machine to the system inside too. */
+    /* A clone must look like a different machine to the guest OS too. */
     gboolean is_copy = old->uuid && g_strcmp0(old->uuid, spec->uuid) != 0;
     const char *uuid = is_copy ? NULL : spec->smbios_uuid;
     if (g_strcmp0(old->args, spec->args) == 0 && g_strcmp0(old->smbios_uuid, uuid) == 0)

@@ -11,8 +11,9 @@ GuestSpec *kvm_domain_spec(KvmDomain *domain, gboolean saved, GError **error)
     return text ? kvm_spec_parse(text, error) : NULL;
 }
 
-/* libvirt spells out the CPU of a running VM. For a migration it tells what was asked for, but
- * of host-model only the node's model, with its vendor. */
+/* Reads the CPU type that the VM was started with. libvirt expands the CPU in the live XML. The
+ * migratable XML has the requested type, but for host-model only the node's model and
+ * vendor. */
 static void read_started_cpu(KvmDomain *domain, GuestSpec *spec, const GuestSpec *next)
 {
     g_autoptr(KvmXml) xml = g_strcmp0(spec->cpu, next->cpu) != 0
@@ -25,12 +26,13 @@ static void read_started_cpu(KvmDomain *domain, GuestSpec *spec, const GuestSpec
         spec->cpu = guest_spec_keep(spec, kvm_cpu_read(kvm_edit_root(xml)));
 }
 
-/* What only the saved definition knows, and what libvirt fills in at a start, is no change. */
+/* Copies values from the saved spec into the live one, so that fields which only the saved
+ * definition has, or which libvirt fills in at start, do not show as changes. */
 static void align(GuestSpec *spec, const GuestSpec *next)
 {
     spec->remembered = guest_spec_keep(spec, next->remembered);
     spec->hookscript = guest_spec_keep(spec, next->hookscript);
-    if (spec->memory == next->memory) { /* the system inside decides how far it follows */
+    if (spec->memory == next->memory) { /* the guest OS decides how far it balloons */
         spec->balloon = next->balloon;
         spec->given.balloon = next->given.balloon;
     }
@@ -68,7 +70,7 @@ GuestSpec *kvm_spec(const GuestSettings *settings, const char *native, gboolean 
     int autostart = 0;
     if (spec && virDomainGetAutostart(domain, &autostart) == 0)
         GUEST_SET(spec, onboot, autostart != 0);
-    /* The aliases that keep a gap between NICs open are only in the saved definition. */
+    /* The aliases that preserve gaps in the NIC numbering are only in the saved definition. */
     g_autoptr(GuestSpec) next = spec && !saved ? kvm_domain_spec(domain, TRUE, NULL) : NULL;
     for (int index = GUEST_NICS_MAX - 1; next && index >= 0; index--) {
         const GuestNicSpec *nic = guest_spec_nic(next, index);

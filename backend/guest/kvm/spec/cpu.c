@@ -18,7 +18,7 @@ static const struct {
     {"x86-64-v4", {"avx512f", "avx512bw", "avx512cd", "avx512dq", "avx512vl"}},
 };
 
-/* From 1; 0: it is no level. */
+/* Returns the 1-based index in levels[], or 0 if name is not a level. */
 static size_t level_number(const char *name)
 {
     size_t number = G_N_ELEMENTS(levels);
@@ -47,7 +47,7 @@ gboolean kvm_cpu_resolve(KvmConnection *connection, GuestSpec *spec, GError **er
             spec->cpu = guest_spec_keep(spec, types->pdata[i]);
             return TRUE;
         }
-    /* For some architectures libvirt has no list, and takes any. */
+    /* For some architectures libvirt has no list of models, and accepts any name. */
     return count <= 0 ||
            wire_fail_field(
                error, WIRE_ERROR_PARAMS, "cpu",
@@ -61,8 +61,8 @@ static gboolean has_base_model(const xmlNode *cpu)
     return g_strcmp0(kvm_xml_text(kvm_xml_child(cpu, "model")), BASE_MODEL) == 0;
 }
 
-/* libvirt's qemu64 has AMD's svm, and with check='partial' a start compares that with the node.
- * Under KVM the guest does not get svm from this model anyway. */
+/* libvirt's qemu64 includes AMD's svm, and with check='partial' the VM starts only if the node
+ * has it. Under KVM the guest does not get svm from this model anyway. */
 gboolean kvm_cpu_repair(xmlNode *domain)
 {
     xmlNode *cpu = kvm_edit_find(domain, "cpu");

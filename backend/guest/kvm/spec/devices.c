@@ -55,7 +55,7 @@ static const char *attribute_at(xmlNode *node, const char *path, const char *nam
     return kvm_xml_attribute(kvm_edit_find(node, path), name);
 }
 
-/* What follows ua- in its alias, or NULL. */
+/* Returns the device's alias without the ua- prefix, or NULL. */
 static const char *label_of(xmlNode *device)
 {
     const char *alias = attribute_at(device, "alias", "name");
@@ -71,7 +71,7 @@ static void write_label(xmlNode *device, const char *label)
         (void)kvm_edit_add(device, "alias", "name", alias, NULL);
 }
 
-/* The elements by their NICs' indexes. */
+/* Fills nics with the <interface> elements, by NIC index. */
 static void find_nics(xmlNode *domain, xmlNode *nics[GUEST_NICS_MAX])
 {
     xmlNode *first = kvm_edit_find(domain, "devices/interface");
@@ -95,7 +95,7 @@ static void find_nics(xmlNode *domain, xmlNode *nics[GUEST_NICS_MAX])
 
 /* ---- reading ---- */
 
-/* The first of these attributes that its <source> has. */
+/* Returns the first of these attributes that the device's <source> has. */
 static const char *source_of(xmlNode *device, const char *const *names)
 {
     while (*names && !attribute_at(device, "source", *names))
@@ -110,7 +110,8 @@ static gint64 boot_order_of(xmlNode *device)
     return (gint64)MIN(order, G_MAXINT32);
 }
 
-/* As the RBD driver tells it. libvirt takes <auth> in either place. */
+/* Returns the network address in the RBD driver's format. libvirt accepts <auth> in either
+ * <source> or <disk>. */
 static json_t *network_of(xmlNode *disk)
 {
     const char *usage = kvm_disk_secret(disk),
@@ -124,7 +125,7 @@ static json_t *network_of(xmlNode *disk)
                      ours ? usage + strlen(STORAGE_CREDENTIAL_USAGE) : NULL);
 }
 
-/* Of a <disk> or a <backingStore>. */
+/* Reads the source of a <disk> or a <backingStore>. */
 static void read_source(xmlNode *element, const char *format, GuestSpec *spec,
                         GuestDiskSpec *disk)
 {
@@ -159,8 +160,8 @@ static bool is_optional(xmlNode *device)
     return policy && !g_str_equal(policy, "mandatory");
 }
 
-/* libvirt leaves out that a read-only disk has no snapshots. Volumes of LVM and ZFS are in
- * directories of their own. */
+/* libvirt omits snapshot='no' for a read-only disk, so the path decides: LVM and ZFS volumes
+ * are in their own directories under /dev. */
 static bool is_passthrough(xmlNode *element, const GuestDiskSpec *disk)
 {
     if (g_strcmp0(disk->type, "block") != 0 || !g_str_equal(disk->device, "disk") ||
@@ -217,7 +218,7 @@ void kvm_devices_read(xmlNode *domain, GuestSpec *spec)
 
 /* ---- disks ---- */
 
-/* sda is 0, sdz 25, sdaa 26. */
+/* Returns the index of a disk name: sda is 0, sdz 25, sdaa 26. */
 static int place_of(const char *name)
 {
     int place = 0;
@@ -226,8 +227,9 @@ static int place_of(const char *name)
     return place - 1;
 }
 
-/* That of the first disk, for which the system inside has a driver. Every installer knows a
- * drive on SATA, which cannot be plugged in; Debian's kernel for clouds does not. */
+/* Returns the default bus: that of the first disk, for which the guest OS has a driver. Every
+ * installer supports a SATA drive, which cannot be hotplugged; Debian's cloud kernel does
+ * not. */
 static const char *usual_bus(const GuestSpec *spec, const GuestDiskSpec *disk, gboolean runs)
 {
     if (disk->cdrom || disk->seed)
@@ -273,7 +275,8 @@ static void add_controllers(xmlNode *devices, const GuestSpec *spec, const char 
     }
 }
 
-/* libvirt would give each disk a LUN of one target, and these controllers have one or two. */
+/* libvirt would make each disk a LUN of one target, but these controllers support only one or
+ * two LUNs. */
 static void add_target(xmlNode *element, const GuestSpec *spec, const char *name)
 {
     if (g_strcmp0(spec->scsi_controller, "vmpvscsi") != 0 &&
@@ -395,7 +398,8 @@ void kvm_devices_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *s
 
 /* ---- the boot order ---- */
 
-/* Adds the device with the lowest order above this one, and returns its order; 0: none. */
+/* Appends the device with the lowest boot order greater than `above`. Returns its order, or 0
+ * if there is none. */
 static gint64 add_next(const GuestSpec *spec, gint64 above, json_t *names)
 {
     const GuestDiskSpec *first = NULL;
@@ -439,7 +443,7 @@ void kvm_boot_read(xmlNode *domain, GuestSpec *spec)
     GUEST_SET(spec, boot, wire_strings(names));
 }
 
-/* libvirt takes an order of devices or one of kinds of devices, and not both. */
+/* libvirt accepts a boot order per device or by device type, but not both. */
 void kvm_boot_write(xmlNode *domain, const GuestSpec *spec)
 {
     xmlNode *nics[GUEST_NICS_MAX];

@@ -1,10 +1,9 @@
-/* Whether two definitions of one domain say the same.
+/* Checks whether two definitions of one domain are equivalent.
  *
- * Each is flattened into sorted lines "path=value", where a device is named by
- * what identifies it (a disk's target, a NIC's MAC address, a controller's index,
- * else its place among its kind), so that the order of devices does not count. What libvirt
- * fills in while a domain runs gives no line.
- */
+ * Each is flattened into sorted "path=value" lines. A device is named by its identity (a disk's
+ * target, a NIC's MAC address, a controller's index, else its position among devices of its
+ * type), so the order of devices does not matter. Values that libvirt fills in at runtime are
+ * skipped. */
 #include "backend/guest/kvm/spec/edit.h"
 #include "backend/wire/message.h"
 
@@ -12,13 +11,13 @@
 
 enum { DEPTH_MAX = 64 };
 
-/* Elements that say nothing of what somebody wanted. */
+/* Returns TRUE for elements that are not part of the user's configuration. */
 static gboolean skip_element(const xmlNode *node, const char *parent, const char *name)
 {
-    /* This address says which device of the node it is, unless libvirt has looked it up. */
+    /* This address identifies the host device, unless libvirt looked it up by vendor. */
     if (strcmp(parent, "source") == 0 && strcmp(name, "address") == 0)
         return kvm_xml_child(node->parent, "vendor") != NULL;
-    /* A cable that was put back in is as one that was never out. */
+    /* A link state of "up" equals no <link> element. */
     if (strcmp(parent, "interface") == 0 && strcmp(name, "link") == 0)
         return g_strcmp0(kvm_xml_attribute(node, "state"), "up") == 0;
     if ((strcmp(parent, "hostdev") == 0 && strcmp(name, "driver") == 0) ||
@@ -77,7 +76,7 @@ static gboolean skip_attribute(const char *parent, const char *element, const ch
     return FALSE;
 }
 
-/* A drive whose medium was taken out keeps a source without a name. */
+/* After an eject, a drive keeps a <source> without a name. */
 static gboolean has_medium(const xmlNode *disk)
 {
     const xmlNode *source = kvm_xml_child(disk, "source");
@@ -88,8 +87,8 @@ static gboolean has_medium(const xmlNode *disk)
     return FALSE;
 }
 
-/* Ports and sockets that libvirt chose, and the format of a drive without medium, which QEMU
- * is not told. */
+/* Returns TRUE for ports and sockets that libvirt chose, and for the format of an empty drive,
+ * which is not passed to QEMU. */
 static gboolean is_made_up(const xmlNode *node, const char *attribute)
 {
     const char *name = (const char *)node->name;
@@ -105,8 +104,8 @@ static gboolean is_made_up(const xmlNode *node, const char *attribute)
            !has_medium(node->parent);
 }
 
-/* A bridge is what a NIC of type bridge was given, and what libvirt found out
- * for one of type network. */
+/* The bridge is configuration for a NIC of type bridge, but runtime data for one of type
+ * network. */
 static gboolean is_given_bridge(const xmlNode *node, const char *attribute)
 {
     return strcmp(attribute, "bridge") == 0 && node->parent &&
@@ -124,7 +123,7 @@ static const char *user_alias(const xmlNode *device)
     return alias && g_str_has_prefix(alias, KVM_ALIAS_PREFIX) ? alias : NULL;
 }
 
-/* What tells this element from its siblings of the same name. */
+/* Returns a key that distinguishes the element from its siblings of the same name. */
 static char *identity(const xmlNode *node)
 {
     const char *key = NULL;
@@ -171,8 +170,8 @@ static void flatten(const xmlNode *node, const char *above, int depth, GPtrArray
     for (const xmlNode *child = node->children; child; child = child->next)
         if (child->type == XML_ELEMENT_NODE)
             flatten(child, path, depth + 1, lines);
-    /* <readonly/> says something by being there; what has only attributes that
-     * are left out does not. */
+    /* An empty element such as <readonly/> is significant; one that has only skipped attributes
+     * is not. */
     if (lines->len == before && !node->properties && !node->children)
         g_ptr_array_add(lines, g_strdup(path));
 }

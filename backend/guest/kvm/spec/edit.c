@@ -12,7 +12,7 @@ xmlNode *kvm_edit_root(KvmXml *xml)
     return xmlDocGetRootElement(xml);
 }
 
-/* kvm_xml_child() of what may be changed. */
+/* Non-const variant of kvm_xml_child(). */
 static xmlNode *child_of(xmlNode *node, const char *name)
 {
     return (xmlNode *)(gintptr)kvm_xml_child(node, name);
@@ -101,7 +101,7 @@ void kvm_edit_text(xmlNode *node, const char *path, const char *format, ...)
     g_autofree char *text = g_strdup_vprintf(format, arguments);
     va_end(arguments);
     xmlNode *element = kvm_edit_element(node, path);
-    xmlNodeSetContent(element, as_xml("")); /* the content is to be escaped, this does not */
+    xmlNodeSetContent(element, as_xml("")); /* only clears: it does not escape text */
     xmlNodeAddContent(element, as_xml(text));
 }
 

@@ -5,7 +5,7 @@
 
 /* ---- the graphics card's memory ---- */
 
-/* QXL has three sizes, of which this one is the frame buffer's. */
+/* QXL has three memory sizes; vgamem is the frame buffer's. */
 static const char *size_attribute(const GuestSpec *spec)
 {
     return g_strcmp0(spec->vga, "qxl") == 0 ? "vgamem" : "vram";
@@ -51,7 +51,7 @@ void kvm_hv_vendor_write(xmlNode *domain, const GuestSpec *spec)
         kvm_edit_drop(kvm_edit_find(domain, "features/hyperv"));
 }
 
-/* '+', '-', or 0 when the flags do not name it. */
+/* Returns the sign of hv-NAME in cpu_flags: '+', '-', or 0 if it is not listed. */
 static char sign_of(const GuestSpec *spec, const char *name)
 {
     g_autofree char *flag = g_strconcat("hv-", name, NULL);
@@ -59,7 +59,7 @@ static char sign_of(const GuestSpec *spec, const char *name)
     return (char)(found && found > spec->cpu_flags && !spec->emulated ? found[-1] : 0);
 }
 
-/* libvirt has elements for these flags of the CPU, and each needs another. */
+/* libvirt has elements for these CPU flags, and each depends on another flag. */
 static void write_hv_flags(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
 {
     static const struct {
@@ -81,7 +81,7 @@ static void write_hv_flags(xmlNode *domain, const GuestSpec *old, const GuestSpe
 
 /* ---- the IOMMU ---- */
 
-/* Intel's remaps interrupts, for which QEMU must emulate the I/O APIC. */
+/* The Intel IOMMU remaps interrupts, which requires QEMU to emulate the I/O APIC. */
 void kvm_iommu_write(xmlNode *domain, const GuestSpec *spec)
 {
     xmlNode *devices = kvm_edit_element(domain, "devices");
@@ -95,15 +95,16 @@ void kvm_iommu_write(xmlNode *domain, const GuestSpec *spec)
     kvm_edit_attribute(kvm_edit_element(domain, "features/ioapic"), "driver", "qemu");
 }
 
-/* ---- a card of the node as the VM's own ---- */
+/* ---- a passed-through GPU as the primary display ---- */
 
-/* Only SeaBIOS needs the ranges of a VGA card, and many cards have none. */
+/* Only SeaBIOS needs the legacy VGA ranges, and many GPUs have none. */
 static gboolean has_ranges(const GuestSpec *spec, const GuestDeviceSpec *device)
 {
     return device && device->primary && g_strcmp0(spec->bios, "ovmf") != 0;
 }
 
-/* libvirt has no element for it, but lets a property of QEMU's device be set. */
+/* Sets or removes x-vga. libvirt has no element for it, but can override a QEMU device
+ * property. */
 static void write_ranges(xmlNode *domain, const char *name, gboolean wanted)
 {
     g_autofree char *alias = g_strconcat(KVM_ALIAS_PREFIX, name, NULL);

@@ -16,7 +16,7 @@ static gboolean is_directory(const xmlNode *element)
     return xmlStrEqual(element->name, BAD_CAST "filesystem");
 }
 
-/* NULL: it is none of the node's. */
+/* Returns NULL if the element is not a host device or directory. */
 static const char *kind_of(const xmlNode *element)
 {
     if (is_directory(element))
@@ -30,7 +30,8 @@ static guint number_of(const char *text)
     return text ? (guint)g_ascii_strtoull(text, NULL, 0) : 0;
 }
 
-/* As host_devices.h has them, or a mediated device's UUID; NULL: it has another form. */
+/* Returns the source in the format of host_devices.h, or a mediated device's UUID. Returns NULL
+ * for any other form. */
 static char *source_of(xmlNode *element)
 {
     static const char *const places[] = {"file", "dev", "dir", "name", "volume"};
@@ -51,7 +52,8 @@ static char *source_of(xmlNode *element)
     return g_strdup(kvm_xml_attribute(address, "uuid"));
 }
 
-/* The name in its alias, if that is one of a device of its kind; or NULL. */
+/* Returns the name in the element's alias, or NULL unless it is valid for this kind of
+ * device. */
 static char *name_of(xmlNode *element)
 {
     const char *alias = attribute_at(element, "alias", "name");
@@ -90,7 +92,7 @@ static GuestDeviceSpec *read_device(xmlNode *element, GuestSpec *spec)
     return device;
 }
 
-/* owners, unless it is NULL, gets the device of each element. */
+/* If owners is not NULL, it receives a mapping from each element to its device. */
 static void read_devices(xmlNode *domain, GuestSpec *spec, GHashTable *owners)
 {
     xmlNode *one = xmlFirstElementChild(kvm_edit_find(domain, "devices"));
@@ -158,7 +160,7 @@ static xmlNode *add_element(xmlNode *devices, const GuestDeviceSpec *device, gui
     return element;
 }
 
-/* Of a card with several functions, the first has the file. */
+/* On a multifunction device, only the first function gets the ROM file. */
 static void write_rom(xmlNode *element, const GuestDeviceSpec *device, gboolean first)
 {
     xmlNode *rom = kvm_edit_element(element, "rom");
@@ -170,7 +172,7 @@ static void write_rom(xmlNode *element, const GuestDeviceSpec *device, gboolean 
         kvm_edit_drop(rom);
 }
 
-/* Its elements stay, with the slots that the system inside knows it by. */
+/* Reuses the device's elements, so that it keeps the slots that the guest OS knows it by. */
 static void write_device(xmlNode *devices, GPtrArray *elements, const GuestDeviceSpec *device)
 {
     g_auto(GStrv) sources = kvm_spec_host_sources(device);
@@ -213,7 +215,7 @@ void kvm_host_write(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec
     g_autoptr(GuestSpec) there = guest_spec_new(GUEST_KIND_VM);
     g_autoptr(GHashTable) owners = g_hash_table_new(NULL, NULL);
     read_devices(domain, there, owners);
-    /* Each name is visited once, before anything of its own is freed. */
+    /* Each name is visited once, before any of its elements is freed. */
     for (const GuestDeviceSpec *before = there->devices; before; before = before->next) {
         const GuestDeviceSpec *device = guest_spec_device(spec, before->name);
         g_autoptr(GPtrArray) elements = elements_of(devices, owners, before->name);

@@ -1,5 +1,5 @@
-/* Giving a running VM as much of a change as it takes: GuestDriver.hotplug. Each step looks at
- * what the VM has now, so all of it can be done again. */
+/* Applies as much of a change as possible to a running VM: GuestDriver.hotplug. Each step
+ * checks the VM's current state, so the whole operation is idempotent. */
 #include "backend/base/wait.h"
 #include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/monitor.h"
@@ -13,7 +13,7 @@ typedef struct {
     KvmDomain *domain;
     const char *native;
     const GuestSpec *old, *spec;
-    KvmXml *saved; /* it has the slots that libvirt has chosen, so the system keeps its names */
+    KvmXml *saved; /* has the slots that libvirt chose, so guest device names stay stable */
     const Job *job;
 } Hotplug;
 
@@ -63,8 +63,7 @@ static gboolean plug(const Hotplug *work, Part part, GError **error)
         !kvm_edit_find(kvm_edit_root(live), scsi))
         (void)tell_qemu(work, kvm_edit_find(kvm_edit_root(work->saved), scsi),
                         virDomainAttachDeviceFlags);
-    /* Until the next start, another device may hold its place in the boot order, or its slot.
-     */
+    /* Until the next start, another device may hold this one's boot order or slot. */
     kvm_edit_remove(element, "boot", NULL, NULL);
     for (int attempt = 0; attempt < 2; attempt++) {
         g_autofree char *text = kvm_edit_print_element(element);
@@ -77,7 +76,7 @@ static gboolean plug(const Hotplug *work, Part part, GError **error)
     return kvm_fail(error, "the %s %s can't be plugged in now", nouns[part.kind], part.name);
 }
 
-/* The system inside has to let go of it, takes its time, and may refuse. */
+/* The guest OS must release the device, which takes time, and it may refuse. */
 static gboolean unplug(const Hotplug *work, Part part, GError **error)
 {
     Waiter waiter =
@@ -102,7 +101,7 @@ static gboolean unplug(const Hotplug *work, Part part, GError **error)
 
 /* ---- drives ---- */
 
-/* libvirt does not know that a drive has a tray which the VM was given while it runs. */
+/* libvirt does not know that a hotplugged drive has a tray. */
 static void move_tray(const Hotplug *work, const char *alias, gboolean open)
 {
     (void)kvm_monitor_do(
@@ -110,11 +109,11 @@ static void move_tray(const Hotplug *work, const char *alias, gboolean open)
         json_pack("{s:s,s:o*}", "id", alias, "force", open ? json_true() : NULL), NULL);
 }
 
-/* A system may hold its drive shut. Nothing is written to a CD, so nothing is lost. */
+/* The guest may lock the tray. Forcing it open loses nothing, since a CD is read-only. */
 static gboolean change_medium(const Hotplug *work, const GuestDiskSpec *drive, GError **error)
 {
     g_autoptr(KvmXml) live = kvm_domain_xml(work->domain, 0, error);
-    /* A pending chipset has given the seed another name. */
+    /* A pending chipset change may have renamed the seed drive. */
     xmlNode *element = live && drive->seed ? kvm_edit_choose(kvm_xml_root(live), "devices/disk",
                                                              "alias", "name", KVM_SEED_ALIAS)
                                            : find_device(live, (Part){DISK, drive->name});
@@ -136,9 +135,9 @@ static gboolean change_medium(const Hotplug *work, const GuestDiskSpec *drive, G
     return done;
 }
 
-/* ---- NICs, CPUs and memory: what libvirt refuses of these is pending ---- */
+/* ---- NICs, CPUs and memory: changes that libvirt refuses stay pending ---- */
 
-/* Field by field, since libvirt refuses all of a change when it refuses a part. */
+/* Updates one field at a time, since libvirt rejects a whole change if it rejects any part. */
 static void update_nic(const Hotplug *work, const GuestNicSpec *old, const GuestNicSpec *nic)
 {
     static const WireMember fields[] = {
@@ -159,7 +158,7 @@ static void update_nic(const Hotplug *work, const GuestNicSpec *old, const Guest
     }
 }
 
-/* Its cable is out until its port is in the VLAN. */
+/* The link stays down until the bridge port is in the VLAN. */
 static gboolean plug_nic(const Hotplug *work, const GuestNicSpec *nic, GError **error)
 {
     const Part part = {NIC, nic->mac};
@@ -177,7 +176,7 @@ static gboolean plug_nic(const Hotplug *work, const GuestNicSpec *nic, GError **
     return TRUE;
 }
 
-/* On another bridge a port begins in the default VLAN. */
+/* A port that moves to another bridge starts in the default VLAN. */
 static gboolean change_nic(const Hotplug *work, const GuestNicSpec *old,
                            const GuestNicSpec *nic, GError **error)
 {
@@ -215,7 +214,7 @@ static void update_disk_limits(const Hotplug *work, const GuestDiskSpec *old,
     virTypedParameterPtr parameters = NULL;
     int count = 0, room = 0;
     gboolean differs = FALSE;
-    /* All of them: libvirt clears a limit on writing when it is told only of reading. */
+    /* Pass all limits: libvirt clears a write limit when given only a read limit. */
     for (size_t i = 0; i < G_N_ELEMENTS(limits); i++) {
         differs |= limits[i].before != limits[i].after;
         (void)virTypedParamsAddULLong(&parameters, &count, &room, limits[i].name,
@@ -247,8 +246,7 @@ static void update_limits(const Hotplug *work)
         (void)virDomainSetSchedulerParametersFlags(work->domain, parameters, count,
                                                    VIR_DOMAIN_AFFECT_LIVE);
     virTypedParamsFree(parameters, count);
-    /* The balloon gives back what is above, and takes it again up to the memory at the start.
-     */
+    /* The balloon can shrink the memory, and grow it again up to the size at start. */
     unsigned long kibibytes =
         (unsigned long)((spec->balloon ? spec->balloon : spec->memory) / 1024);
     if ((spec->memory != old->memory || spec->balloon != old->balloon) &&
@@ -256,7 +254,7 @@ static void update_limits(const Hotplug *work)
         (void)virDomainSetMemoryFlags(work->domain, kibibytes, VIR_DOMAIN_AFFECT_LIVE);
 }
 
-/* ---- all of it ---- */
+/* ---- applying a change ---- */
 
 static gboolean stays(const Hotplug *work, const GuestNicSpec *old)
 {
@@ -266,7 +264,7 @@ static gboolean stays(const Hotplug *work, const GuestNicSpec *old)
     return nic != NULL;
 }
 
-/* The first failure is the error, and the others are warnings. */
+/* Keeps the first failure as the error, and logs later ones as warnings. */
 static void collect(const Hotplug *work, GError **failure, GError **first)
 {
     if (*failure && *first)
@@ -276,7 +274,8 @@ static void collect(const Hotplug *work, GError **failure, GError **first)
     g_clear_error(failure);
 }
 
-/* Its volume goes on under another name, as on another bus. That waits for the next start. */
+/* Returns TRUE if the disk's volume stays attached under another name, e.g. on another bus.
+ * Such a change waits for the next start. */
 static gboolean is_renamed(const GuestSpec *from, const GuestSpec *to,
                            const GuestDiskSpec *disk)
 {
@@ -287,8 +286,7 @@ static gboolean is_renamed(const GuestSpec *from, const GuestSpec *to,
     return FALSE;
 }
 
-/* Plugs or unplugs the elements that the devices of one spec have and those of the other lack.
- */
+/* Plugs or unplugs the host devices that `spec` has and `other` lacks. */
 static void change_devices(const Hotplug *work, const GuestSpec *spec, const GuestSpec *other,
                            gboolean (*how)(const Hotplug *, Part, GError **), GError **first)
 {

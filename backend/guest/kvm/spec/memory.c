@@ -1,4 +1,4 @@
-/* Where a VM's memory comes from, and its NUMA cells, in libvirt's XML: see spec.h. */
+/* A VM's memory backing and NUMA cells in libvirt's XML: see spec.h. */
 #include "backend/guest/kvm/spec/row.h"
 
 #define MIB (G_GINT64_CONSTANT(1) << 20)
@@ -24,7 +24,8 @@ static void make_cells(xmlNode *domain, const GuestSpec *spec)
     }
 }
 
-/* libvirt takes the sum of the cells for the VM's memory, whatever <memory> says. */
+/* Divides the memory among the cells. libvirt uses their sum as the VM's memory, and ignores
+ * <memory>. */
 static void share_memory(xmlNode *domain, const GuestSpec *spec)
 {
     gint64 unit = MAX(guest_spec_page_size(spec), MIB), left = spec->memory, count = 0;
@@ -39,7 +40,7 @@ static void share_memory(xmlNode *domain, const GuestSpec *spec)
     }
 }
 
-/* Cells that somebody has laid out by hand stay as long as the CPUs do. */
+/* A manual cell layout is kept as long as the CPU topology is unchanged. */
 static void write_cells(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
 {
     gboolean anew = spec->numa != old->numa || spec->sockets != old->sockets ||
@@ -62,7 +63,7 @@ void kvm_hostnodes_write(xmlNode *domain, const GuestSpec *spec)
 
 /* ---- huge pages and shared memory ---- */
 
-/* Without a size they are the node's usual ones. libvirt writes sizes in KiB. */
+/* Without a size, the node's default huge page size applies. libvirt writes sizes in KiB. */
 void kvm_pages_read(xmlNode *domain, GuestSpec *spec)
 {
     xmlNode *pages = kvm_edit_find(domain, "memoryBacking/hugepages");
@@ -86,8 +87,9 @@ static gboolean has_directory(const GuestSpec *spec)
     return device != NULL;
 }
 
-/* virtiofsd works in the VM's memory. A memfd keeps shared memory out of a file on the node's
- * disk. Huge pages come from hugetlbfs: AppArmor forbids QEMU a memfd of them. */
+/* virtiofsd needs shared access to the VM's memory. A memfd avoids backing it with a file on
+ * the node's disk. Huge pages come from hugetlbfs, since AppArmor denies QEMU a huge-page
+ * memfd. */
 static void write_backing(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
 {
     if (has_directory(old) == has_directory(spec) && !old->hugepages == !spec->hugepages)

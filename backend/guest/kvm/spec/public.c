@@ -1,11 +1,11 @@
-/* A domain's XML for people who may see the guest, but no secrets. */
+/* A domain's XML with secrets removed, for users who may only view the guest. */
 #include "backend/guest/kvm/kvm.h"
 #include "backend/guest/kvm/spec/xml.h"
 
 #include <string.h>
 
-/* What libvirt hands through without a look (qemu:commandline, qemu:env, an application's
- * metadata), and what the guest reads as its firmware's strings: people put passwords there. */
+/* Returns TRUE for elements where people put passwords: those that libvirt passes through
+ * unchecked (qemu:commandline, qemu:env, application metadata), and the firmware strings. */
 static gboolean is_private(const xmlNode *node)
 {
     const char *name = (const char *)node->name;

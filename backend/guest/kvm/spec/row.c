@@ -2,7 +2,7 @@
 
 #include "backend/wire/message.h"
 
-/* NULL: the XML says nothing that makes sense. */
+/* Returns NULL if the XML has no valid value. */
 static json_t *read_value(const KvmRow *row, const xmlNode *element)
 {
     const char *text =
@@ -51,7 +51,7 @@ static void write_value(const KvmRow *row, xmlNode *top, const json_t *value)
         kvm_edit_attribute(element, row->attribute, text);
     else if (text)
         kvm_edit_text(element, "", "%s", text);
-    /* libvirt refuses elements that say nothing. */
+    /* libvirt rejects empty elements. */
     for (gboolean goes = !row->attribute; element && element != top && !is_set; goes = FALSE) {
         xmlNode *above = element->parent;
         if (!goes && (element->properties || xmlFirstElementChild(element)))

@@ -19,7 +19,7 @@ static void write_number(xmlNode *node, const char *attribute, gint64 number)
     kvm_edit_attribute(node, attribute, text);
 }
 
-/* 0: none that makes sense. */
+/* Returns 0 if the number is missing or invalid. */
 static gint64 number_at(xmlNode *node, const char *path)
 {
     guint64 number = 0;
@@ -58,7 +58,7 @@ static void read_topology(xmlNode *domain, GuestSpec *spec)
     GUEST_SET(spec, cores, MAX(spec->cores, 1));
 }
 
-/* Dies and clusters of a topology that somebody else wrote become one each. */
+/* Resets the dies and clusters of an externally written topology to one each. */
 static void write_topology(xmlNode *domain, const GuestSpec *spec)
 {
     gint64 sockets = CLAMP(spec->sockets, 1, 4096), cores = CLAMP(spec->cores, 1, 4096);
@@ -72,7 +72,7 @@ static void write_topology(xmlNode *domain, const GuestSpec *spec)
     kvm_edit_text(domain, "vcpu", "%" G_GINT64_FORMAT, sockets * cores * threads);
 }
 
-/* With placement='auto' libvirt passes over the list. */
+/* With placement='auto' libvirt ignores the cpuset. */
 static void write_affinity(xmlNode *domain, const GuestSpec *spec)
 {
     kvm_edit_attribute(kvm_edit_element(domain, "vcpu"), "placement", "static");
@@ -117,7 +117,7 @@ static void write_limit(xmlNode *domain, const GuestSpec *spec)
                   spec->millicpus * KVM_CPU_PERIOD / 1000);
 }
 
-/* Version 1 of control groups counts from 1024, version 2 from 100. */
+/* The default CPU weight is 1024 in cgroup v1 and 100 in cgroup v2. */
 gint64 kvm_spec_shares(gint64 cpuunits)
 {
     return access("/sys/fs/cgroup/cgroup.controllers", F_OK) == 0
@@ -139,11 +139,11 @@ static void write_units(xmlNode *domain, const GuestSpec *spec)
                       kvm_spec_shares(spec->cpuunits));
 }
 
-/* ---- the board ---- */
+/* ---- machine and firmware ---- */
 
-/* Windows runs better when it finds Hyper-V. These are what QEMU's docs/system/i386/hyperv.rst
- * recommends, without those that need a certain processor or TSC and so would hinder a
- * migration. Without the clock and the timers an idle Windows keeps a CPU of the node busy. */
+/* Enables the Hyper-V enlightenments for Windows that QEMU's docs/system/i386/hyperv.rst
+ * recommends, except those that need a specific CPU or TSC and so would hinder migration.
+ * Without the clock and the timers an idle Windows keeps a CPU of the node busy. */
 static void write_ostype(xmlNode *domain, const GuestSpec *spec)
 {
     static const char *const names[] = {"relaxed", "vapic",  "spinlocks", "vpindex", "runtime",
@@ -158,7 +158,7 @@ static void write_ostype(xmlNode *domain, const GuestSpec *spec)
                        "yes");
 }
 
-/* libvirt's schema has it beside the name, before everything else. */
+/* libvirt's schema requires <genid> next to <name>, before all other elements. */
 static void write_genid(xmlNode *domain, const GuestSpec *spec)
 {
     xmlNode *name = kvm_edit_find(domain, "name");
@@ -169,7 +169,7 @@ static void write_genid(xmlNode *domain, const GuestSpec *spec)
         (void)xmlAddNextSibling(name, kvm_edit_find(domain, "genid"));
 }
 
-/* QEMU's cache of translated code is 1 GiB unless it is told. */
+/* QEMU's cache of translated code defaults to 1 GiB. */
 static void write_emulated(xmlNode *domain, const GuestSpec *spec)
 {
     kvm_edit_attribute(domain, "type", spec->emulated ? "qemu" : "kvm");
@@ -191,8 +191,8 @@ static void write_machine_type(xmlNode *domain, const GuestSpec *spec)
                        spec->machine_type ? spec->machine_type : spec->machine);
 }
 
-/* Another chipset has other buses, on which libvirt places the devices anew. On q35 a device
- * can only be plugged into a port that was there at the start. */
+/* Another chipset has other buses, so libvirt must reassign the PCI addresses. On q35 a device
+ * can only be hotplugged into a port that existed at start. */
 static void write_machine(xmlNode *domain, const GuestSpec *spec)
 {
     xmlNode *devices = kvm_edit_element(domain, "devices");
@@ -221,8 +221,8 @@ static void read_firmware(xmlNode *domain, GuestSpec *spec)
                       : kvm_edit_find(domain, "os/loader[@secure=yes]") != NULL);
 }
 
-/* libvirt chooses loader and variables that fit. The keys of Secure Boot are among the
- * variables, so a VM that has had others gets a new file; its old one stays. */
+/* libvirt selects a matching loader and NVRAM. The Secure Boot keys are in the NVRAM, so a VM
+ * that already has one gets a new file; the old file is kept. */
 static void write_secureboot(xmlNode *domain, const GuestSpec *spec)
 {
     xmlNode *os = kvm_edit_element(domain, "os");
@@ -244,7 +244,7 @@ static void write_secureboot(xmlNode *domain, const GuestSpec *spec)
         kvm_edit_attribute(kvm_edit_element(domain, "features/smm"), "state", "on");
 }
 
-/* Where nothing is said of Secure Boot, libvirt would switch it on. */
+/* libvirt would enable Secure Boot unless it is set explicitly. */
 static void write_bios(xmlNode *domain, const GuestSpec *spec)
 {
     xmlNode *os = kvm_edit_element(domain, "os");
@@ -257,7 +257,7 @@ static void write_bios(xmlNode *domain, const GuestSpec *spec)
 
 /* ---- devices ---- */
 
-/* Removes all of that name, and adds one where wanted. */
+/* Removes all devices with this element name, and adds a new one if `wanted`. */
 static xmlNode *replace_device(xmlNode *domain, const char *name, gboolean wanted)
 {
     xmlNode *devices = kvm_edit_element(domain, "devices");
@@ -273,7 +273,7 @@ static void read_iothread(xmlNode *domain, GuestSpec *spec)
     GUEST_SET(spec, iothread, one != NULL);
 }
 
-/* One thread serves the controllers and the disks that are virtio's. */
+/* One I/O thread serves all virtio controllers and disks. */
 static void write_iothread(xmlNode *domain, const GuestSpec *spec)
 {
     xmlNode *one = xmlFirstElementChild(kvm_edit_find(domain, "devices"));
@@ -287,7 +287,7 @@ static void write_iothread(xmlNode *domain, const GuestSpec *spec)
             write_number(kvm_edit_element(one, "driver"), "iothread", 1);
 }
 
-/* Only virtio's has a <driver>. */
+/* Only virtio-scsi has a <driver>. */
 static void write_controller(xmlNode *domain, const GuestSpec *spec)
 {
     xmlNode *one = kvm_edit_element(domain, "devices/controller[@type=scsi]");
@@ -317,7 +317,7 @@ static void read_vga(xmlNode *domain, GuestSpec *spec)
                                                   : spec->vga;
 }
 
-/* The picture comes over a socket that libvirt names; no port is opened. */
+/* VNC listens on a Unix socket that libvirt names; no TCP port is opened. */
 static void write_vga(xmlNode *domain, const GuestSpec *spec)
 {
     (void)kvm_edit_add(replace_device(domain, "video", TRUE), "model", "type",
@@ -332,7 +332,7 @@ static void write_vga(xmlNode *domain, const GuestSpec *spec)
         (void)kvm_edit_element(domain, "devices/graphics[@type=vnc]/listen[@type=socket]");
 }
 
-/* The first serial port whose number is at least that one, or with `exact` just that one. */
+/* Returns the first serial port numbered `port` or higher; with `exact`, only that number. */
 static xmlNode *find_serial(xmlNode *domain, guint64 port, gboolean exact)
 {
     XML_EACH (one, domain, "devices/serial") {
@@ -354,7 +354,7 @@ static void read_serial(xmlNode *domain, GuestSpec *spec)
     spec->serial3 = find_serial(domain, 3, TRUE) != NULL;
 }
 
-/* libvirt takes the first element for the console, so they stay in the order of their ports. */
+/* libvirt uses the first <serial> as the console, so the elements are kept in port order. */
 static void write_serial(xmlNode *domain, const GuestSpec *spec)
 {
     const bool wanted[] = {spec->serial, spec->serial1, spec->serial2, spec->serial3};
@@ -405,7 +405,7 @@ static void write_rng(xmlNode *domain, const GuestSpec *spec)
                       "/dev/urandom");
 }
 
-/* The one that is part of q35 is nobody's choice. */
+/* Skips the itco watchdog, which is built into q35 and not the user's choice. */
 static xmlNode *find_watchdog(xmlNode *domain)
 {
     XML_EACH (one, domain, "devices/watchdog")
@@ -421,7 +421,7 @@ static void read_watchdog(xmlNode *domain, GuestSpec *spec)
         guest_spec_keep(spec, kvm_xml_attribute(find_watchdog(domain), "action"));
 }
 
-/* QEMU has one action for all of them. */
+/* QEMU has one action for all watchdogs. */
 static void write_watchdog(xmlNode *domain, const GuestSpec *spec)
 {
     if (g_strcmp0(kvm_xml_attribute(find_watchdog(domain), "model"), spec->watchdog) != 0)
@@ -433,7 +433,7 @@ static void write_watchdog(xmlNode *domain, const GuestSpec *spec)
         kvm_edit_attribute(one, "action", spec->watchdog ? spec->watchdog_action : NULL);
 }
 
-/* ---- what libvirt has no element for, or one that can't be read back ---- */
+/* ---- fields without a libvirt element, or with one that cannot be read back ---- */
 
 #define AT(member) GUEST_FIELD(GuestSpec, member)
 #define SMBIOS(name)                                                                           \
@@ -441,7 +441,7 @@ static void write_watchdog(xmlNode *domain, const GuestSpec *spec)
         AT(smbios_##name), "sysinfo[@type=smbios]/system/entry[@name=" #name "]"               \
     }
 
-/* Only written: what others have put there may be a password, and viewers read the spec. */
+/* Write-only: entries set by other tools may hold a password, and viewers can read the spec. */
 static void write_smbios(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
 {
     static const KvmRow entries[] = {
@@ -489,12 +489,12 @@ static void write_metadata(xmlNode *domain, const GuestSpec *spec)
     xmlNodeAddContent(element, BAD_CAST text);
 }
 
-/* For a field that kvm_memory_write() sees to. */
+/* No-op for a field that kvm_memory_write() handles. */
 static void write_later(xmlNode *domain, const GuestSpec *spec)
 {
 }
 
-/* ---- the whole ---- */
+/* ---- the whole spec ---- */
 
 static const KvmRow rows[] = {
     {AT(name), "name"},
@@ -558,7 +558,7 @@ GuestSpec *kvm_spec_read(const KvmXml *xml)
     kvm_rows_read(rows, domain, spec, spec);
     kvm_args_read(domain, spec);
     guest_fields_unpack(spec, kvm_xml_text(find_metadata(domain)), is_in_metadata);
-    /* Somebody may have given the name to another disk since. */
+    /* The name may have been reassigned to another disk since. */
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         if (!disk->passthrough)
             GUEST_UNSET(disk, mapping);

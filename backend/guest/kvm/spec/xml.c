@@ -62,7 +62,7 @@ const xmlNode *kvm_xml_next(const xmlNode *node)
     return node ? named(node->next, (const char *)node->name) : NULL;
 }
 
-/* Entities are never expanded, so what is wanted is one text node or nothing. */
+/* Returns the content of a single text node, else NULL. Entities are never expanded. */
 static const char *only_text(const xmlNode *child)
 {
     if (!child || child->type != XML_TEXT_NODE || child->next)

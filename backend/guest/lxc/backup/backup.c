@@ -1,10 +1,9 @@
 /* Backing up a container's files.
  *
- * Where its volumes are subvolumes of btrfs, one that runs is read from snapshots of them.
- * Else, and where a snapshot lacks nested subvolumes or mounts, it is read twice: first while
- * it works, then, frozen for a moment, only what has changed since. So the backup is as of one
- * moment, and the pause is short: after half a minute the container goes on in any case.
- */
+ * If its volumes are btrfs subvolumes, a running container is read from snapshots. Otherwise,
+ * or if a snapshot lacks nested subvolumes or mounts, it is read twice: first while it runs,
+ * then, briefly frozen, only the changes since. The backup is thus consistent, and the pause is
+ * short: the container is resumed after 30 seconds in any case. */
 #include "backend/guest/backup/backup.h"
 #include "backend/base/error.h"
 #include "backend/base/mounts.h"
@@ -42,7 +41,7 @@ typedef struct {
     ArchiveIds ids;
     GArray *volumes;   /* of ArchiveVolume, whose paths and directories it owns */
     GPtrArray *mounts; /* the LxcMount of each */
-    /* How they were when they were read last: by the backup before, or by an earlier pass. */
+    /* The volumes as last read, by the previous backup or an earlier pass. */
     Archive archive;
     ArchiveStats stats;
     GPtrArray *omitted;
@@ -85,7 +84,7 @@ static gboolean open_volume_at(ArchiveVolume *volume, const char *path, GError *
                                                "%s can't be read: %s", path, g_strerror(errno));
 }
 
-/* place: among all its mounts. */
+/* place: the mount's index among all of the container's mounts. */
 static gboolean add_volume(Saving *saving, LxcMount *mount, guint place, GError **error)
 {
     g_autofree char *inside = g_canonicalize_filename(mount->inside, "/");
@@ -130,14 +129,14 @@ static gboolean open_volumes(Saving *saving, const GPtrArray *mounts, GError **e
     return TRUE;
 }
 
-/* It may take long, so never while the container is frozen. */
+/* May be slow, so never call it while the container is frozen. */
 static void flush_volumes(const Saving *saving)
 {
     for (guint i = 0; i < saving->volumes->len; i++)
         volume_at(saving, i)->settled = archive_settle(volume_at(saving, i)->directory);
 }
 
-/* One pass over all of them. from, to: percent. */
+/* Makes one pass over all volumes. from, to: the progress range in percent. */
 static gboolean read_volumes(Saving *saving, double from, double to, GError **error)
 {
     GuestBackup *backup = saving->backup;
@@ -184,7 +183,7 @@ static void let_go(gpointer user)
                              "the backup may be inconsistent: is the backup storage slow?");
 }
 
-/* Does the work while the container stands still. The container goes on whatever happens. */
+/* Runs work() while the container is frozen. Thaws it on failure too. */
 static gboolean while_frozen(Saving *saving, gboolean (*work)(Saving *saving, GError **error),
                              GError **error)
 {
@@ -236,7 +235,8 @@ static gboolean are_subvolumes(const Saving *saving)
     struct statx status;
     for (guint i = 0; i < saving->volumes->len; i++) {
         int directory = volume_at(saving, i)->directory;
-        /* The snapshot lies beside it, which must be the same file system. */
+        /* The snapshot is created next to the volume, so that must be on the same file
+         * system. */
         if (!subvolume_is_here(directory) || has_mounts_below(source_at(saving, i)) ||
             statx(directory, "", AT_EMPTY_PATH, STATX_INO, &status) < 0 ||
             status.stx_ino != SUBVOLUME_INODE || status.stx_attributes & STATX_ATTR_MOUNT_ROOT)
@@ -245,8 +245,8 @@ static gboolean are_subvolumes(const Saving *saving)
     return TRUE;
 }
 
-/* Removes the snapshot beside a volume, and takes a new one of `from` unless that is -1. The
- * path of that one, or NULL with errno. */
+/* Removes the snapshot next to a volume, and takes a new one of `from` unless that is -1.
+ * Returns the new snapshot's path, or NULL with errno set. */
 static char *renew_snapshot(const LxcMount *mount, int from)
 {
     g_autofree char *above = g_path_get_dirname(mount->source),
@@ -296,21 +296,20 @@ static gboolean leave_snapshots(Saving *saving, GError **error)
     return TRUE;
 }
 
-/* ---- the whole ---- */
+/* ---- the whole backup ---- */
 
 static gboolean is_running(const Saving *saving)
 {
     return g_strcmp0(saving->handle->state(saving->handle), "RUNNING") == 0;
 }
 
-/* If the last pass met nothing newer than its beginning, it has read the trees as they were
- * then. */
+/* The last pass is consistent if it found nothing newer than its start time. */
 static gboolean has_changed_since(const Saving *saving, gint64 time)
 {
     return saving->stats.newest > time || saving->stats.torn > 0;
 }
 
-/* Somebody may start or stop the container during any pass. */
+/* The container may be started or stopped during any pass. */
 static gboolean read_all(Saving *saving, GError **error)
 {
     double done = 0;

@@ -13,7 +13,7 @@
 
 #define SHIPPED "/usr/share/lxc/config/"
 
-/* Lines that name nothing of the node. */
+/* Configuration lines that refer to no resource of the node. */
 static const char harmless[] =
     "^\\s*lxc\\.((arch|uts\\.name|idmap|init\\.(cmd|cwd|uid|gid)|environment|signal\\.\\w+|"
     "cap\\.\\w+|tty\\.\\w+|pty\\.max|autodev|apparmor\\.(profile|allow_\\w+)|mount\\.auto|"
@@ -52,7 +52,7 @@ static gboolean act(const BootTest *test, GuestAct which, GError **error)
     return lxc_act(&settings, native, which, params, test->job, &result, error);
 }
 
-/* A system asks for the login on its console, on its first terminal, or on both. */
+/* The login prompt may appear on the console, on the first tty, or on both. */
 static void watch(BootTest *test, LxcHandle *handle, const char *path)
 {
     int console = open(path, O_RDONLY | O_CLOEXEC), number = 1, terminal = -1;
@@ -81,7 +81,8 @@ static gboolean boot(BootTest *test, const GuestSource *source, const GuestSpec 
     if (!lxc_config_create(native, config, error))
         return FALSE;
     if (!act(test, GUEST_ACT_START, &failure)) {
-        /* The configuration is known to be good, so its files are at fault: no init, say. */
+        /* The configuration is known to be good, so the files are at fault, e.g. a missing
+         * init. */
         if (wire_error_code(failure) == WIRE_ERROR_FAILED)
             test->verdict.text = g_strdup(failure->message);
         else

@@ -1,5 +1,5 @@
-/* The end of a container's restore (guest/backup/restore.h): its configuration, which names the
- * new volumes from one moment to the next. */
+/* The last step of a container's restore (guest/backup/restore.h): writes its configuration,
+ * which switches to the new volumes atomically. */
 #include "backend/guest/backup/restore.h"
 
 #include "backend/base/error.h"
@@ -19,7 +19,7 @@ enum { TOOL_SECONDS = 30 };
 
 /* ---- users ---- */
 
-/* newuidmap lets root map only the ids that a file of the node gives to it. */
+/* newuidmap lets root map only the IDs that /etc/subuid and /etc/subgid grant to it. */
 static void grant_range(const Job *job, gboolean users, guint64 first, guint64 count)
 {
     const char *path = users ? "/etc/subuid" : "/etc/subgid";
@@ -78,11 +78,11 @@ static ArchiveIds read_ids(const char *config)
     return ids;
 }
 
-/* ---- a source's own map ---- */
+/* ---- the source's own ID map ---- */
 
 enum { NODE_IDS = 100000 /* those below are the node's own */, MAP_LINES = 64 };
 
-/* *reaches: it gives the container some of the node's own IDs. */
+/* Validates an ID map. Sets *reaches if it gives the container some of the node's own IDs. */
 static gboolean is_whole_map(GStrv lines, gboolean *reaches)
 {
     gboolean user = FALSE, group = FALSE;
@@ -126,7 +126,8 @@ static char *describe(const GuestRestore *restore, GError **error)
     GuestSpec *spec = restore->source->spec;
     const gboolean has_own = takes_map(restore);
     LxcMapping usual;
-    /* A plan changes nothing, so root gets its first IDs only in define(). */
+    /* A plan must change nothing, so root is granted its first subordinate IDs only in
+     * define(). */
     if (!has_own && restore->imported && spec->unprivileged && lxc_mapping_foresee(&usual))
         return g_string_free(lxc_spec_write_new(spec, usual.first, usual.count), FALSE);
     if (!has_own)
@@ -141,7 +142,7 @@ static char *describe(const GuestRestore *restore, GError **error)
 
 #define COMMON "lxc.include = /usr/share/lxc/config/common.conf\n"
 
-/* The lines that lxc_spec_write_new() has for an unprivileged container come or go. */
+/* Adds or removes the lines that lxc_spec_write_new() writes for an unprivileged container. */
 static gboolean write_map(GString *config, gboolean unprivileged, const Job *job,
                           GError **error)
 {
@@ -167,8 +168,7 @@ static gboolean write_map(GString *config, gboolean unprivileged, const Job *job
                            "converted: restore a backup in vzdump's format");
 }
 
-/* Devices and raw lines are written anew, since only a privileged container has rules for
- * devices. */
+/* Rewrites the devices and raw lines, since only a privileged container has device rules. */
 static gboolean convert_definition(GuestSpec *spec, gboolean unprivileged, const Job *job,
                                    GError **error)
 {
@@ -207,9 +207,9 @@ static gboolean convert(const GuestRestore *restore, gboolean unprivileged, GErr
 
 /* ---- the configuration ---- */
 
-/* Hooks, scripts, and included files that may have some; but not those that come with LXC.
- * And the raw lines, which only an admin may have set. Only the key is returned: viewers read
- * the refusal, and the value may be a secret. */
+/* Finds hooks, scripts, and includes that may contain them, except those shipped with LXC; also
+ * raw lines, which only an admin may set. Returns only the key: viewers can read the refusal,
+ * and the value may be a secret. */
 static char *find_privilege(const char *config)
 {
     static const char program[] = "^\\s*lxc\\.(hook|include|net\\S*script)";
@@ -253,7 +253,7 @@ static gboolean check(const GuestRestore *restore, GuestSpec **present, GError *
     return config && (*present = lxc_spec_read(config));
 }
 
-/* Else it would share a volume with the original. */
+/* Rejects two mounts at one path, which would leave a volume shared with the original. */
 static gboolean check_volumes(const char *config, const GuestSpec *spec, GError **error)
 {
     g_autoptr(GuestSpec) written = lxc_spec_read(config);
@@ -268,7 +268,7 @@ static gboolean check_volumes(const char *config, const GuestSpec *spec, GError 
     return TRUE;
 }
 
-/* before: what the file must still be. */
+/* before: the expected current content of the file. */
 static gboolean replace_config(const GuestRestore *restore, const char *before,
                                const char *text, GError **error)
 {
@@ -280,8 +280,8 @@ static gboolean replace_config(const GuestRestore *restore, const char *before,
     return good;
 }
 
-/* lxc_config_create() gives a fresh one, under which retention would take it for another guest.
- */
+/* Replaces the new UUID from lxc_config_create(), with which retention would treat the
+ * container as another guest. */
 static void restore_uuid(const GuestRestore *restore)
 {
     g_autoptr(GError) failure = NULL;
@@ -292,7 +292,8 @@ static void restore_uuid(const GuestRestore *restore)
         job_warn(restore->job, "the container has a new UUID: %s", failure->message);
 }
 
-/* The configuration with the new host name, which the files of the new root get too. */
+/* Sets the new host name in the restored root's files, and returns the configuration with
+ * it. */
 static char *rename_system(const GuestRestore *restore, const GuestSpec *saved,
                            const GuestSpec *spec, const char *config)
 {
@@ -316,7 +317,7 @@ static gboolean define(const GuestRestore *restore, const GuestSpec *saved, Gues
     if (!check_volumes(config->str, spec, error))
         return FALSE;
     if (restore->imported && spec->unprivileged && !restore->source->id_map)
-        (void)lxc_mapping_find(&(LxcMapping){0}, restore->job, NULL); /* or the next warns */
+        (void)lxc_mapping_find(&(LxcMapping){0}, restore->job, NULL); /* or grant_ids() warns */
     grant_ids(restore->job, config->str);
     g_autofree char *moved =
         lxc_config_move(config->str, was && *was ? was : restore->native, restore->native);
@@ -332,7 +333,7 @@ static gboolean define(const GuestRestore *restore, const GuestSpec *saved, Gues
             restore->remarks,
             json_string(
                 "it has the same fixed addresses as the old one: change them before both run"));
-    /* It would come up beside the old one, with that one's address. */
+    /* Disable autostart: it would start alongside the original, with the same address. */
     g_autofree char *manual = lxc_config_drop(text, "lxc.start.auto", "1");
     if (!lxc_config_create(restore->native, manual, error))
         return FALSE;

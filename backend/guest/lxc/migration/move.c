@@ -20,8 +20,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* The files of LXCPATH/NAME/snaps/SNAPSHOT (snapshot/snapshot.c), but for the list of its
- * volumes. current: the present state came after it. */
+/* The files of LXCPATH/NAME/snaps/SNAPSHOT (snapshot/snapshot.c), except the list of its
+ * volumes. current: the container's current state descends from this snapshot. */
 /* clang-format off */
 #define SNAPSHOT_RECORD(X)                                                                     \
     X(STRING, name) X(STRING, config) X(STRING, ts) X(STRING, comment) X(STRING, parent)       \
@@ -29,7 +29,7 @@
 /* clang-format on */
 WIRE_STRUCT(SnapshotRecord, snapshot_record, SNAPSHOT_RECORD)
 
-/* What a snapshot's record calls its copy of the tree at that path. */
+/* Returns the name under which a snapshot's record lists its copy of the tree at path. */
 static char *locate_snapshot(const GuestSettings *settings, const char *path, const char *name,
                              GError **error)
 {
@@ -91,8 +91,8 @@ static gboolean is_offered(const MigrationOffer *offer, const char *path)
     return FALSE;
 }
 
-/* The container's directory is removed here, so nothing that the container uses may stay in it.
- */
+/* The container's directory is removed from this node, so nothing that it uses may remain
+ * there. */
 static void look_at_directory(const MigrationOffer *offer, MigrationVerdict *verdict)
 {
     g_autofree char *logless = lxc_config_set(offer->definition, "lxc.log.file", "");
@@ -119,7 +119,7 @@ static char *read_text(const char *directory, const char *name)
     return g_file_get_contents(path, &text, NULL, NULL) ? text : NULL;
 }
 
-/* Only the snapshots of its present volumes go along with them. */
+/* Only snapshots of the container's current volumes can migrate with it. */
 static void offer_snapshot(const GuestSettings *settings, MigrationOffer *offer,
                            const char *name, MigrationVerdict *verdict)
 {
@@ -216,7 +216,7 @@ MigrationOffer *lxc_move_offer(const GuestSettings *settings, const char *native
 
 /* ---- at the target ---- */
 
-/* The configuration with the trees where the verdict says. */
+/* Returns the configuration with the volumes at their destinations from the verdict. */
 static GString *repoint(const char *config, const MigrationOffer *offer,
                         const MigrationVerdict *verdict)
 {
@@ -236,7 +236,7 @@ static GString *repoint(const char *config, const MigrationOffer *offer,
     return text;
 }
 
-/* text NULL: there is to be no such file. */
+/* Writes nothing if text is NULL. */
 static gboolean write_text(const char *directory, const char *name, const char *text,
                            GError **error)
 {
@@ -301,7 +301,7 @@ char *lxc_move_placed(const GuestSettings *settings, const MigrationOffer *offer
     return g_string_free(repoint(offer->definition, offer, verdict), FALSE);
 }
 
-/* ---- at both ---- */
+/* ---- on both nodes ---- */
 
 gboolean lxc_move_exists(const GuestSettings *settings, const char *native, gboolean *running)
 {
@@ -317,7 +317,7 @@ gboolean lxc_move_exists(const GuestSettings *settings, const char *native, gboo
     return TRUE;
 }
 
-/* ---- its directory ---- */
+/* ---- the container's directory ---- */
 
 gboolean lxc_move_make(const char *native, GError **error)
 {
@@ -342,11 +342,11 @@ gboolean lxc_move_define(const char *native, const char *config, GError **error)
         return wire_fail(error, WIRE_ERROR_STORAGE,
                          "cannot access the container's files, %s, on this node: %s", rootfs,
                          g_strerror(errno));
-    /* A node that has made no container yet has no users for them. If it can't get any, the
-     * start says so. */
+    /* A node that has never created a container has no subordinate IDs yet. If they cannot be
+     * allocated, the start reports it. */
     if (status.st_uid != 0)
         (void)lxc_mapping_find(&(LxcMapping){0}, NULL, NULL);
-    /* As liblxc makes it: for who is root in it, and nobody else. */
+    /* As liblxc creates it: accessible only to the container's root user. */
     if (chown(native, status.st_uid, status.st_gid) < 0 || chmod(native, 0770) < 0)
         return wire_fail(error, WIRE_ERROR_STORAGE, "the owner of %s can't be set: %s", native,
                          g_strerror(errno));
@@ -396,7 +396,7 @@ void lxc_move_vacate(const char *native)
     const char *const own[] = {LXC_MOVED, log, "rootfs.dev", "apparmor", "unused", NULL};
     g_autoptr(GDir) listing = g_dir_open(native, 0, NULL);
     const char *file;
-    /* Whoever finds files or snapshots there needs their configuration, too. */
+    /* Keep the directory if it has other files or snapshots, which need their configuration. */
     while (listing && (file = g_dir_read_name(listing)))
         if (!g_strv_contains(own, file))
             return;

@@ -1,5 +1,5 @@
-/* Whether a container of another node could live here. Everything that stands in the way is
- * said at once. */
+/* Checks whether another node's container could run on this node. All obstacles are reported at
+ * once. */
 #include "backend/guest/lxc/migration/move_check.h"
 
 #include "backend/guest/lxc/cpuset.h"
@@ -72,7 +72,7 @@ void lxc_check_idmap(const char *lines, const char *subuid, const char *subgid,
     }
 }
 
-/* NULL where root may map what it likes. */
+/* Returns NULL if the program is not installed, in which case root may map any IDs. */
 static char *subids(const char *program, const char *path)
 {
     g_autofree char *found = g_find_program_in_path(program);
@@ -97,7 +97,7 @@ static void check_idmap(LxcHandle *handle, MigrationVerdict *verdict)
             "its ids are mapped, and the target node's kernel has no user namespaces");
 }
 
-/* ---- what liblxc and the kernel do with it ---- */
+/* ---- support in liblxc and the kernel ---- */
 
 static gboolean sets_any(const char *config, const char *prefix)
 {
@@ -165,7 +165,7 @@ static void check_cpus(const char *config, MigrationVerdict *verdict)
             "it is pinned to CPU %d, which the target node lacks", missing);
 }
 
-/* As liblxc here reads it, with the files here that it includes. */
+/* Checks the configuration with this node's liblxc and included files. */
 static void check_config(const MigrationOffer *offer, MigrationVerdict *verdict)
 {
     g_autoptr(LxcHandle) handle = lxc_handle_try(offer->definition, NULL);

@@ -1,4 +1,4 @@
-/* The face of move.h that the agent sees. */
+/* The agent's interface to move.h. */
 #include "backend/guest/lxc/migration/move.h"
 #include "backend/guest/passthrough.h"
 #include "backend/wire/message.h"

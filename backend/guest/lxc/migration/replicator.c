@@ -1,5 +1,6 @@
-/* A container for its replicas. The records of its snapshots (snapshot/snapshot.c) go as
- * {"current": NAME, "snapshots": {NAME: {"parent": NAME, FILE: TEXT, ...}}}. */
+/* Replication of a container. Its snapshot records (snapshot/snapshot.c) are sent as
+ * {"current": NAME, "snapshots": {NAME: {"parent": NAME, FILE: TEXT, ...}}}.
+ */
 #include "backend/guest/migration/replicator.h"
 
 #include "backend/base/error.h"
@@ -15,7 +16,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* The configuration last: it makes the record whole. */
+/* The configuration comes last, since it marks the record as complete. */
 static const char *const record_files[] = {"volumes", "ts", "comment", "config"};
 
 static json_t *read_record(const char *native, const char *name)
@@ -31,7 +32,7 @@ static json_t *read_record(const char *native, const char *name)
     return record;
 }
 
-/* One whose files stayed with a volume that the container has no more cannot come along. */
+/* A snapshot of a volume that the container no longer has cannot be replicated. */
 static gboolean is_on_volume(const char *native, const char *name, const char *definition)
 {
     g_autoptr(GPtrArray) copies = lxc_snapshot_files(native, name);
@@ -98,7 +99,7 @@ static gboolean put_records(const char *native, const json_t *records, GError **
     return TRUE;
 }
 
-/* The records of its snapshots are in the replica's moment, too. */
+/* Removes the snapshot records too, since the replicated state includes them. */
 static gboolean vacate(const char *native, GError **error)
 {
     g_autofree char *all = g_build_filename(native, "snaps", NULL);

@@ -14,9 +14,9 @@ struct LxcCgroup {
     gboolean cpu_v2, memory_v2, disk_v2, freezer_v2;
 };
 
-/* ---- pure ---- */
+/* ---- parsing ---- */
 
-/* Options of a mountinfo line or a list of controllers: words with commas between. */
+/* Searches a comma-separated list, such as mountinfo options or controllers. */
 static gboolean has_word(const char *list, const char *word)
 {
     g_auto(GStrv) words = g_strsplit(list, ",", -1);
@@ -33,8 +33,8 @@ char *lxc_cgroup_find_mount(const GPtrArray *mounts, const char *controller)
     return NULL;
 }
 
-/* liblxc calls the container's group lxc.payload.NAME unless it is told another
- * name; what is below it, or systemd's init.scope, is the container's own doing. */
+/* Cuts a path down to the container's cgroup, which liblxc names lxc.payload.NAME by default.
+ * Groups below it, such as systemd's init.scope, are created by the container. */
 static char *cut_group(const char *group)
 {
     const char *payload = strstr(group, "/lxc.payload");
@@ -264,8 +264,8 @@ static gboolean read_file(int file, char *buffer)
     return TRUE;
 }
 
-/* All pages of files, which the kernel gives back when somebody needs the memory; but not those
- * of tmpfs, which it counts among them. */
+/* Returns the reclaimable page cache: all file pages except those of tmpfs, which the kernel
+ * includes in that count. */
 static guint64 file_cache(const char *text, gboolean v2)
 {
     guint64 pages = lxc_cgroup_find_value(text, v2 ? "file" : "total_cache");

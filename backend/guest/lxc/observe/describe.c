@@ -44,7 +44,7 @@ static void set_item_number(json_t *object, const char *key, LxcHandle *handle,
 
 /* ---- configuration ---- */
 
-/* liblxc takes the backing off the path that it answers with: "overlay:LOWER:UPPER". */
+/* liblxc strips the backing type from a path such as "overlay:LOWER:UPPER". */
 static void describe_root(json_t *object, LxcHandle *handle)
 {
     g_autofree char *path = lxc_handle_item(handle, "lxc.rootfs.path");
@@ -152,7 +152,7 @@ static json_t *host_interface(LxcHandle *handle, int index, gboolean running)
     g_autofree char *key = g_strdup_printf("lxc.net.%d.veth.pair", index);
     char *name = handle->get_running_config_item(handle, key);
     json_t *value = string_or_null(name);
-    free(name); /* liblxc's */
+    free(name); /* allocated by liblxc */
     return value;
 }
 
@@ -295,13 +295,13 @@ static json_t *describe_snapshots(LxcHandle *handle)
                              g_strcmp0(current, list[i].name) == 0));
         list[i].free(&list[i]);
     }
-    free(list); /* liblxc's */
+    free(list); /* allocated by liblxc */
     return array;
 }
 
-/* ---- all of it ---- */
+/* ---- the whole description ---- */
 
-/* NULL: the kernel does not count it. */
+/* Returns NULL if the kernel does not account for swap. */
 static json_t *swap_used(pid_t init)
 {
     gboolean v1 = lxc_cgroup_is_v1("memory");
@@ -374,7 +374,7 @@ char *lxc_definition(const GuestSettings *settings, const char *native, gboolean
 {
     const char *path;
     g_autofree char *name = NULL;
-    (void)saved; /* a container has only the one */
+    (void)saved; /* a container has only one definition */
     if (!lxc_native_split(settings, native, &path, &name, error))
         return NULL;
     char *text = lxc_config_load(path, name, error);

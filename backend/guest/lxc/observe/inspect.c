@@ -91,8 +91,8 @@ void lxc_inspection_free(LxcInspection *inspection)
     g_free(inspection);
 }
 
-/* What runs: its init, watched by a descriptor that can't come to mean another
- * process, and what can be measured through it. */
+/* Inspects a running container: finds its init, opens a pidfd (safe against PID reuse), and
+ * reads its cgroup and network. */
 static void find_running(LxcInspection *inspection, LxcHandle *handle)
 {
     GuestSummary *summary = inspection->summary;
@@ -157,7 +157,7 @@ LxcInspection *lxc_inspect(const char *path, const char *name, GError **error)
         return g_steal_pointer(&inspection);
     }
     find_configured(summary, handle);
-    /* Where nobody listens, liblxc is not asked: it would say the same. */
+    /* Without a listening monitor, skip liblxc, which would also report STOPPED. */
     if (lxc_monitor_listens(path, name)) {
         summary->state = lxc_state_parse(handle->state(handle));
         if (summary->state != GUEST_STATE_STOPPED)

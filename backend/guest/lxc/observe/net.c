@@ -14,7 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* A dump of addresses is cut here: a container may give itself any number. */
+/* Limits for address dumps: a container can assign itself any number of addresses. */
 enum { ANSWER_MAX = 32768, MESSAGES_MAX = 256, INTERFACES_MAX = 16 };
 
 struct LxcNet {
@@ -35,7 +35,8 @@ static gboolean same_network(int namespace)
            (theirs.st_ino == ours.st_ino && theirs.st_dev == ours.st_dev);
 }
 
-/* A thread of its own: it ends where it went, so nothing has to find back. */
+/* Runs in its own thread, which exits in the container's namespace and so need not switch
+ * back. */
 static gpointer make_socket(gpointer data)
 {
     Entry *entry = data;
@@ -96,8 +97,8 @@ static void add_name(Request *request, const char *name)
 
 typedef void (*Handle)(const struct nlmsghdr *message, gpointer user);
 
-/* Sends a request and hands over what answers it. The kernel has answered, or the
- * first part of a dump, by the time that sending returns. */
+/* Sends a request and calls handle() for each reply. When send() returns, the kernel has
+ * already queued the reply, or the first part of a dump. */
 static void ask(LxcNet *net, Request *request, Handle handle, gpointer user)
 {
     char answer[ANSWER_MAX] __attribute__((aligned(NLMSG_ALIGNTO)));
@@ -112,7 +113,7 @@ static void ask(LxcNet *net, Request *request, Handle handle, gpointer user)
         for (const struct nlmsghdr *message = (const void *)answer; NLMSG_OK(message, left);
              message = NLMSG_NEXT(message, left), count++) {
             if (message->nlmsg_seq != net->sequence)
-                continue; /* the rest of a dump that was cut */
+                continue; /* left over from a truncated dump */
             if (message->nlmsg_type == NLMSG_DONE || message->nlmsg_type == NLMSG_ERROR)
                 return;
             handle(message, user);
@@ -265,7 +266,7 @@ static GArray *find_addresses(LxcNet *net)
     return addresses;
 }
 
-/* Those of one interface, or of all with index in indexes. */
+/* Returns the sorted addresses of the interfaces whose index is in indexes. */
 static GStrv pick(const GArray *addresses, const int *indexes, int count, gboolean prefix)
 {
     GPtrArray *texts = g_ptr_array_new();

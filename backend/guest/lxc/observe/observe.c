@@ -1,4 +1,4 @@
-/* The observer's thread: what it does once a second, and the face. */
+/* The observer's thread: its once-a-second work, and the public interface. */
 #include "backend/guest/lxc/container.h"
 #include "backend/guest/lxc/observe/cgroup.h"
 #include "backend/guest/lxc/observe/private.h"
@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 enum {
-    SOON = 100, /* milliseconds until what is starting or stopping is looked at again */
-    SLOW = 5,   /* addresses and missing paths are looked at every so many seconds */
+    SOON = 100, /* milliseconds between polls of a starting or stopping container */
+    SLOW = 5,   /* seconds between polls of addresses and missing paths */
 };
 
 /* On the full second, together with the rest of the agent. */

@@ -1,4 +1,5 @@
-/* The container paths: which containers there are, and news of their files. */
+/* The container paths: scans them for containers, and handles inotify events for their
+ * files. */
 #include "backend/guest/lxc/observe/private.h"
 #include "backend/guest/lxc/observe/scan.h"
 #include "backend/wire/message.h"
@@ -17,7 +18,7 @@ void lxc_path_free(gpointer data)
     g_free(path);
 }
 
-/* ---- telling ---- */
+/* ---- reporting ---- */
 
 static char *describe_missing(const GuestObserver *observer)
 {
@@ -36,9 +37,9 @@ static gboolean is_unlisted(gpointer native, gpointer watched, gpointer unused)
     return !lxc_watched_is_listed(watched);
 }
 
-/* A path that hangs costs its own containers only: the driver is stale when no
- * path answers. The first health comes after all containers, as the agent concludes from it
- * that there are no others. */
+/* Reports the driver's health. A hung path affects only its own containers; the driver is stale
+ * only if no path answers. The first report waits until all containers were reported, since the
+ * agent then assumes that there are no others. */
 static void tell_health(GuestObserver *observer)
 {
     GuestDriverHealth health = GUEST_DRIVER_ABSENT;
@@ -47,7 +48,7 @@ static void tell_health(GuestObserver *observer)
         return;
     PTR_EACH (const LxcPath, path, observer->paths) {
         if (!path->known && !path->late)
-            return; /* it will come */
+            return; /* its scan is still running */
         if (path->late)
             hung = path->path;
         else if (path->exists)
@@ -80,7 +81,7 @@ void lxc_paths_review(gpointer observer)
         tell_health(observer);
 }
 
-/* ---- which there are ---- */
+/* ---- scanning ---- */
 
 static void add_container(LxcPath *path, const char *name)
 {
@@ -109,7 +110,7 @@ static void drop_missing(LxcPath *path, GHashTable *present)
         lxc_observer_forget(g_ptr_array_index(missing, i), path->observer);
 }
 
-/* TRUE, as a GHRFunc. */
+/* A GHRFunc that always returns TRUE. */
 static gboolean look_now(gpointer native, gpointer unused, gpointer data)
 {
     const GuestObserver *observer = data;
@@ -200,7 +201,7 @@ void lxc_path_scan(LxcPath *path)
     lxc_observer_wake(path->observer);
 }
 
-/* ---- news ---- */
+/* ---- inotify events ---- */
 
 static LxcPath *find_path(GuestObserver *observer, const char *path, gsize length)
 {
@@ -222,8 +223,8 @@ void lxc_paths_look(GuestObserver *observer, const char *native)
     lxc_path_scan(path);
 }
 
-/* News of a directory that a scan under way has begun to watch, and not told of yet: what it
- * found there may be old, as a container without its config that has been written since. */
+/* Handles an event from a watch that a running scan has added but not reported yet. That scan's
+ * result may be stale, e.g. miss a config that was written since, so it is repeated. */
 static void scan_again(GuestObserver *observer)
 {
     PTR_EACH (LxcPath, path, observer->paths)
@@ -255,7 +256,7 @@ static void take_news(GuestObserver *observer, const struct inotify_event *event
         LxcWatched *watched = g_hash_table_lookup(observer->containers, about);
         path = find_path(observer, about, (gsize)(strrchr(about, '/') - about));
         if (watched)
-            lxc_watched_ask(watched); /* and finds out if it is gone */
+            lxc_watched_ask(watched); /* also detects its removal */
         else if (path)
             lxc_path_scan(path);
     }

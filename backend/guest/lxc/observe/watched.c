@@ -8,18 +8,18 @@
 #include <poll.h>
 #include <string.h>
 
-enum { SOON_TIMES = 100 }; /* how often a container is looked at in passing */
+enum { SOON_TIMES = 100 }; /* limit of fast polls in a transitional state */
 
 struct LxcWatched {
     const LxcWatchedOwner *owner;
     char *path, *name, *native;
-    gboolean busy, again, late;   /* liblxc is asked; and then again; past the deadline */
-    gboolean looking, look_again; /* to be reported when this answer, or the next, is there */
-    gboolean gone;                /* forgotten while liblxc was asked */
-    int soon;                     /* how often it was looked at in passing */
+    gboolean busy, again, late;   /* query running; another one queued; past the deadline */
+    gboolean looking, look_again; /* report when this query, or the next, completes */
+    gboolean gone;                /* removed while a query was running */
+    int soon;                     /* fast polls so far */
     LxcInspection *last;          /* NULL until liblxc answered */
-    GuestSummary *told;           /* what the agent knows */
-    GSource *exit;                /* of its init */
+    GuestSummary *told;           /* last reported to the agent */
+    GSource *exit;                /* fires when its init exits */
     gint64 measured;              /* monotonic microseconds, 0: never */
     LxcCounters counters;
     guint64 in, out;
@@ -46,7 +46,7 @@ gboolean lxc_watched_is_listed(const LxcWatched *watched)
     return watched->told != NULL;
 }
 
-/* ---- telling ---- */
+/* ---- reporting ---- */
 
 static char *late_reason(const LxcWatched *watched)
 {
@@ -82,7 +82,7 @@ static void tell(LxcWatched *watched)
         watched->owner->listed(watched->owner->user);
 }
 
-/* ---- its life ---- */
+/* ---- lifecycle ---- */
 
 static void drop_exit(LxcWatched *watched)
 {
@@ -122,8 +122,8 @@ static gboolean on_exit_of_init(int descriptor, GIOCondition condition, gpointer
     return G_SOURCE_REMOVE;
 }
 
-/* liblxc calls a container stopped when its monitor is gone, even if its processes
- * live on; then they are still watched. */
+/* liblxc reports a container as stopped when its monitor is gone. If its processes still run,
+ * keeps watching them. */
 static void keep_orphan(LxcInspection *before, LxcInspection *after)
 {
     if (!before || before->init_handle < 0 || after->summary->state != GUEST_STATE_STOPPED)
@@ -162,7 +162,7 @@ static void take(LxcWatched *watched, LxcInspection *inspection)
         watched->soon = 0;
 }
 
-/* ---- asking ---- */
+/* ---- querying liblxc ---- */
 
 typedef struct {
     char *path, *name;
@@ -237,7 +237,7 @@ void lxc_watched_ask(LxcWatched *watched)
 
 void lxc_watched_look(LxcWatched *watched)
 {
-    /* The answer to a question that is out may be older than this. */
+    /* The result of a running query may predate this request. */
     if (watched->busy)
         watched->look_again = TRUE;
     else

@@ -81,7 +81,7 @@ static gpointer run(gpointer data)
 
 static void begin(LxcWork *work)
 {
-    /* Only the context's thread sets it, and this is that thread. */
+    /* Reading closed without the lock is safe: only this thread sets it. */
     while (!work->closed && (int)work->active->len - work->late < LXC_WORK_THREADS) {
         Piece *piece = g_queue_pop_head(&work->waiting);
         if (!piece)
@@ -143,7 +143,7 @@ void lxc_work_free(LxcWork *work)
         ;
     work->closed = TRUE;
     g_mutex_unlock(&work->mutex);
-    /* What came in meanwhile is still handed over. */
+    /* Deliver the results that arrived meanwhile. */
     while (g_main_context_iteration(work->context, FALSE))
         ;
     g_queue_clear_full(&work->waiting, piece_free);

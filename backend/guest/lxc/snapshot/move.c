@@ -9,10 +9,10 @@
 
 #include <unistd.h>
 
-/* In the container's directory: the old path and the new, a line each. */
+/* A file in the container's directory with the old path and the new, one per line. */
 #define NOTE "snaps.moving"
 
-/* What a record calls the volume's snapshot: see snapshot.c. The caller frees it. */
+/* Returns a record's name for the volume's snapshot: see snapshot.c. The caller frees it. */
 static char *copy_of(const StorageHandle *volume, const char *snapshot)
 {
     StorageAddress copy = {0};
@@ -75,15 +75,15 @@ static void move_clear(Move *move)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Move, move_clear)
 
-/* The configuration names the copy of a root file system, but a further volume itself. The list
- * of volumes goes last, so that a record names the old copy until all is done. */
+/* A snapshot's configuration names the root's copy, but other volumes by their own path. The
+ * volume list is written last, so that the record names the old copy until all is done. */
 static gboolean repoint(const Move *move, const char *snapshot, const char *old,
                         const char *new, GError **error)
 {
     g_autofree char *place = g_build_filename(move->native, "snaps", snapshot, NULL);
     g_autofree char *text = lxc_snapshot_text(place, "config");
     g_autofree char *list = lxc_snapshot_text(place, "volumes");
-    if (!text) /* it is not whole, and is only ever deleted */
+    if (!text) /* an incomplete snapshot can only be deleted */
         return TRUE;
     g_autoptr(GString) config = g_string_new(text), volumes = g_string_new(list);
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(text);

@@ -29,7 +29,7 @@ GPtrArray *lxc_snapshot_names(const char *native)
     return names;
 }
 
-/* Releases before 0.2.0 had no draft: what they left half made or half deleted is beside the
+/* Releases before 0.2.0 wrote no draft; their partly created or deleted copies are next to the
  * root. */
 static char *find_root_copy(const char *native, const char *snapshot)
 {
@@ -59,7 +59,7 @@ GPtrArray *lxc_snapshot_files(const char *native, const char *snapshot)
     return copies;
 }
 
-/* ---- which came after which ---- */
+/* ---- parent links ---- */
 
 char *lxc_snapshot_parent(const char *directory)
 {

@@ -1,22 +1,22 @@
-/* Snapshots of containers, where liblxc keeps its own, so that lxc-snapshot shows them too:
+/* Container snapshots, stored where liblxc keeps its own, so that lxc-snapshot lists them too:
  *
- *   LXCPATH/NAME/snaps/SNAPSHOT/config   the configuration, which names the copy of its files
- *                              /ts       when, /comment: why
- *                              /volumes  the copies of its further volumes, one a line
- *                              /parent   a link that names the snapshot that it came after
- *   LXCPATH/NAME/parent                  the one that the present state came after
+ *   LXCPATH/NAME/snaps/SNAPSHOT/config   the configuration, which names the copy of the root
+ *                              /ts       the creation time; /comment: the description
+ *                              /volumes  the copies of the other volumes, one per line
+ *                              /parent   a symlink that names the parent snapshot
+ *   LXCPATH/NAME/parent                  the parent of the current state
  *
  * Each volume's driver takes its snapshot while the container is paused. Its "copy" is
  *
- *   VOLUME@SNAPSHOT   the storage's own: a subvolume on btrfs, and only a name on ZFS
+ *   VOLUME@SNAPSHOT   a native snapshot: a subvolume on btrfs, and only a name on ZFS
  *   VOLUME.SNAPSHOT   a copy of the tree, in a directory storage or outside of every storage
  *   any other path    a copy too, such as lxc-snapshot makes
  *
- * With its config there is a snapshot. That is named config.part until the snapshot is whole,
- * and again once it is being deleted. Each step can be done again.
+ * A snapshot exists once its config does. That file is named config.part until the snapshot is
+ * complete, and again while it is being deleted. Each step is idempotent.
  *
- * A rollback first stages all volumes, which may fail and harms nothing. Once the journal has
- * "staged" it is finished, also after a crash. */
+ * A rollback first stages all volumes, which can fail without harm. Once the journal has
+ * "staged", the rollback is completed, even after a crash. */
 #include "backend/guest/lxc/act.h"
 #include "backend/guest/lxc/spec/config.h"
 
@@ -36,8 +36,8 @@
 #include <string.h>
 #include <unistd.h>
 
-/* runs: the container ran, or is to run. staged: what stage() gave for each volume. switched:
- * the volumes and the configuration are those of the snapshot. */
+/* runs: the container was running, or is to be started. staged: the result of stage() for each
+ * volume. switched: the volumes and the configuration have been rolled back. */
 #define JOURNAL(X) X(STRING, snapshot) X(BOOLEAN, runs) X(JSON, staged) X(BOOLEAN, switched)
 WIRE_STRUCT(Journal, journal_from, JOURNAL)
 
@@ -61,7 +61,7 @@ static void work_clear(Work *work)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Work, work_clear)
 
-/* The strings that it is given are borrowed. *name is the container's, to be freed. */
+/* Borrows the strings in work. Sets *name to the container's name, which the caller frees. */
 static gboolean work_open(Work *work, char **name, const char *field, GError **error)
 {
     if (!lxc_native_split(work->settings, work->native, &work->path, name, error))
@@ -115,7 +115,7 @@ static gboolean fail_unknown(const Work *work, GError **error)
 
 /* ---- volumes ---- */
 
-/* Its root file system and its further volumes, each once, as LxcMount. */
+/* Returns the root file system and the other volumes, each once, as LxcMount. */
 static GPtrArray *own_mounts(const char *config)
 {
     GPtrArray *mounts = lxc_mounts_read(config);
@@ -127,11 +127,11 @@ static GPtrArray *own_mounts(const char *config)
     return mounts;
 }
 
-/* One volume's share of a snapshot. */
+/* One volume's part of a snapshot. */
 typedef struct {
     StorageHandle volume;
-    char *copy; /* what the record calls it */
-    char *name; /* what the volume's driver calls it */
+    char *copy; /* its name in the record */
+    char *name; /* its name for the storage driver */
     gint64 staged;
 } Part;
 
@@ -161,7 +161,7 @@ static Part *part_add(GArray *parts)
     return part_at(parts, parts->len - 1);
 }
 
-/* For a snapshot that is to be taken of the volume at path. */
+/* Fills in part for a new snapshot of the volume at path. */
 static gboolean part_plan(const Work *work, const char *path, Part *part, GError **error)
 {
     StorageAddress copy = {0};
@@ -176,8 +176,9 @@ static gboolean part_plan(const Work *work, const char *path, Part *part, GError
     return TRUE;
 }
 
-/* For a copy that the record names. path: the volume that is to go back to it; NULL: its own.
- * Whatever is not that volume's own snapshot is a directory like any other. */
+/* Fills in part for a copy named in the record. path: the volume to roll back to it, or NULL
+ * for the copy's origin. A copy that is not that volume's native snapshot is a plain
+ * directory. */
 static gboolean part_open(const Work *work, const char *copy, const char *path, Part *part,
                           GError **error)
 {
@@ -196,7 +197,7 @@ static gboolean part_open(const Work *work, const char *copy, const char *path, 
     return TRUE;
 }
 
-/* ---- taking one ---- */
+/* ---- taking a snapshot ---- */
 
 static gboolean write_text(const Work *work, const char *name, const char *text, GError **error)
 {
@@ -219,7 +220,7 @@ static gboolean rename_config(const Work *work, const char *from, const char *to
                      g_strerror(errno));
 }
 
-/* It names the copies before they are made, so that none is left that nobody knows. */
+/* Records the copies before they are created, so that a crash leaves no orphan. */
 static gboolean write_draft(const Work *work, GArray *parts, const char *description,
                             GError **error)
 {
@@ -348,9 +349,10 @@ static gboolean take(const Work *work, const GuestSnapshotParams *params, GError
     return FALSE;
 }
 
-/* ---- back to one ---- */
+/* ---- rolling back ---- */
 
-/* Another container may live in the same files, or a disk be among them. */
+/* Checks that nothing else uses the paths, such as another container or a disk image in
+ * them. */
 static gboolean is_alone(const Work *work, const GPtrArray *paths, GError **error)
 {
     const GuestNeedsQuestion question = {
@@ -359,9 +361,9 @@ static gboolean is_alone(const Work *work, const GPtrArray *paths, GError **erro
 }
 
 typedef struct {
-    char *config;  /* that the container gets */
-    GArray *parts; /* each with the volume that goes back */
-    gboolean torn; /* some volumes are back, and can't return to what they were */
+    char *config;  /* the configuration after the rollback */
+    GArray *parts; /* each with the volume to roll back */
+    gboolean torn; /* some volumes were rolled back irreversibly */
 } Rollback;
 
 static void rollback_clear(Rollback *rollback)
@@ -371,7 +373,7 @@ static void rollback_clear(Rollback *rollback)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Rollback, rollback_clear)
 
-/* Which copy goes where, by the configuration of then. */
+/* Maps each copy to its volume, using the snapshot's configuration. */
 static gboolean plan_rollback(const Work *work, Rollback *rollback, GError **error)
 {
     g_autofree char *old = lxc_snapshot_text(work->place, "config");
@@ -402,7 +404,7 @@ static gboolean plan_rollback(const Work *work, Rollback *rollback, GError **err
     return TRUE;
 }
 
-/* Adds the snapshots that stand in the way of that part: see storage_rollback_discards(). */
+/* Adds the newer snapshots that block this part's rollback: see storage_rollback_discards(). */
 static gboolean find_newer(const Part *part, GPtrArray *newer, GError **error)
 {
     if (*part->name != '/')
@@ -412,7 +414,8 @@ static gboolean find_newer(const Part *part, GPtrArray *newer, GError **error)
                            part->copy);
 }
 
-/* Who detaches a volume is told that it stays. One that was deleted since is there again. */
+/* Refuses to overwrite a detached volume, which the user was told is kept. A volume that was
+ * deleted since the snapshot is recreated. */
 static gboolean check_rollback(const Work *work, const Rollback *rollback, GPtrArray *newer,
                                GError **error)
 {
@@ -445,7 +448,7 @@ static gboolean stage(const Work *work, const Rollback *rollback, json_t *staged
     return TRUE;
 }
 
-/* One of the container's own goes as a whole, from its other volumes too. */
+/* Discards newer snapshots. One of the container's own is deleted from all its volumes. */
 static gboolean discard_newer(const Work *work, const Part *part, GError **error)
 {
     g_autoptr(GPtrArray) newer = g_ptr_array_new_with_free_func(g_free);
@@ -467,7 +470,7 @@ static gboolean discard_newer(const Work *work, const Part *part, GError **error
     return TRUE;
 }
 
-/* Rolls back the volumes that are staged, which can be undone; or the others. */
+/* With `staged`, rolls back the staged volumes, which can be undone; otherwise the rest. */
 static gboolean put_back(const Work *work, Rollback *rollback, gboolean staged, GError **error)
 {
     for (guint i = 0; i < rollback->parts->len; i++) {
@@ -495,7 +498,7 @@ static gboolean unstage(const Rollback *rollback, gboolean undo, GError **error)
     return good;
 }
 
-/* A sentence for each volume that the container loses: a new array. */
+/* Returns a new array with a warning for each volume that the rollback detaches. */
 static json_t *list_dropped(const Work *work, const Rollback *rollback)
 {
     g_autoptr(GPtrArray) now = own_mounts(work->config), then = own_mounts(rollback->config);
@@ -533,8 +536,8 @@ static gboolean switch_over(const Work *work, Rollback *rollback, GError **error
     return FALSE;
 }
 
-/* From where the journal says. None stays, however it ends: a recovery at some later time would
- * cost what the container has written since. */
+/* Continues from the journal's state. Always clears the journal, since a later recovery would
+ * discard what the container has written since. */
 static gboolean finish_rollback(const Work *work, Rollback *rollback, Journal journal,
                                 gboolean good, GError **error)
 {
@@ -581,7 +584,7 @@ static gboolean recover_rollback(const Work *work, Journal journal, GError **err
     for (guint i = 0; i < rollback.parts->len; i++)
         part_at(rollback.parts, i)->staged =
             json_integer_value(json_array_get(journal.staged, i));
-    /* However that ends: volumes of two moments must not stay. */
+    /* Continue however the wait ends: volumes from two points in time must not remain. */
     lxc_act_settle(work->path, work->name);
     journal.runs = journal.runs || is_running(work);
     return finish_rollback(work, &rollback, journal, TRUE, error);
@@ -606,7 +609,7 @@ json_t *lxc_rollback_plan(const GuestSettings *settings, const char *native,
 
 /* ---- for a clone ---- */
 
-/* It is what a rollback would make of the container. */
+/* The clone gets the state that a rollback would produce. */
 gboolean lxc_read_snapshot(const GuestSettings *settings, const char *native,
                            const char *snapshot, GuestOriginsRead read, gpointer user,
                            GError **error)
@@ -632,13 +635,13 @@ gboolean lxc_read_snapshot(const GuestSettings *settings, const char *native,
     return read(spec, origins, user, error);
 }
 
-/* ---- the acts ---- */
+/* ---- operations ---- */
 
 static gboolean forget(const Work *work, GError **error)
 {
     if (access(work->place, F_OK) != 0)
         return fail_unknown(work, error);
-    /* Nobody has come to use one that was never whole. */
+    /* An incomplete snapshot cannot have other users. */
     g_autofree char *whole = lxc_snapshot_text(work->place, "config");
     g_autoptr(GPtrArray) copies = lxc_snapshot_files(work->native, work->snapshot);
     return (!whole || is_alone(work, copies, error)) &&

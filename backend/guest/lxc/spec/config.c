@@ -13,10 +13,10 @@
 
 #define NEW_CONFIG ".config.gantry"
 
-/* ---- pure ---- */
+/* ---- parsing and editing text ---- */
 
-/* The key of a line (borrowed, with its length) and where its value begins; NULL
- * for comments, empty lines and what is no setting. */
+/* Returns the start of a line's value, and sets its key (borrowed) and the key's length.
+ * Returns NULL for comments, empty lines and other lines that are not settings. */
 static const char *line_value(const char *line, const char **key, gsize *length)
 {
     while (*line == ' ' || *line == '\t')
@@ -105,13 +105,13 @@ char *lxc_config_find(const char *text, const char *key)
     return *values ? g_strdup(values[g_strv_length(values) - 1]) : NULL;
 }
 
-/* A path ends where a component ends: "/var/lib/lxc/c1" is not in "/var/lib/lxc/c10". */
+/* A match must end at a component boundary: "/var/lib/lxc/c1" is not in "/var/lib/lxc/c10". */
 static gboolean ends_component(char c)
 {
     return c == '\0' || c == '/' || c == ':' || c == '"' || c == ',' || g_ascii_isspace(c);
 }
 
-/* Nor is "/srv/mirror/var/lib/lxc/c1", which only ends like one. */
+/* A match must also start a path: "/srv/mirror/var/lib/lxc/c1" is not "/var/lib/lxc/c1". */
 static gboolean begins_path(const char *text, const char *at)
 {
     return at == text || at[-1] == ':' || at[-1] == '=' || at[-1] == ',' || at[-1] == '"' ||
@@ -200,7 +200,7 @@ char *lxc_config_read(int directory, GError **error)
     return text;
 }
 
-/* Owner and mode of the configuration that it is to replace. */
+/* Writes text with the owner and mode of the configuration that it will replace. */
 static gboolean write_like_config(int directory, int file, const char *text)
 {
     struct stat status;

@@ -1,5 +1,5 @@
-/* Reading a container's spec, and changing it. Limits, mounts and what is set on the node's end
- * of a NIC hold at once, all else from the next start on. */
+/* Reading and changing a container's spec. Limits, mounts and settings on the node's end of a
+ * NIC take effect at once, everything else at the next start. */
 #include "backend/guest/lxc/act.h"
 #include "backend/guest/lxc/spec/config.h"
 #include "backend/guest/lxc/spec/hotplug.h"
@@ -24,12 +24,12 @@
 
 /* ---- network settings and raw lines that wait for the next start ---- */
 
-/* A comment in JSON: {"pid", "start", "fields"}. The fields (null: not set) are those that the
- * container was started with. They hold as long as the process with that start time is the
- * container's init or monitor: an earlier monitor may linger after a stop. */
+/* A JSON comment: {"pid", "start", "fields"}. The fields (null: unset) are those that the
+ * container was started with. They are valid while the process with that start time is the
+ * container's init or monitor; an earlier monitor may linger after a stop. */
 #define RUNNING "gantry.running"
 
-/* A new object. */
+/* Returns a new reference to the recorded fields, or an empty object if they are stale. */
 static json_t *read_running(LxcHandle *handle, const char *config)
 {
     LxcProcess process, init;
@@ -77,7 +77,7 @@ static void record_running(LxcHandle *handle, const GuestSpec *old, const GuestS
 
 /* ---- reading and changing ---- */
 
-/* NULL: it does not run. */
+/* Returns NULL if the container is not running. */
 static LxcHandle *open_running(const char *native)
 {
     g_autofree char *path = g_path_get_dirname(native), *name = g_path_get_basename(native);
@@ -90,7 +90,8 @@ static char *ask_monitor(const char *key, gconstpointer user)
     return handle->get_running_config_item(handle, key);
 }
 
-/* The values of a key that is a list, without those of the raw lines, which are the last. */
+/* Returns the running values of a list key, without those from the raw lines, which come
+ * last. */
 static GStrv ask_own(LxcHandle *handle, const char *key, const GuestSpec *spec)
 {
     g_autofree char *text = ask_monitor(key, handle);
@@ -105,7 +106,7 @@ static GStrv ask_own(LxcHandle *handle, const char *key, const GuestSpec *spec)
     return values;
 }
 
-/* These hold from a start on, so the monitor knows what they are now. */
+/* These settings change only at a start, so the monitor has their current values. */
 static void read_features(LxcHandle *handle, GuestSpec *spec)
 {
     g_autofree char *nesting = ask_monitor("lxc.apparmor.allow_nesting", handle);
@@ -141,7 +142,7 @@ GuestSpec *lxc_spec(const GuestSettings *settings, const char *native, gboolean 
     return spec;
 }
 
-/* The files as old has them, after a failure. */
+/* Restores the network files to the state of `old` after a failure. */
 static void restore_network(const GuestSpec *old, const GuestSpec *spec)
 {
     const GuestDiskSpec *root = guest_spec_disk(spec, "/");
@@ -180,7 +181,7 @@ gboolean lxc_write_system(GString *config, const GuestSpec *old, const GuestSpec
     return FALSE;
 }
 
-/* Mounts are made in their order, and new ones are the last. */
+/* Warns if a new disk hides another: mounts are made in order, and new ones come last. */
 static void warn_hidden(const GuestSpec *old, const GuestDiskSpec *disk, const Job *job)
 {
     g_autofree char *prefix = g_strconcat(disk->path, "/", NULL);
@@ -191,7 +192,7 @@ static void warn_hidden(const GuestSpec *old, const GuestDiskSpec *disk, const J
                      disk->path, other->path, other->path);
 }
 
-/* The mounts come first: no volume may count as unused while the container has it. */
+/* Changes the mounts first: a volume must not count as unused while it is still mounted. */
 static gboolean change_in(int directory, LxcHandle *handle, const GuestSpec *old,
                           const GuestSpec *spec, const Job *job, GError **error)
 {

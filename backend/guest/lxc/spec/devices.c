@@ -7,7 +7,7 @@
 
 #define FUSE_ENTRY "/dev/fuse dev/fuse none bind,create=file,optional 0 0"
 
-/* Both, so that the container can migrate between versions of control groups. */
+/* Both keys are written, so that the container can migrate between cgroup v1 and v2. */
 static const char *const rule_keys[] = {"lxc.cgroup.devices.allow", "lxc.cgroup2.devices.allow",
                                         NULL};
 
@@ -44,7 +44,7 @@ static gint64 number_option(const char *entry, const char *prefix)
     return text ? CLAMP(g_ascii_strtoll(text, NULL, 10), 0, G_MAXINT32) : 0;
 }
 
-/* NULL for an entry that is none. */
+/* Returns NULL if the entry is not a device. */
 static GuestDeviceSpec *read_entry(const char *entry, GuestSpec *spec)
 {
     if (!lxc_entry_is_device(entry) || is_fuse(entry))
@@ -125,7 +125,7 @@ static void add_device(GString *config, const GuestSpec *spec, const GuestDevice
         g_string_append_printf(entry, ",x-uid=%d,x-gid=%d", (int)device->uid, (int)device->gid);
     append_option(entry, ",x-readonly=", device->readonly ? "1" : NULL);
     edit(config, lxc_config_add, LXC_MOUNT_KEY, g_string_append(entry, " 0 0")->str);
-    /* The rules restrict nothing without the list that the common configuration begins. */
+    /* Allow rules make sense only with the device list that the common configuration starts. */
     gboolean listed = !spec->unprivileged && (strstr(config->str, "/common.conf\n") ||
                                               strstr(config->str, ".devices.deny"));
     for (const char *const *key = rule_keys; rule && listed && *key; key++)

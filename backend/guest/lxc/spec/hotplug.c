@@ -13,13 +13,13 @@
 /* ---- mounts ---- */
 
 typedef struct {
-    int space;         /* its mounts */
-    int tree;          /* what is to be mounted; -1: to be taken away */
-    const char *place; /* as it sees it */
+    int space;         /* the container's mount namespace */
+    int tree;          /* the tree to mount; -1: unmount */
+    const char *place; /* the path inside the container */
     int failure;       /* an errno, or 0 */
 } Visit;
 
-/* Its directories are those of the container's root, whatever the task's umask is. */
+/* Creates a directory owned by the container's root, with mode 0755 regardless of the umask. */
 static int make_directory(const char *path)
 {
     struct stat root;
@@ -31,7 +31,7 @@ static int make_directory(const char *path)
                : errno;
 }
 
-/* Paths lead where the container sees them lead, and nowhere else. */
+/* Creates the mount point. Paths resolve as in the container, and cannot lead outside it. */
 static int make_place(const char *place)
 {
     for (const char *slash = strchr(place + 1, '/');; slash = strchr(slash + 1, '/')) {
@@ -42,7 +42,7 @@ static int make_place(const char *place)
     }
 }
 
-/* What is mounted there on the node later is not the container's. */
+/* Makes the mount private, so that later mounts on the node do not propagate into it. */
 static int mount_tree(int tree, const char *place)
 {
     struct stat wanted, there;
@@ -56,7 +56,8 @@ static int mount_tree(int tree, const char *place)
                : errno;
 }
 
-/* A thread of its own: it ends where it went, so nothing has to find back. */
+/* Runs in its own thread, which exits in the container's namespace and so need not switch
+ * back. */
 static gpointer visit(gpointer data)
 {
     Visit *visit = data;
@@ -110,7 +111,7 @@ static gboolean has_mount(const GuestSpec *spec, const GuestDiskSpec *disk)
     return other != NULL;
 }
 
-/* The last first, since it may be mounted inside of an earlier one. */
+/* Unmounts in reverse order, since a mount may be nested in an earlier one. */
 static gboolean unmount_from(LxcHandle *handle, const GuestDiskSpec *disk,
                              const GuestSpec *spec, GError **error)
 {
@@ -129,7 +130,7 @@ gboolean lxc_hotplug_mounts(LxcHandle *handle, const GuestSpec *old, const Guest
 
 /* ---- limits ---- */
 
-/* "lxc.cgroup.memory.limit_in_bytes" -> "memory.limit_in_bytes"; NULL: no control group's. */
+/* "lxc.cgroup.memory.limit_in_bytes" -> "memory.limit_in_bytes"; NULL for a non-cgroup key. */
 static const char *group_of(const char *key)
 {
     static const char *const prefixes[] = {"lxc.cgroup2.", "lxc.cgroup."};
@@ -139,8 +140,7 @@ static const char *group_of(const char *key)
     return NULL;
 }
 
-/* One limit may only be higher than another when that has been raised, so those that are
- * refused are tried once more. */
+/* Rejected limits are retried once, since one may fit only after another has been raised. */
 void lxc_hotplug_limits(LxcHandle *handle, const char *before, const char *after,
                         const Job *job)
 {

@@ -6,7 +6,8 @@
 
 #include <string.h>
 
-/* The directory that a line of fstab(5) mounts, and where it does (NULL: it mounts none). */
+/* Returns the mount point of an fstab(5) line and sets *source, or NULL if it is no bind
+ * mount. */
 static char *read_entry(const char *entry, char **source)
 {
     g_auto(GStrv) words = g_regex_split_simple("[ \t]+", entry, G_REGEX_RAW, 0);
@@ -75,7 +76,7 @@ const LxcMount *lxc_mounts_find_source(const GPtrArray *mounts, const char *sour
     return NULL;
 }
 
-/* Where a path of the container is on the node while the entries up to `entry` are mounted. */
+/* Maps a path in the container to the node's path, using only the entries before `entry`. */
 static char *find_on_node(const GPtrArray *mounts, const char *entry, const char *inside)
 {
     char *found = NULL;

@@ -1,9 +1,9 @@
-/* A container's configuration for people who may see the guest, but no secrets. */
+/* A container's configuration with secrets removed, for users who may only view the guest. */
 #include "backend/guest/lxc/observe/describe.h"
 #include "backend/guest/lxc/spec/raw.h"
 
-/* Not here: lxc.environment, hooks and the command of init, where people put passwords, and
- * comments. */
+/* Deliberately omitted: comments, and lxc.environment, hooks and the init command, where people
+ * put passwords. */
 static const char *const shown[] = {
     "lxc.apparmor.", "lxc.arch",    "lxc.cap.",    "lxc.cgroup", "lxc.console.",
     "lxc.group",     "lxc.idmap",   "lxc.include", "lxc.mount.", "lxc.net.",

@@ -13,8 +13,8 @@
 #define RUNTIME  "# gantry.raw runtime\nlxc.environment"
 #define ID_MAP   "lxc.idmap"
 #define ALLOW    "lxc.cgroup2.devices.allow"
-/* An unprivileged container has no list of devices, and a first rule would begin one that
- * forbids all others. */
+/* An unprivileged container has no device list, and a first allow rule would start one that
+ * denies all other devices. */
 #define ALL_DEVICES "# gantry.raw keeps all devices\n" ALLOW " = a\n"
 
 char *lxc_raw_split(const char *config, char **raw)
@@ -69,7 +69,7 @@ void lxc_raw_append(GString *config, const char *raw)
                            unlisted && sets(raw, ALLOW) ? ALL_DEVICES : "", lines->str);
 }
 
-/* The node's user that the container's root is. */
+/* Returns the node's UID that the container's root is mapped to. */
 static guint64 root_of(const char *config)
 {
     g_auto(GStrv) maps = lxc_config_all(config, ID_MAP);

@@ -25,13 +25,13 @@ enum { PERIOD = 100000 /* microseconds, of a CPU limit */ };
 
 typedef struct {
     WireMember field;
-    const char *key, *v1; /* v1: the key under control groups of version 1, if that differs */
-    /* For a field that is more than the key's value. read() gets that, or NULL. */
+    const char *key, *v1; /* v1: the key under cgroup v1, if it differs */
+    /* For a field that needs conversion. read() gets the key's value, or NULL. */
     void (*read)(const char *value, const char *config, GuestSpec *spec);
     void (*write)(GString *config, const char *key, const GuestSpec *spec);
 } Row;
 
-/* On the line that sets the key already, or on a new one. NULL removes all that do. */
+/* Sets the key on its existing line, or on a new one. A NULL value removes all its lines. */
 static void set_key(GString *config, const char *key, const char *value)
 {
     g_auto(GStrv) values = lxc_config_all(config->str, key);
@@ -68,7 +68,7 @@ static gint64 number_of(const char *text)
 
 /* ---- limits ---- */
 
-/* Version 1 limits memory and swap together, where the kernel counts swap at all. */
+/* cgroup v1 limits memory and swap together, if the kernel accounts for swap at all. */
 #define V1_SWAP "lxc.cgroup.memory.memsw.limit_in_bytes"
 
 static void read_swap(const char *value, const char *config, GuestSpec *spec)
@@ -97,7 +97,7 @@ static void write_memory(GString *config, const char *key, const GuestSpec *spec
         set_number(config, key, spec->memory);
     else
         set_key(config, key, NULL);
-    /* The kernel takes the sum only after the limit. */
+    /* The kernel accepts the memory+swap limit only after the memory limit. */
     if (is_v1(key) && first)
         set_key(config, V1_SWAP, NULL);
     if (is_v1(key))
@@ -129,7 +129,7 @@ static void write_limit(GString *config, const char *key, const GuestSpec *spec)
     set_number(config, key, quota ? quota : -1);
 }
 
-/* Version 1 counts from 1024, version 2 from 100. */
+/* The default CPU weight is 1024 in cgroup v1 and 100 in cgroup v2. */
 static void read_units(const char *value, const char *config, GuestSpec *spec)
 {
     if (value)
@@ -195,7 +195,7 @@ static void read_mount_types(const char *value, const char *config, GuestSpec *s
     lxc_spec_read_mount_types(rules, spec);
 }
 
-/* Only the generated profile takes rules. One that somebody has chosen stays. */
+/* Only the generated AppArmor profile takes rules. A profile that the user chose is kept. */
 static void write_mount_types(GString *config, const char *key, const GuestSpec *spec)
 {
     g_auto(GStrv) rules = lxc_config_all(config->str, key);
@@ -252,7 +252,7 @@ static const Row rows[] = {
     {{NULL}},
 };
 
-/* The key stands behind lxc.net.INDEX. */
+/* These keys follow the prefix lxc.net.INDEX. */
 #define NIC(member) GUEST_FIELD(GuestNicSpec, member)
 static const Row nic_rows[] = {
     {NIC(connection), "type"},
@@ -388,7 +388,7 @@ static void read_unknown(const char *config, GHashTable *known, const GPtrArray 
     GUEST_SET(spec, unknown, wire_strings(unknown));
 }
 
-/* As the monitor does, it gives all values of the key that is a list. */
+/* Looks up a key in the text. Like the monitor, returns all values of the trunks key. */
 static char *find_in_text(const char *key, gconstpointer config)
 {
     if (!strstr(config, key))
@@ -420,7 +420,8 @@ GuestSpec *lxc_spec_read_with(const char *whole, LxcSpecFind find, gconstpointer
             row->read(value && *value ? value : NULL, config, spec);
         else
             read_value(row, value, spec, spec);
-        /* A map of IDs says more than its field, and so do another's rules and profile. */
+        /* An ID map holds more than its field does, as do custom rules and profiles, so they
+         * are still listed as unknown. */
         if (row->read != read_unprivileged && row->read != read_mount_types &&
             (row->read != read_keyctl || !spec->keyctl))
             g_hash_table_add(known, g_strdup(key_of(row)));
@@ -459,7 +460,7 @@ void lxc_spec_write_nic_key(GString *config, gint64 index, const char *key, cons
     set_key(config, whole, value);
 }
 
-/* The lines whose keys begin so. */
+/* Removes the NIC's lines whose keys begin with `key`. */
 static void remove_nic_keys(GString *config, gint64 index, const char *key)
 {
     g_autofree char *prefix = nic_key(index, key);
@@ -506,7 +507,7 @@ static void write_nic(GString *config, const GuestNicSpec *old, const GuestNicSp
         write_trunks(config, nic);
 }
 
-/* In its place, since mounts are made in their order. */
+/* Edits the entry in place, since the order of mounts matters. */
 static void write_options(GString *config, const char *entry, const GuestDiskSpec *disk)
 {
     g_auto(GStrv) fields = split_entry(entry);
@@ -554,7 +555,8 @@ static void write_disk(GString *config, const GuestDiskSpec *old, const GuestDis
     }
 }
 
-/* Of the disks that are mounted at one place, the one with the same source, else the first. */
+/* Among the disks with this mount point, returns the one with the same source, else the
+ * first. */
 static const GuestDiskSpec *counterpart(const GuestSpec *spec, const GuestDiskSpec *disk)
 {
     for (const GuestDiskSpec *other = spec->disks; other; other = other->next)
@@ -605,7 +607,7 @@ void lxc_spec_write(GString *config, const GuestSpec *old, const GuestSpec *spec
 GString *lxc_spec_write_new(const GuestSpec *spec, guint first, guint count)
 {
     GString *config = g_string_new("lxc.include = /usr/share/lxc/config/common.conf\n");
-    /* With a writable /sys, network managers wait for udev, which hears of no device. */
+    /* With a writable /sys, network managers wait for udev, which gets no device events. */
     if (first)
         g_string_append_printf(config,
                                "lxc.include = /usr/share/lxc/config/userns.conf\n"
